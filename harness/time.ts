@@ -5,6 +5,8 @@
 import { performance } from 'node:perf_hooks';
 
 export const NANOS_PER_MS = 1e6;
+/** Longest delay that `setTimeout` supports. A longer one would fire at once. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /** A signal that can end a wait early: an AbortSignal or a `Bell`. */
 export interface Interruption {
@@ -84,6 +86,19 @@ export function fromNow(time: Time): Time {
   };
 }
 
+/** Calls `run` after at least this many milliseconds of real time. Returns a function that cancels the timer. */
+export function startTimer(ms: number, run: () => void): () => void {
+  const deadline = performance.now() + ms;
+  const check = (): void => {
+    const remainingMs = deadline - performance.now();
+    // setTimeout uses a coarser clock in whole milliseconds and can fire early. In that case, wait again.
+    if (remainingMs > 0) timer = setTimeout(check, Math.min(Math.ceil(remainingMs), TIMEOUT_MS_MAX));
+    else run();
+  };
+  let timer = setTimeout(check, Math.min(ms, TIMEOUT_MS_MAX));
+  return () => clearTimeout(timer);
+}
+
 /** Waits in real time; see `Time.sleep`. */
 export function sleep(ms: number, signal?: Interruption): Promise<void> {
   return new Promise((resolve) => {
@@ -96,11 +111,11 @@ export function sleep(ms: number, signal?: Interruption): Promise<void> {
       return;
     }
     const done = (): void => {
-      clearTimeout(timer);
+      cancel();
       signal?.removeEventListener('abort', done);
       resolve();
     };
-    const timer = setTimeout(done, ms);
+    const cancel = startTimer(ms, done);
     signal?.addEventListener('abort', done, { once: true });
   });
 }

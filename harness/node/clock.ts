@@ -7,11 +7,9 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { ClockSkew } from '../cluster/cluster.ts';
+import { startTimer } from '../time.ts';
 import type { NodeClock, NodeTimers } from './program.ts';
 import type { ClockTrouble } from './trouble.ts';
-
-/** Longest delay that `setTimeout` supports. A longer one would fire at once. */
-const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /** The clocks of the system. */
 export const realClock: NodeClock = {
@@ -38,17 +36,4 @@ export function aheadMs({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs:
 }
 
 /** Timers on the event loop. If `run` throws, the program has crashed, and main.ts ends the node. */
-export const realTimers: NodeTimers = {
-  after(ms, run) {
-    const deadline = performance.now() + ms;
-    let timer: NodeJS.Timeout;
-    const arm = (): void => {
-      const remaining = deadline - performance.now();
-      // setTimeout uses a coarser clock in whole milliseconds and can fire early. In that case, wait again.
-      if (remaining <= 0) run();
-      else timer = setTimeout(arm, Math.min(Math.ceil(remaining), TIMEOUT_MS_MAX));
-    };
-    timer = setTimeout(arm, Math.min(ms, TIMEOUT_MS_MAX));
-    return () => clearTimeout(timer);
-  },
-};
+export const realTimers: NodeTimers = { after: startTimer };

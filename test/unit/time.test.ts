@@ -32,7 +32,7 @@ describe('time', () => {
   it('should sleep, and wake early when told to', async () => {
     const time = realTime();
     await time.sleep(20);
-    assert.ok(time.now() >= 19 * NANOS_PER_MS);
+    assert.ok(time.now() >= 20 * NANOS_PER_MS);
     const controller = new AbortController();
     const before = time.now();
     const sleeping = sleep(60_000, controller.signal);
@@ -40,6 +40,16 @@ describe('time', () => {
     await sleeping;
     await sleep(60_000, controller.signal);
     assert.ok(time.now() - before < 5000 * NANOS_PER_MS);
+  });
+
+  it('should never wake early by itself', async () => {
+    // A plain setTimeout drops the fraction, and ends most of these waits early.
+    for (let round = 0; round < 50; round++) {
+      const begun = performance.now();
+      await sleep(1.9);
+      const sleptMs = performance.now() - begun;
+      assert.ok(sleptMs >= 1.9, `${sleptMs} ms`);
+    }
   });
 
   it('should be woken by a bell, also by one that has rung', async () => {

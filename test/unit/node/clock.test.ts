@@ -17,9 +17,8 @@ describe('real clock and timers', () => {
   it('should not fire once cancelled, while another does', async () => {
     const fired: string[] = [];
     const cancel = realTimers.after(5, () => fired.push('cancelled'));
-    realTimers.after(5, () => fired.push('kept'));
     cancel();
-    await sleep(20);
+    await new Promise((resolve) => realTimers.after(20, () => resolve(fired.push('kept'))));
     assert.deepEqual(fired, ['kept']);
   });
 
