@@ -10,7 +10,6 @@ import { interruption } from '../../checkers/index.ts';
 import { dockerRuntime } from '../../harness/cluster/docker/runtime.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import { loadRun } from '../../harness/store/load.ts';
-import { targets } from '../../targets/index.ts';
 import { splitbrain } from '../mutants/command.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';
 
@@ -59,7 +58,6 @@ export const moves: Benchmark = {
   name: 'moves',
   async *run() {
     const runtime = (await dockerRuntime.probe()).available ? 'docker' : 'process';
-    for (const subject of SUBJECTS)
-      if (Object.hasOwn(targets, subject.target)) yield await measured(subject, runtime);
+    for (const subject of SUBJECTS) yield await measured(subject, runtime);
   },
 };
