@@ -151,12 +151,15 @@ function chanceOfLoad(keys: number, samples: number, own: number, total: number)
   const others = total - own;
   if (own === 0) return keys === 0 ? 1 : 0;
   if (others === 0) return 1;
-  let chance = 1;
-  for (let key = 0; key < samples; key++) chance *= (others + key) / (total + key);
+  // Logarithms, because with thousands of keys the chance of getting none is too small for a floating-point number.
+  let logChance = 0;
+  for (let key = 0; key < samples; key++) logChance += Math.log((others + key) / (total + key));
   let sum = 0;
   for (let count = 0; count <= samples; count++) {
-    if (count >= keys) sum += chance;
-    chance *= ((samples - count) * (own + count)) / ((count + 1) * (others + samples - count - 1));
+    if (count >= keys) sum += Math.exp(logChance);
+    logChance += Math.log(
+      ((samples - count) * (own + count)) / ((count + 1) * (others + samples - count - 1)),
+    );
   }
   return sum;
 }
@@ -168,7 +171,7 @@ function chanceOfLoad(keys: number, samples: number, own: number, total: number)
 export const placement: Checker = {
   name: 'placement',
   check(_history, { logs }) {
-    const all = placementsIn(logs);
+    const all = placementsIn(logs).filter(({ owners }) => owners.size > 0);
     if (all.length === 0) {
       const explanation = `No node's log has an entry "${EVENT}" with an epoch, members and owners.`;
       return {

@@ -104,6 +104,16 @@ describe('placement', () => {
     assert.deepEqual(titles({ n1: [{ ...loaded(0.6), members }] }), []);
   });
 
+  it('should judge the balance of many sample keys on many virtual nodes', () => {
+    const [log] = logOf(new HashRing(['n1', 'n2'], { virtualNodes: 1000 }));
+    const loaded = (keys) => ({
+      ...log,
+      owners: Object.fromEntries(Array.from({ length: 10_000 }, (_, at) => [at, at < keys ? 'n1' : 'n2'])),
+    });
+    assert.deepEqual(titles({ n1: [loaded(5200)] }), []);
+    assert.deepEqual(titles({ n1: [loaded(6000)] }), ['n1 has too many keys in epoch 1']);
+  });
+
   it('should never reject a correct ring, with any names, weights and numbers of virtual nodes', () => {
     const node = fc.record({ name: fc.string({ minLength: 1 }), weight: fc.constantFrom(0.5, 1, 2) });
     const members = fc.uniqueArray(node, { selector: ({ name }) => name, minLength: 1, maxLength: 12 });
@@ -117,6 +127,7 @@ describe('placement', () => {
 
   it('should be unknown if no node logged a placement', () => {
     assert.equal(check({ n1: [{ time: 0, level: 'info', event: 'started' }] }).valid, 'unknown');
+    assert.equal(check({ n1: [{ ...logOf(ring('n1'))[0], owners: {} }] }).valid, 'unknown');
     assert.equal(check({ n1: logOf(ring('n1')) }).valid, true);
   });
 });
