@@ -53,7 +53,10 @@ function shownBy(call: Call): Shown[] {
 /** Index of the last entry at which a fault or a change of the key may have kept the replicas from becoming equal. */
 function lastUnrest(calls: readonly Call[], lastFault: number): number {
   const changes = calls.filter(({ invoke: { f } }) => f !== 'copies' && f !== 'read');
-  return Math.max(lastFault, ...changes.map(({ invoke, completion = invoke }) => completion.index));
+  return changes.reduce(
+    (last, { invoke, completion = invoke }) => Math.max(last, completion.index),
+    lastFault,
+  );
 }
 
 function judge(calls: readonly Call[], lastFault: number): Verdict {

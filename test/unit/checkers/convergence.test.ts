@@ -63,6 +63,14 @@ describe('convergence', () => {
     assert.equal(judged(convergence, ...(compared as Entry[]), ...write).valid, 'unknown');
   });
 
+  it('should judge a key with more writes than a function can have arguments', () => {
+    const written = history(...alone(1, 'write', 7));
+    const writes = Array.from({ length: 200_000 }, () => written).flat();
+    const all = [...writes, ...history(...copies({ n1: 7, n2: 7 }))];
+    const numbered = all.map((entry, index) => ({ ...entry, index, time: index }));
+    assert.equal(verdictOf(convergence, numbered).valid, true);
+  });
+
   it('should reject a sibling that another one replaces', () => {
     const both = (past) => copies({ n1: [sibling(1, 'old'), sibling(5, 'new', past)] });
     assert.deepEqual(titles(...both({ a: [[1, 2]] })), ['Version a/1 was replaced']);
