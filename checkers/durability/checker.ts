@@ -8,7 +8,7 @@
  * - resurrected ones: a value is back that had been replaced or deleted,
  * - duplicated ones: a read shows a value twice,
  * - unexpected ones: a read shows a value that no client had written, or whose write had failed,
- * - unread ones: no read began after their write. They count, and prove nothing.
+ * - unread ones: no read began after their write and the last fault. The summary counts them, and they prove nothing.
  *
  * It needs no order of all operations. So it also judges systems that are not linearizable.
  */
@@ -18,7 +18,7 @@ import type { Json } from '../../harness/json.ts';
 import { byKey, entriesOf } from '../holds.ts';
 import { show } from '../models/model.ts';
 import { count } from '../weaker/client-calls.ts';
-import { Elements, elementsIn, returnOf, unexpected } from '../workloads/elements.ts';
+import { Elements, elementsIn, unexpected } from '../workloads/elements.ts';
 import { finding, undecided, verdictOn } from '../workloads/findings.ts';
 import { perKey } from '../workloads/per-key.ts';
 import { lossesInRegister, valueOf } from './register.ts';
@@ -55,8 +55,6 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
   });
   const all = values.all().filter(({ value }) => value !== null);
   const last = reads.findLast(({ invoke }) => invoke.index > quietFrom);
-  const isUnread = ({ confirmed }: Value): boolean =>
-    confirmed !== undefined && returnOf(confirmed) > (last?.invoke.index ?? -1);
   const losses = last === undefined ? [] : lossesIn(calls, values, last, siblings);
   const lossesOf = (kind: Loss): readonly LossFound[] => losses.filter((loss) => loss.kind === kind);
   return verdictOn(
@@ -72,7 +70,7 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
         (value) => unexpected('Value', value),
       ),
     ],
-    { reads: reads.length, unread: all.filter(isUnread).length },
+    { reads: reads.length },
   );
 }
 
@@ -93,12 +91,22 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-/** Whether a read of the same key began after a write had succeeded, and after this entry. */
-function isAnyRead(calls: readonly Call[], quietFrom: number): boolean {
-  return byKey(calls).some((own) => {
-    const last = own.filter(isRead).at(-1)?.invoke.index ?? -1;
-    return last > quietFrom && own.some((call) => call.invoke.f !== 'read' && returnOf(call) < last);
-  });
+/** Counts acknowledged changes. One is tested if a read of its key began after it and after the entry `quietFrom`. */
+function coverageOf(calls: readonly Call[], quietFrom: number): { tested: number; unread: number } {
+  const coverage = { tested: 0, unread: 0 };
+  for (const own of byKey(calls)) {
+    const last = own.findLast(isRead)?.invoke.index ?? -1;
+    for (const { invoke, completion } of own) {
+      if (invoke.f === 'read' || completion?.type !== 'ok') continue;
+      coverage[last > quietFrom && last > completion.index ? 'tested' : 'unread']++;
+    }
+  }
+  return coverage;
+}
+
+function withUnread(verdict: Verdict, unread: number): Verdict {
+  const note = unread === 0 ? '' : ` No final read tested ${count(unread, 'acknowledged value')}.`;
+  return { ...verdict, summary: `${verdict.summary}${note}`, details: { ...verdict.details, unread } };
 }
 
 /**
@@ -119,7 +127,8 @@ export function durability({ siblings = false }: DurabilityOptions = {}): Checke
       });
       const verdict = keys.check(history, context) as Verdict;
       const known = pairCalls(history).filter(({ invoke: { f } }) => FUNCTIONS.includes(f));
-      if (verdict.valid === false || isAnyRead(known, quietFrom)) return verdict;
+      const { tested, unread } = coverageOf(known, quietFrom);
+      if (verdict.valid === false || tested > 0) return withUnread(verdict, unread);
       const explanation =
         'No read began after a write of its key had succeeded and after the last fault. ' +
         'Let the test end with a read of each key.';

@@ -58,6 +58,16 @@ describe('durability', () => {
     assert.equal(judged(register, ...read(null), ...write(1), ...read(1)).valid, true);
   });
 
+  it('should report the values of all keys that no read has tested', () => {
+    const at = (key, ...entries) => entries.map((entry) => [...entry, { key }]);
+    const written = [...at('x', ...write(1), ...read(1), ...write(2)), ...at('y', ...write(3))];
+    const partly = judged(register, ...written);
+    assert.equal(partly.details.unread, 2);
+    assert.match(partly.summary, /No final read tested 2 acknowledged values\./);
+    const fully = judged(register, ...written, ...at('x', ...read(2)), ...at('y', ...read(3)));
+    assert.deepEqual([fully.details.unread, fully.summary], [0, 'All 2 keys are valid.']);
+  });
+
   it('should agree with its definition', () => {
     const operation = fc.oneof(putting('write', 4), getting('read', fc.constantFrom(null, 0, 1, 2, 3)));
     compare(anyHistory(operation), register, (calls) => {
