@@ -19,10 +19,30 @@ const write = async (world: StoryWorld, value: number, key = OWNED): Promise<voi
   assert.equal(endOf(await world.actor()('write', value, key)), 'ok');
 
 /** All nodes die as soon as a write is acknowledged. */
-const powerCut: Story = async (world) => {
+const killed: Story = async (world) => {
   await write(world, 1);
   await world.restart(...world.cluster.nodes);
 };
+
+/** All nodes lose their power as soon as a write is acknowledged. */
+const powerCut: Story = async (world) => {
+  const { cluster } = world;
+  await write(world, 1);
+  await Promise.all(cluster.nodes.map((node) => cluster.power.cut(node)));
+  await Promise.all(cluster.nodes.map((node) => cluster.restart(node)));
+};
+
+/** A client replaces its own value. During its first write, the coordinator's clock is ahead by this much. */
+const skewed =
+  (offsetMs: number): Story =>
+  async (world) => {
+    const client = world.actor();
+    await world.cluster.clocks.skew('n1', { offsetMs });
+    assert.equal(endOf(await client('write', 1, OWNED)), 'ok');
+    await world.cluster.clocks.skew('n1', {});
+    await world.sleep(100);
+    assert.equal(endOf(await client('write', 2, OWNED)), 'ok');
+  };
 
 /** Two clients write without knowing of each other. */
 const concurrent: Story = (world) => Promise.all([write(world, 1), write(world, 2)]);
@@ -58,7 +78,7 @@ const missed: Story = async (world) => {
 };
 
 const STORIES = [
-  ['early-ack', powerCut, strict, 'durability'],
+  ['early-ack', killed, strict, 'durability'],
   ['last-writer-wins', concurrent, strict, 'durability'],
   ['reused-versions', restarted, strict, 'durability'],
   ['read-repair-only', missed, strict, 'convergence'],
@@ -93,4 +113,15 @@ describe('broken variants of dynamo-kv', () => {
       assert.deepEqual(await brokenBy(story, target), []);
     });
   }
+
+  it('should lose a write in a power cut only if it was acknowledged before the sync', async () => {
+    assert.deepEqual(await brokenBy(powerCut, strict, 'early-ack'), ['durability']);
+    assert.deepEqual(await brokenBy(powerCut, strict), []);
+  });
+
+  it('should lose the later of two writes only if the last writer wins and a clock is wrong', async () => {
+    assert.deepEqual(await brokenBy(skewed(60_000), strict, 'last-writer-wins'), ['durability']);
+    assert.deepEqual(await brokenBy(skewed(0), strict, 'last-writer-wins'), []);
+    assert.deepEqual(await brokenBy(skewed(60_000), strict), []);
+  });
 });
