@@ -143,7 +143,7 @@ export class DockerCluster extends RealCluster implements Cluster {
       await this.#prepare(version);
       this.#versions.set(node, version);
     }
-    await this.#member(node).restart(this.#stopping.signal);
+    await this.#member(node).restart(this.#stopping.signal, version);
   }
 
   pause(node: NodeId): Promise<void> {

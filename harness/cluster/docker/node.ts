@@ -70,6 +70,7 @@ export class DockerNode {
   #hostPort: number | undefined;
   #life = 0;
   #isPaused = false;
+  #restarts = 0;
   #processorShare = 1;
   /** The change to the limit of descriptors that is still to be applied. */
   #descriptors: keyof typeof DESCRIPTORS | undefined;
@@ -121,9 +122,15 @@ export class DockerNode {
   /**
    * Restarts the node on its old disk, or starts a spare for the first time; resolves when it answers. The network
    * rules in force apply before its program runs.
+   *
+   * A node counts as down while the engine starts it, so a second fault may ask for a restart meanwhile. Both then
+   * share one start, unless the second one asks for a version of the program.
    */
-  restart(signal: AbortSignal): Promise<void> {
+  restart(signal: AbortSignal, version?: string): Promise<void> {
+    const restartsBefore = this.#restarts;
     return this.#serially(async () => {
+      const isShared = version === undefined && this.#restarts > restartsBefore;
+      if (isShared && (await this.state()) !== 'down') return;
       if (this.isMade) {
         await this.#putFiles(this.#filesOfNextLife());
         await this.#startAgain();
@@ -134,6 +141,7 @@ export class DockerNode {
         await this.#applyShare();
       }
       await this.#applyDescriptors();
+      this.#restarts++;
     });
   }
 

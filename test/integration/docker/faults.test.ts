@@ -51,6 +51,14 @@ describe('faults in containers', function () {
     await cluster.disks.break('n1', {});
   });
 
+  it('should start a node once if two faults find it down, and refuse to start one that runs', async () => {
+    const { cluster } = fixture;
+    await cluster.kill('n1');
+    await Promise.all([cluster.restart('n1'), cluster.restart('n1')]);
+    assert.equal(await cluster.state('n1'), 'running');
+    await assert.rejects(cluster.restart('n1'), /refused to start node n1/);
+  });
+
   it('should damage and repair the disk of a paused node', async () => {
     const { cluster } = fixture;
     await cluster.call('n1', 'write', { value: 'frozen' }, ANSWER_MS);
