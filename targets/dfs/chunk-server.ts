@@ -1,0 +1,116 @@
+/**
+ * A chunk server. It serves its replicas, is the primary of some, and reports to the master in heartbeats. Most
+ * heartbeats have only news, so their cost does not grow with the number of replicas.
+ */
+import type { NodeContext, NodeStatus } from '../../harness/node/program.ts';
+import { pause } from '../calls.ts';
+import type { Chunk, ChunkId, Handlers, ServerProtocol } from './messages.ts';
+import type { Peers } from './peers.ts';
+import { Primary } from './primary.ts';
+import type { Replica, Replicas } from './replicas.ts';
+import { HEARTBEAT_MS, settingsOf } from './settings.ts';
+
+/** One in this many heartbeats lists all replicas. */
+const COMPLETE_EVERY = 60;
+/** The scrubber checks one replica in this time. */
+const SCRUB_MS = 1000;
+
+export class ChunkServer {
+  readonly #context: NodeContext;
+  readonly #peers: Peers;
+  readonly #replicas: Replicas;
+  /** Different after each restart. */
+  readonly #life: string;
+  readonly #primaries = new Map<ChunkId, Primary>();
+  readonly #used = new Set<ChunkId>();
+  /** Removals take turns, so that a large folder does not use up the descriptors. */
+  #removals = Promise.resolve();
+
+  readonly handlers: Handlers<keyof ServerProtocol> = {
+    ping: () => true,
+    store: (id, _from, bytes) => this.#replicas.store(id, 0, bytes),
+    read: (request) => this.#replicas.read(request),
+    copy: async ({ id, version, servers, length }) => {
+      const bytes = await this.#peers.read(servers, { id, version, range: { offset: 0, length } });
+      return bytes === undefined ? null : this.#replicas.store(id, version, bytes);
+    },
+    advance: async (chunk) => {
+      const length = await this.#replicas.advance(chunk);
+      return length === null ? null : { length, life: this.#life };
+    },
+    append: ({ chunk, record }, _from, bytes) => {
+      this.#used.add(chunk.id);
+      return this.#primaryOf(chunk)?.append(record, bytes) ?? null;
+    },
+    committed: (chunk) => this.#primaryOf(chunk)?.committed ?? null,
+    mutate: (request, _from, bytes) => this.#replicas.mutate(request, bytes),
+  };
+
+  constructor(context: NodeContext, peers: Peers, replicas: Replicas) {
+    this.#context = context;
+    this.#peers = peers;
+    this.#replicas = replicas;
+    this.#life = `${context.clock.wall()}/${context.random.next()}`;
+  }
+
+  async start(): Promise<void> {
+    await this.#replicas.recover();
+    this.#context.log.info('chunk-server-started', { replicas: this.#replicas.index.size });
+    void this.#report();
+    void this.#scrub();
+  }
+
+  status(): NodeStatus {
+    const { index, damaged } = this.#replicas;
+    return { role: 'chunk-server', replicas: index.size, damaged: damaged.size };
+  }
+
+  /** The lease comes with the client's request, which saves a message from the master. */
+  #primaryOf(chunk: Chunk): Primary | undefined {
+    const known = this.#primaries.get(chunk.id);
+    if (known?.chunk.version === chunk.version) return known;
+    if (chunk.lease?.life !== this.#life || !this.#isCurrent(chunk)) return undefined;
+    const primary = new Primary(this.#context, this.#peers, chunk);
+    this.#primaries.set(chunk.id, primary);
+    return primary;
+  }
+
+  #isCurrent({ id, version }: Chunk): boolean {
+    return this.#replicas.index.get(id)?.version === version;
+  }
+
+  async #report(): Promise<never> {
+    const { master } = settingsOf(this.#context);
+    const { index, damaged } = this.#replicas;
+    let review: readonly ChunkId[] = [];
+    for (let beat = 0; ; beat++) {
+      const isComplete = beat % COMPLETE_EVERY === 0;
+      const ids = [...(isComplete ? index.keys() : review), ...damaged];
+      const seen = new Map(ids.map((id) => [id, index.get(id)]));
+      const heartbeat = { held: [...seen.keys()], isComplete, damaged: [...damaged], used: [...this.#used] };
+      this.#used.clear();
+      const answer = await this.#peers.ask(master, 'heartbeat', heartbeat, { timeoutMs: Infinity });
+      for (const id of answer?.garbage ?? []) this.#remove(id, seen.get(id));
+      review = answer?.review ?? [];
+      for (const id of review) if (!index.has(id)) damaged.add(id);
+      for (const [id, { chunk }] of this.#primaries) if (!this.#isCurrent(chunk)) this.#primaries.delete(id);
+      await pause(this.#context.timers, HEARTBEAT_MS);
+    }
+  }
+
+  #remove(id: ChunkId, seen: Replica | undefined): void {
+    this.#removals = this.#removals.then(() => this.#replicas.remove(id, seen));
+  }
+
+  /** Finds damage in replicas that no client reads. The order is random, so that restarts leave out no replica. */
+  async #scrub(): Promise<never> {
+    const { random, timers } = this.#context;
+    let round: ChunkId[] = [];
+    for (;;) {
+      await pause(timers, SCRUB_MS);
+      if (round.length === 0) round = random.shuffle([...this.#replicas.index.keys()]);
+      const id = round.pop();
+      if (id !== undefined) await this.#replicas.scrub(id);
+    }
+  }
+}

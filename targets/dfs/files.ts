@@ -1,0 +1,240 @@
+/**
+ * The client library, which runs on every node. It asks the master where the chunks are, and exchanges the bytes with
+ * the chunk servers. It caches no locations, so each operation sees all that was acknowledged before it began.
+ *
+ * A write stores its chunks first and then enters them into the namespace in one step. No other client can see these
+ * chunks before, so they need no lease.
+ */
+import { Refusal, type ByteRange, type NodeContext } from '../../harness/node/program.ts';
+import { pause } from '../calls.ts';
+import type { FileInfo, FileSystem } from './file-system.ts';
+import type { Answer, Change, Chunk, ChunkId, Located, MasterProtocol, Moves, Request } from './messages.ts';
+import { fileOrFolder, filePath, missing, taken, UPLOADS } from './paths.ts';
+import type { Peers } from './peers.ts';
+import { MUTATION_MS } from './primary.ts';
+import { RECORD_BYTES_MAX, REPLICAS, settingsOf, type Settings } from './settings.ts';
+
+/** No attempt begins later than `forMs` after the first. The pause between attempts doubles. */
+const RETRY = { forMs: 4000, pauseMs: 5 };
+/** Longest wait for a primary, which may wait for its replicas. */
+const PRIMARY_MS = 1.2 * MUTATION_MS;
+/** Number of chunks that one operation transfers at a time. */
+const WINDOW = 4;
+
+/** A failure after which another attempt may succeed. */
+class Unavailable extends Error {
+  constructor(what: string) {
+    super(`unavailable: ${what}`);
+  }
+}
+
+export class Files implements FileSystem {
+  readonly #context: NodeContext;
+  readonly #peers: Peers;
+  readonly #settings: Settings;
+  /** The serial numbers of the changes that wait for an answer, the oldest first. */
+  readonly #open = new Set<number>();
+  #session: number | undefined;
+  #changes = 0;
+  #records = 0;
+
+  constructor(context: NodeContext, peers: Peers) {
+    this.#context = context;
+    this.#peers = peers;
+    this.#settings = settingsOf(context);
+  }
+
+  list(path: string): Promise<readonly FileInfo[]> {
+    return this.#retry(async () => {
+      const files = await this.#askMaster('list', fileOrFolder(path));
+      if (files === 'too-long')
+        throw new Refusal(`too-long: ${path} has too many files; list a folder in it`);
+      return Promise.all(files.map((file) => this.#describe(file.path, file.chunks)));
+    });
+  }
+
+  async read(path: string, range: ByteRange): Promise<Uint8Array> {
+    return (await this.readIdentified(path, range)).bytes;
+  }
+
+  /** Like `read`. `file` changes if another file takes the path. */
+  readIdentified(
+    path: string,
+    { offset, length }: ByteRange,
+  ): Promise<{ file: ChunkId | null; bytes: Uint8Array }> {
+    const range = { offset, length: Math.min(length, Number.MAX_SAFE_INTEGER) };
+    return this.#retry(async () => {
+      if (![offset, range.length].every((bytes) => Number.isSafeInteger(bytes) && bytes >= 0)) {
+        throw new Refusal(`bad-request: a range needs whole numbers from 0, got ${offset} and ${length}`);
+      }
+      const found = await this.#askMaster('locate', { path: filePath(path), range });
+      if (found === 'missing') throw new Refusal(missing(path));
+      const parts = await inWindows(found.chunks, (located) => this.#readChunk(path, located, range));
+      return { file: found.first, bytes: parts.length === 1 ? parts[0] : Buffer.concat(parts) };
+    });
+  }
+
+  async write(path: string, bytes: Uint8Array): Promise<void> {
+    await this.#add(filePath(path), 0, bytes);
+  }
+
+  async rename(moves: Moves): Promise<void> {
+    await this.#change({ f: 'rename', moves: moves.map(([from, to]) => [filePath(from), filePath(to)]) });
+  }
+
+  async remove(path: string): Promise<void> {
+    await this.#change({ f: 'remove', path: fileOrFolder(path) });
+  }
+
+  /**
+   * Appends the record in one piece, creates the file if necessary, and returns the record's offset. A failed attempt
+   * can leave another copy of the record.
+   */
+  async append(path: string, bytes: Uint8Array): Promise<number> {
+    filePath(path);
+    if (bytes.length === 0 || bytes.length > RECORD_BYTES_MAX) {
+      throw new Refusal(
+        `bad-request: a record must have 1 to ${RECORD_BYTES_MAX} bytes, got ${bytes.length}`,
+      );
+    }
+    const record = `${await this.#join()}/${++this.#records}`;
+    return this.#retry(async () => {
+      const { chunk, start } = await this.#lease(path);
+      return start + (await this.#askPrimary(chunk, 'append', { chunk, record }, bytes));
+    });
+  }
+
+  /** Names an upload: a hidden file that grows piece by piece. A taken path is refused before the work is done. */
+  async beginUpload(path: string): Promise<number> {
+    const found = await this.#askMaster('locate', { path: filePath(path), range: { offset: 0, length: 0 } });
+    if (found !== 'missing') throw new Refusal(taken(path));
+    return this.#askMaster('number', null);
+  }
+
+  upload(upload: number, offset: number, bytes: Uint8Array): Promise<void> {
+    return this.#add(`${UPLOADS}/${upload}`, offset, bytes);
+  }
+
+  async finishUpload(upload: number, path: string): Promise<void> {
+    await this.#change({ f: 'rename', moves: [[`${UPLOADS}/${upload}`, filePath(path)]] });
+  }
+
+  async #describe(path: string, stored: readonly Chunk[]): Promise<FileInfo> {
+    const chunks = await Promise.all(
+      stored.map(async (chunk) => ({ length: await this.#lengthOf(chunk), servers: chunk.servers })),
+    );
+    return { path, length: chunks.reduce((sum, { length }) => sum + length, 0), chunks };
+  }
+
+  /** A replica may be longer, but its further bytes can still be taken back. */
+  async #lengthOf(chunk: Chunk): Promise<number> {
+    return chunk.lease === undefined ? chunk.length : this.#askPrimary(chunk, 'committed', chunk);
+  }
+
+  async #readChunk(path: string, { chunk, start }: Located, wanted: ByteRange): Promise<Uint8Array> {
+    const { id, version, servers } = chunk;
+    const offset = Math.max(0, wanted.offset - start);
+    const length = Math.min(await this.#lengthOf(chunk), wanted.offset + wanted.length - start) - offset;
+    if (length <= 0) return new Uint8Array();
+    const bytes = await this.#peers.read(servers, { id, version, range: { offset, length } });
+    if (bytes !== undefined) return bytes;
+    throw new Unavailable(
+      `the replicas of ${path} at byte ${start} are damaged or out of reach (${servers.join(' ')})`,
+    );
+  }
+
+  #add(path: string, offset: number, bytes: Uint8Array): Promise<void> {
+    const { chunkBytes } = this.#settings;
+    const pieces = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, index) =>
+      bytes.subarray(index * chunkBytes, (index + 1) * chunkBytes),
+    );
+    return this.#retry(async () => {
+      const chunks = await inWindows(pieces, (piece) => this.#store(piece));
+      await this.#change({ f: 'add', path, offset, chunks });
+    });
+  }
+
+  async #store(bytes: Uint8Array): Promise<Chunk> {
+    const needed = this.#settings.replicasMin;
+    const { id, servers } = await this.#askMaster('allocate', null);
+    const stored = await this.#peers.gather(servers, 'store', id, { wanted: REPLICAS, needed, bytes });
+    if (stored.size < needed)
+      throw new Unavailable(`a write needs ${needed} chunk servers, and reached ${stored.size}`);
+    return { id, version: 0, servers: [...stored.keys()], length: bytes.length };
+  }
+
+  async #lease(path: string): Promise<Located> {
+    const found = await this.#askMaster('lease', path);
+    if (found !== 'missing') return found;
+    await this.#change({ f: 'add', path, offset: 0, chunks: [] }).catch((error: unknown) => {
+      // A refusal means that another client has just created the file.
+      if (!(error instanceof Refusal)) throw error;
+    });
+    return this.#lease(path);
+  }
+
+  /** Has the lease ended if its primary fails, so that the next attempt can succeed. */
+  async #askPrimary<F extends 'append' | 'committed'>(
+    chunk: Chunk,
+    f: F,
+    request: Request<F>,
+    bytes: Uint8Array = new Uint8Array(),
+  ): Promise<number> {
+    if (chunk.lease === undefined) throw new Error(`assertion failed: chunk ${chunk.id} has no lease`);
+    const { primary } = chunk.lease;
+    const answer = await this.#peers.ask(primary, f, request, { bytes, timeoutMs: PRIMARY_MS });
+    if (typeof answer === 'number') return answer;
+    await this.#askMaster('revoke', chunk);
+    throw new Unavailable(`the primary ${primary} or one of its replicas does not answer`);
+  }
+
+  async #change(change: Change): Promise<void> {
+    const session = await this.#join();
+    const serial = ++this.#changes;
+    const [oldest] = this.#open.add(serial);
+    const asked = this.#askMaster('change', { ticket: { session, serial, oldest }, change });
+    const { refused, expired } = await asked.finally(() => this.#open.delete(serial));
+    if (refused !== undefined) throw new Refusal(refused);
+    if (expired)
+      throw new Unavailable('the master has restarted during the write, or the write took too long');
+  }
+
+  /** The session of this life of the node. */
+  async #join(): Promise<number> {
+    const session = this.#session ?? (await this.#askMaster('number', null));
+    return (this.#session ??= session);
+  }
+
+  async #askMaster<F extends keyof MasterProtocol>(f: F, request: Request<F>): Promise<Answer<F>> {
+    const { master } = this.#settings;
+    const answer = await this.#peers.ask(master, f, request);
+    // This ends the operation. A second attempt could be refused because the first has taken effect.
+    if (answer === undefined) throw new Error(`unavailable: the master ${master} does not answer`);
+    if (answer === null) throw new Unavailable(`the master ${master} reaches too few chunk servers`);
+    return answer;
+  }
+
+  async #retry<T>(attempt: () => Promise<T>): Promise<T> {
+    const { clock, timers } = this.#context;
+    const deadline = clock.monotonic() + RETRY.forMs;
+    for (let pauseMs = RETRY.pauseMs; ; pauseMs *= 2) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!(error instanceof Unavailable) || clock.monotonic() + pauseMs > deadline) throw error;
+      }
+      await pause(timers, pauseMs);
+    }
+  }
+}
+
+async function inWindows<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += WINDOW) {
+    results.push(...(await Promise.all(items.slice(at, at + WINDOW).map(work))));
+  }
+  return results;
+}

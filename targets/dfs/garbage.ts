@@ -1,0 +1,74 @@
+/**
+ * Garbage collection. A replica is garbage unless the namespace lists it, or may list it soon. This one rule covers
+ * removed files, stale replicas, and the remains of writes and copies that failed.
+ *
+ * The master never orders a removal, because a late order could hit a newer replica. It only answers the questions in
+ * a heartbeat, and suggests what to ask next. If a suggestion is lost, the server's next complete report makes up for
+ * it.
+ */
+import type { NodeId } from '../../harness/node/program.ts';
+import type { MasterState } from './leases.ts';
+import type { Answer, ChunkId, Heartbeat } from './messages.ts';
+import type { File } from './namespace.ts';
+import { UPLOADS } from './paths.ts';
+import { settingsOf } from './settings.ts';
+
+/** After this time, the master gives up a new chunk that is in no file, and an upload that has not grown. */
+const ABANDONED_MS = 5 * 60_000;
+
+export class Garbage {
+  readonly #master: MasterState;
+  /** The new chunks that are in no file yet, each with its time, the oldest first. A restart gives them up. */
+  readonly #reserved = new Map<ChunkId, number>();
+  readonly #uploads = new WeakMap<File, { readonly chunks: number; readonly since: number }>();
+  readonly #review: ReadonlyMap<NodeId, ChunkId[]>;
+
+  constructor(master: MasterState) {
+    this.#master = master;
+    this.#review = new Map(settingsOf(master.context).servers.map((server) => [server, []]));
+    master.namespace.observe((id, before, after) => {
+      this.#reserved.delete(id);
+      for (const server of before?.servers ?? []) {
+        if (after?.servers.includes(server) !== true) this.#review.get(server)?.push(id);
+      }
+    });
+  }
+
+  /** Names a new chunk, whose replicas are kept while its writer works. */
+  reserve(): ChunkId {
+    const id = this.#master.namespace.nextId();
+    this.#reserved.set(id, this.#master.context.clock.monotonic());
+    return id;
+  }
+
+  isReserved(id: ChunkId): boolean {
+    return this.#reserved.has(id);
+  }
+
+  expire(): void {
+    const { context, namespace } = this.#master;
+    const now = context.clock.monotonic();
+    for (const [id, since] of this.#reserved) {
+      if (now - since < ABANDONED_MS) break;
+      this.#reserved.delete(id);
+    }
+    for (const file of namespace.under(UPLOADS)) {
+      const seen = this.#uploads.get(file);
+      if (seen?.chunks !== file.chunks.length)
+        this.#uploads.set(file, { chunks: file.chunks.length, since: now });
+      else if (now - seen.since > ABANDONED_MS) namespace.log({ change: { f: 'remove', path: file.path } });
+    }
+  }
+
+  answer(server: NodeId, { held, isComplete }: Heartbeat): Answer<'heartbeat'> {
+    const { namespace, busy } = this.#master;
+    const isListed = (id: ChunkId): boolean => namespace.chunks.get(id)?.servers.includes(server) === true;
+    const review = this.#review.get(server)?.splice(0) ?? [];
+    if (isComplete) {
+      // A server with a new disk learns here which replicas it has lost.
+      const reported = new Set(held);
+      for (const id of namespace.chunks.keys()) if (!reported.has(id) && isListed(id)) review.push(id);
+    }
+    return { garbage: held.filter((id) => !isListed(id) && !busy.has(id) && !this.isReserved(id)), review };
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * The master's side of leases. A lease lets one replica, the primary, append to the last chunk of a file without the
+ * master. Both ends of a lease move the replicas to a new version, and a replica that misses this is stale.
+ *
+ * - To grant a lease, the master has the replicas cut to the chunk's length, so that they are equal. It logs the
+ *   lease before any client learns of it.
+ * - To revoke it, the master asks the replicas for their lengths, and logs the shortest. An acknowledged record is on
+ *   all replicas, so it lies within that length. One replica with the new version is enough to stop the old primary.
+ *
+ * So the master need not wait for a lease to run out, and safety does not depend on clocks.
+ */
+import type { NodeContext, NodeId } from '../../harness/node/program.ts';
+import type { Answer, Chunk, ChunkId, Located } from './messages.ts';
+import type { File, Namespace } from './namespace.ts';
+import type { Peers } from './peers.ts';
+import type { Roster } from './roster.ts';
+import { REPLICAS, settingsOf, type Settings } from './settings.ts';
+
+/** A lease ends when its primary has not used it for this time. */
+const LEASE_MS = 5000;
+const ADVANCE_MS = 1500;
+
+/** What the parts of the master share. */
+export interface MasterState {
+  readonly context: NodeContext;
+  readonly peers: Peers;
+  readonly namespace: Namespace;
+  readonly roster: Roster;
+  /** The chunks that are getting a lease or a replica. Each gets one at a time, and has no garbage meanwhile. */
+  readonly busy: Set<ChunkId>;
+}
+
+/** Starts the work, or joins the work that runs under this key. */
+function shared<Key>(running: Map<Key, Promise<void>>, key: Key, work: () => Promise<void>): Promise<void> {
+  const done = running.get(key) ?? work().finally(() => running.delete(key));
+  running.set(key, done);
+  return done;
+}
+
+export class Leases {
+  readonly #master: MasterState;
+  readonly #settings: Settings;
+  readonly #terms = new Map<ChunkId, { readonly chunk: Chunk; usedAt: number }>();
+  readonly #granting = new Map<File, Promise<void>>();
+  readonly #revoking = new Map<ChunkId, Promise<void>>();
+
+  constructor(master: MasterState) {
+    this.#master = master;
+    this.#settings = settingsOf(master.context);
+    master.namespace.observe((id, _before, chunk) => {
+      if (chunk?.lease === undefined) this.#terms.delete(id);
+      else this.#terms.set(id, { chunk, usedAt: master.context.clock.monotonic() });
+    });
+  }
+
+  get size(): number {
+    return this.#terms.size;
+  }
+
+  /** The last chunk of the file with its lease. Null if too few servers answer. */
+  async of(file: File): Promise<Located | null> {
+    await shared(this.#granting, file, () => this.#provide(file));
+    const last = this.#master.namespace.locate(file, -1).at(0);
+    return last?.chunk.lease === undefined ? null : last;
+  }
+
+  extend(id: ChunkId): void {
+    const term = this.#terms.get(id);
+    if (term !== undefined) term.usedAt = this.#master.context.clock.monotonic();
+  }
+
+  expire(): void {
+    const now = this.#master.context.clock.monotonic();
+    for (const { chunk, usedAt } of this.#terms.values())
+      if (now - usedAt > LEASE_MS) void this.revoke(chunk);
+  }
+
+  /** Ends the lease of this version. The lease stays if no replica answers. */
+  async revoke({ id, version }: Chunk): Promise<void> {
+    const { context, namespace } = this.#master;
+    const chunk = this.#terms.get(id)?.chunk;
+    if (chunk?.version !== version) return;
+    await shared(this.#revoking, id, async () => {
+      const replicas = await this.#advance(chunk);
+      if (replicas.size === 0 || !namespace.chunks.has(id)) return;
+      const length = Math.min(...Array.from(replicas.values(), (replica) => replica.length));
+      const ended = { id, version: version + 1, servers: [...replicas.keys()], length };
+      namespace.log({ chunk: ended });
+      context.log.info('lease-ended', ended);
+    });
+  }
+
+  /** Continues the last chunk if possible, and else begins a new one. */
+  async #provide(file: File): Promise<void> {
+    const { namespace, roster, busy } = this.#master;
+    const last = namespace.locate(file, -1).at(0)?.chunk;
+    if (last?.lease !== undefined) return;
+    const hasRoom = last !== undefined && last.length < this.#settings.fullBytes;
+    if (hasRoom && !busy.has(last.id) && (await this.#grant(file, last))) return;
+    await this.#grant(file, { id: namespace.nextId(), version: 0, servers: roster.placement(), length: 0 });
+  }
+
+  async #grant(file: File, chunk: Chunk): Promise<boolean> {
+    const { context, namespace, busy } = this.#master;
+    busy.add(chunk.id);
+    const replicas = await this.#advance(chunk);
+    busy.delete(chunk.id);
+    const { path } = file;
+    if (replicas.size < this.#settings.replicasMin || namespace.files.get(path) !== file) return false;
+    const [primary, { life }] = context.random.pick([...replicas]);
+    const leased = {
+      ...chunk,
+      version: chunk.version + 1,
+      servers: [...replicas.keys()],
+      lease: { primary, life },
+    };
+    if (namespace.chunks.has(chunk.id)) namespace.log({ chunk: leased });
+    else namespace.log({ change: { f: 'add', path, offset: namespace.lengthOf(file), chunks: [leased] } });
+    context.log.info('lease-granted', { path, ...leased });
+    return true;
+  }
+
+  /** The replicas that have moved to the next version. After a crash, the master can safely ask them again. */
+  async #advance(chunk: Chunk): Promise<Map<NodeId, Answer<'advance'>>> {
+    const { context, namespace, peers } = this.#master;
+    await namespace.durable();
+    const gathering = { wanted: REPLICAS, needed: this.#settings.replicasMin, timeoutMs: ADVANCE_MS };
+    const replicas = await peers.gather(chunk.servers, 'advance', chunk, gathering);
+    context.failPoint('before-version-logged');
+    return replicas;
+  }
+}

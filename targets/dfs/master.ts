@@ -1,0 +1,138 @@
+/**
+ * The master. It answers from memory, and no file contents pass through it. An answer leaves only when the state that
+ * it shows is in the log, so no node acts on a state that a crash can undo.
+ */
+import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
+import { Garbage } from './garbage.ts';
+import { Leases } from './leases.ts';
+import type {
+  Answer,
+  Change,
+  ChunkId,
+  Handlers,
+  Heartbeat,
+  MasterProtocol,
+  Outcome,
+  Request,
+} from './messages.ts';
+import type { Namespace } from './namespace.ts';
+import type { Peers } from './peers.ts';
+import { Repair } from './repair.ts';
+import { Roster } from './roster.ts';
+import { HEARTBEAT_MS, MIB } from './settings.ts';
+
+/** A listing must fit into one message. */
+const LIST_BYTES_MAX = 15 * MIB;
+
+export class Master {
+  readonly #context: NodeContext;
+  readonly #namespace: Namespace;
+  readonly #roster: Roster;
+  readonly #leases: Leases;
+  readonly #repair: Repair;
+  readonly #garbage: Garbage;
+
+  readonly handlers: Handlers<keyof MasterProtocol> = {
+    number: () => this.#namespace.nextId(),
+    allocate: (_, from) => ({ id: this.#garbage.reserve(), servers: this.#roster.placement(from) }),
+    change: (request, from) => this.#change(from, request),
+    list: (path) => this.#logged(this.#list(path)),
+    locate: (request) => this.#logged(this.#locate(request)),
+    lease: async (path) => {
+      const file = this.#namespace.files.get(path);
+      return this.#logged(file === undefined ? 'missing' : await this.#leases.of(file));
+    },
+    revoke: (chunk) => this.#leases.revoke(chunk).then(() => true),
+    heartbeat: (request, from) => this.#logged(this.#heartbeat(from, request)),
+  };
+
+  constructor(context: NodeContext, peers: Peers, namespace: Namespace) {
+    this.#context = context;
+    this.#namespace = namespace;
+    this.#roster = new Roster(context);
+    const state = { context, peers, namespace, roster: this.#roster, busy: new Set<ChunkId>() };
+    this.#leases = new Leases(state);
+    this.#repair = new Repair(state, this.#leases);
+    this.#garbage = new Garbage(state);
+  }
+
+  async start(): Promise<void> {
+    await this.#namespace.recover();
+    this.#context.log.info('master-started', {
+      files: this.#namespace.files.size,
+      leases: this.#leases.size,
+    });
+    this.#tick();
+    void this.#repair.run();
+  }
+
+  status(): NodeStatus {
+    const { files, chunks } = this.#namespace;
+    const { alive } = this.#roster;
+    // The role lets faults aim at the master.
+    return { role: 'leader', files: files.size, chunks: chunks.size, leases: this.#leases.size, alive };
+  }
+
+  #tick(): void {
+    this.#roster.tick();
+    this.#leases.expire();
+    this.#garbage.expire();
+    this.#context.timers.after(HEARTBEAT_MS, () => this.#tick());
+  }
+
+  async #logged<const T>(answer: T): Promise<T> {
+    await this.#namespace.durable();
+    return answer;
+  }
+
+  async #change(node: NodeId, { ticket, change }: Request<'change'>): Promise<Outcome | null> {
+    const earlier = this.#namespace.outcomeOf(node, ticket);
+    if (earlier !== undefined) return this.#logged(earlier);
+    const failure = this.#failureOf(change);
+    const answered = { node, ticket, outcome: failure ?? {} };
+    this.#namespace.log(failure === undefined ? { answered, change } : { answered });
+    await this.#namespace.durable();
+    this.#context.failPoint('after-change-logged');
+    return answered.outcome;
+  }
+
+  #failureOf(change: Change): Outcome | undefined {
+    const refused = this.#namespace.objectionTo(change);
+    if (refused !== undefined) return { refused };
+    const isExpired = change.f === 'add' && change.chunks.some(({ id }) => !this.#garbage.isReserved(id));
+    return isExpired ? { expired: true } : undefined;
+  }
+
+  #list(path: string): Answer<'list'> {
+    const files = this.#namespace
+      .under(path)
+      .map((file) => ({ path: file.path, chunks: this.#namespace.locate(file).map(({ chunk }) => chunk) }))
+      .sort((a, b) => (a.path < b.path ? -1 : 1));
+    return Buffer.byteLength(JSON.stringify(files)) > LIST_BYTES_MAX ? 'too-long' : files;
+  }
+
+  #locate({ path, range: { offset, length } }: Request<'locate'>): Answer<'locate'> {
+    const file = this.#namespace.files.get(path);
+    if (file === undefined) return 'missing';
+    const [from, to] = [countUpTo(file.starts, offset) - 1, countUpTo(file.starts, offset + length - 1)];
+    return { first: file.chunks.at(0) ?? null, chunks: this.#namespace.locate(file, from, to) };
+  }
+
+  #heartbeat(server: NodeId, heartbeat: Heartbeat): Answer<'heartbeat'> {
+    this.#roster.heard(server, heartbeat.damaged);
+    for (const id of heartbeat.damaged) this.#repair.consider(id);
+    for (const id of heartbeat.used) this.#leases.extend(id);
+    return this.#garbage.answer(server, heartbeat);
+  }
+}
+
+/** How many of the sorted numbers are at most `limit`. */
+function countUpTo(sorted: readonly number[], limit: number): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (sorted[middle] <= limit) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

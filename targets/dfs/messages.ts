@@ -1,0 +1,95 @@
+/** The requests between nodes, each with its answer. File contents travel in the binary part of a message. */
+import type { ByteRange, NodeId } from '../../harness/node/program.ts';
+
+export type ChunkId = number;
+
+/** What the master knows about a chunk. */
+export type Chunk = Readonly<{
+  id: ChunkId;
+  /** Grows when a lease begins and when it ends. */
+  version: number;
+  /** The servers whose replicas have this version. All other replicas are stale. */
+  servers: readonly NodeId[];
+  /** The bytes up to here are on all these servers, and never change. Under a lease, the primary may know of more. */
+  length: number;
+  /** The right to append. It is bound to one life of the primary, because a restart loses the order of mutations. */
+  lease?: Readonly<{ primary: NodeId; life: string }>;
+}>;
+
+/** A chunk, and the offset in its file at which it starts. */
+export type Located = Readonly<{ chunk: Chunk; start: number }>;
+
+export type Moves = readonly (readonly [from: string, to: string])[];
+
+/** A change of the namespace. `add` creates the file if the offset is 0, and else continues it at its end. */
+export type Change =
+  | Readonly<{ f: 'add'; path: string; offset: number; chunks: readonly Chunk[] }>
+  | Readonly<{ f: 'rename'; moves: Moves }>
+  | Readonly<{ f: 'remove'; path: string }>;
+
+/** Identifies a change. Its sender waits for no change with a serial number below `oldest`. */
+export type Ticket = Readonly<{ session: number; serial: number; oldest: number }>;
+
+/** Empty if the change took effect. `expired`: its chunks may have been collected, and must be stored again. */
+export type Outcome = Readonly<{ refused?: string; expired?: true }>;
+
+export type Heartbeat = Readonly<{
+  /** Replicas of which the server asks whether they are garbage. */
+  held: readonly ChunkId[];
+  /** Whether `held` has all replicas of the server. */
+  isComplete: boolean;
+  damaged: readonly ChunkId[];
+  /** Chunks whose leases the server has used since its last heartbeat. */
+  used: readonly ChunkId[];
+}>;
+
+/** A request with the answer `null` could not be served now. */
+export interface MasterProtocol {
+  /** A number above all earlier ones, for a session or an upload. */
+  number(request: null): number;
+  /** A new chunk, and all servers with the most suitable first. */
+  allocate(request: null): { id: ChunkId; servers: readonly NodeId[] };
+  change(request: { ticket: Ticket; change: Change }): Outcome | null;
+  list(path: string): readonly { path: string; chunks: readonly Chunk[] }[] | 'too-long';
+  /** The chunks that the range may touch. `first` tells the file from a later one with the same path. */
+  locate(request: {
+    path: string;
+    range: ByteRange;
+  }): { first: ChunkId | null; chunks: Located[] } | 'missing';
+  /** The last chunk of the file, with a lease. */
+  lease(path: string): Located | 'missing' | null;
+  /** Ends a lease that does not work, or whose chunk is full. */
+  revoke(chunk: Chunk): true;
+  /** The server should ask about the chunks in `review` next time. */
+  heartbeat(request: Heartbeat): { garbage: readonly ChunkId[]; review: readonly ChunkId[] };
+}
+
+export interface ServerProtocol {
+  ping(request: null): true;
+  store(id: ChunkId): true | null;
+  read(request: { id: ChunkId; version: number; range: ByteRange }): Uint8Array | null;
+  /** Fetches a replica from one of the chunk's servers. */
+  copy(chunk: Chunk): true | null;
+  /** Moves the replica to the chunk's next version. */
+  advance(chunk: Chunk): { length: number; life: string } | null;
+  /** To the primary. The answer is the offset of the record in the chunk. */
+  append(request: { chunk: Chunk; record: string }): number | null;
+  /** To the primary. The answer is the length that all replicas have reached. */
+  committed(chunk: Chunk): number | null;
+  /** From the primary. */
+  mutate(request: { id: ChunkId; version: number; offset: number }): true | null;
+}
+
+type Protocol = MasterProtocol & ServerProtocol;
+export type RequestName = keyof Protocol;
+export type Request<F extends RequestName> = Parameters<Protocol[F]>[0];
+type Result<F extends RequestName> = ReturnType<Protocol[F]>;
+export type Answer<F extends RequestName> = NonNullable<Result<F>>;
+
+export type Handlers<Names extends RequestName> = {
+  readonly [F in Names]: (
+    request: Request<F>,
+    from: NodeId,
+    bytes: Uint8Array,
+  ) => Result<F> | Promise<Result<F>>;
+};

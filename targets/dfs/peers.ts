@@ -1,0 +1,126 @@
+/**
+ * Typed requests to other nodes, and the choice among servers that could all answer one.
+ *
+ * A dead server and a busy one look alike. So a late request stays open while another server is asked as well, and
+ * the late server is a suspect until it answers a ping. Suspects are asked only if the others are not enough. A dead
+ * server then costs one wait, and a busy one loses no work.
+ */
+import type { Json, JsonObject } from '../../harness/json.ts';
+import type { NodeContext, NodeId } from '../../harness/node/program.ts';
+import { Calls, WithBytes, type Transfer } from '../calls.ts';
+import type { Answer, Handlers, Request, RequestName } from './messages.ts';
+
+const TIMEOUT_MS = 5000;
+/** An answer is late after this time, plus the time for its bytes. */
+const LATE = { ms: 500, bytesPerMs: 2500 };
+
+interface Gathering extends Partial<Transfer> {
+  /** Number of answers to wait for while servers answer in time. */
+  readonly wanted: number;
+  /** Number of answers to wait for until the timeout. */
+  readonly needed: number;
+}
+
+type Handler = (request: Json, from: NodeId, bytes: Uint8Array) => Promise<Json | Uint8Array>;
+
+export class Peers {
+  readonly #context: NodeContext;
+  readonly #calls: Calls;
+  readonly #suspects = new Set<NodeId>();
+  /** The requests being handled. Their copies are dropped, so that a slow node does not get even more work. */
+  readonly #handling = new Set<string>();
+  #handlers: Partial<Record<string, unknown>> = {};
+  #count = 0;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+    this.#calls = new Calls(context, (from, message, bytes) => this.#handle(from, message, bytes));
+  }
+
+  serve(handlers: Partial<Handlers<RequestName>>): void {
+    this.#handlers = handlers;
+  }
+
+  /** Resolves with null if the node cannot serve the request, and with undefined if it does not answer. */
+  async ask<F extends RequestName>(
+    to: NodeId,
+    f: F,
+    request: Request<F>,
+    transfer: Partial<Transfer> = {},
+  ): Promise<Answer<F> | null | undefined> {
+    const message = { f, call: ++this.#count, body: request as Json };
+    const answer = await this.#calls.transfer(to, message, { timeoutMs: TIMEOUT_MS, ...transfer });
+    return answer && (('value' in answer.body ? answer.body.value : answer.bytes) as Answer<F> | null);
+  }
+
+  /** Asks as few of the servers as possible, in their order. The result can have fewer answers than are needed. */
+  gather<F extends RequestName>(
+    servers: readonly NodeId[],
+    f: F,
+    request: Request<F>,
+    { wanted, needed, ...transfer }: Gathering,
+  ): Promise<Map<NodeId, Answer<F>>> {
+    const lateMs = LATE.ms + (transfer.bytes?.length ?? transfer.answerBytes ?? 0) / LATE.bytesPerMs;
+    const unasked = servers.toSorted((a, b) => Number(this.#suspects.has(a)) - Number(this.#suspects.has(b)));
+    const answers = new Map<NodeId, Answer<F>>();
+    const [open, timely] = [new Set<NodeId>(), new Set<NodeId>()];
+    return new Promise((resolve) => {
+      const proceed = (): void => {
+        const goal = (): number => (this.#suspects.has(unasked[0]) ? needed : wanted);
+        while (unasked.length > 0 && answers.size + timely.size < goal())
+          void askOne(unasked.splice(0, 1)[0]);
+        const isEnough = answers.size >= (timely.size === 0 ? needed : wanted);
+        if (!isEnough && open.size > 0) return;
+        unasked.length = 0;
+        resolve(new Map(answers));
+      };
+      const askOne = async (server: NodeId): Promise<void> => {
+        open.add(server);
+        timely.add(server);
+        const cancel = this.#context.timers.after(lateMs, () => {
+          timely.delete(server);
+          void this.#suspect(server);
+          proceed();
+        });
+        const answer = await this.ask(server, f, request, transfer);
+        cancel();
+        open.delete(server);
+        timely.delete(server);
+        if (answer !== null && answer !== undefined) answers.set(server, answer);
+        proceed();
+      };
+      proceed();
+    });
+  }
+
+  /** Reads from one of the servers, and from this node if possible. Undefined if none has the bytes intact. */
+  async read(servers: readonly NodeId[], request: Request<'read'>): Promise<Uint8Array | undefined> {
+    const gathering = { wanted: 1, needed: 1, answerBytes: request.range.length };
+    const { id, random } = this.#context;
+    const ordered = random.shuffle(servers).sort((a, b) => Number(b === id) - Number(a === id));
+    const [bytes] = (await this.gather(ordered, 'read', request, gathering)).values();
+    return bytes;
+  }
+
+  async #suspect(server: NodeId): Promise<void> {
+    if (this.#suspects.has(server)) return;
+    this.#suspects.add(server);
+    await this.ask(server, 'ping', null, { timeoutMs: Infinity });
+    this.#suspects.delete(server);
+  }
+
+  async #handle(
+    from: NodeId,
+    message: JsonObject,
+    bytes: Uint8Array,
+  ): Promise<JsonObject | WithBytes | undefined> {
+    const { f, call, body } = message as { f: string; call: number; body: Json };
+    const handler = this.#handlers[f] as Handler | undefined;
+    const name = `${from}/${call}`;
+    if (handler === undefined || this.#handling.has(name)) return undefined;
+    this.#handling.add(name);
+    const value = await handler(body, from, bytes);
+    this.#handling.delete(name);
+    return value instanceof Uint8Array ? new WithBytes({}, value) : { value };
+  }
+}

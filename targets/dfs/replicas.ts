@@ -1,0 +1,197 @@
+/**
+ * The replicas on a chunk server's disk. Each is a file with only the chunk's bytes. A logged index has its version,
+ * its length, and a checksum for each block. No byte leaves this class before its block has been checked.
+ *
+ * The index decides what exists: bytes behind the logged length are left over from an append that failed. A replica
+ * enters the index before its file is made and leaves it after its file is gone, so a crash leaves no unknown file.
+ * Operations on one replica take turns. A disk error ends the node, as in storage/journal.ts.
+ */
+import type { ByteRange, NodeContext } from '../../harness/node/program.ts';
+import { crc32 } from '../storage/checksum.ts';
+import { DurableState } from '../storage/durable-state.ts';
+import type { Chunk, ChunkId, Request } from './messages.ts';
+
+const BLOCK_BYTES = 64 * 1024;
+/** A tombstone only has to outlast the messages that are under way. */
+const TOMBSTONES_MAX = 10_000;
+
+/** Each change of a replica makes a new object. */
+export type Replica = Readonly<{
+  id: ChunkId;
+  version: number;
+  length: number;
+  checksums: readonly number[];
+}>;
+type Entry = Replica | Readonly<{ id: ChunkId; removed: number }>;
+
+const fileOf = (id: ChunkId): string => `chunk-${id}`;
+const empty = (id: ChunkId, version: number): Replica => ({ id, version, length: 0, checksums: [] });
+
+/** Continues the last checksum without reading its block. So damage in that block can still be found. */
+function extended(replica: Replica, bytes: Uint8Array): Replica {
+  const checksums = [...replica.checksums];
+  for (let at = 0; at < bytes.length;) {
+    const block = Math.floor((replica.length + at) / BLOCK_BYTES);
+    const end = (block + 1) * BLOCK_BYTES - replica.length;
+    checksums[block] = crc32(bytes.subarray(at, end), checksums.at(block));
+    at = end;
+  }
+  return { ...replica, length: replica.length + bytes.length, checksums };
+}
+
+export class Replicas {
+  /** The replicas that have failed a check, or that should be here and are not. */
+  readonly damaged = new Set<ChunkId>();
+  readonly #context: NodeContext;
+  readonly #state: DurableState;
+  readonly #index = new Map<ChunkId, Replica>();
+  /** The versions of removed replicas. Without them, a late message could revive a lease that has ended. */
+  readonly #tombstones = new Map<ChunkId, number>();
+  readonly #turns = new Map<ChunkId, Promise<unknown>>();
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+    this.#state = new DurableState(context.disk, 'replicas', () => [
+      ...Array.from(this.#tombstones, ([id, removed]) => ({ id, removed })),
+      ...this.#index.values(),
+    ]);
+  }
+
+  get index(): ReadonlyMap<ChunkId, Replica> {
+    return this.#index;
+  }
+
+  recover(): Promise<void> {
+    return this.#state.recover((entry) => this.#apply(entry as Entry));
+  }
+
+  /** Null if the replica is missing, stale, too short or damaged. */
+  read({ id, version, range }: Request<'read'>): Promise<Uint8Array | null> {
+    return this.#inTurn(id, async (replica) => {
+      if (replica === undefined || replica.version < version) return null;
+      return this.#checked(replica, range);
+    });
+  }
+
+  /** Checks all blocks of the replica. */
+  scrub(id: ChunkId): Promise<void> {
+    return this.#inTurn(id, async (replica) => {
+      if (replica !== undefined) await this.#checked(replica, { offset: 0, length: replica.length });
+    });
+  }
+
+  /** Stores a whole replica. A late request takes neither bytes nor the version from a newer replica. */
+  store(id: ChunkId, version: number, bytes: Uint8Array): Promise<true | null> {
+    return this.#inTurn(id, async (old = empty(id, version)) => {
+      if (old.version > version && old.length !== bytes.length) return null;
+      await this.#log(extended(empty(id, Math.max(version, old.version)), bytes));
+      this.#context.failPoint('before-chunk-stored');
+      await this.#context.disk.replace(fileOf(id), bytes);
+      this.damaged.delete(id);
+      return true;
+    });
+  }
+
+  /**
+   * Moves the replica to the chunk's next version, and returns its length. If a lease begins, the replica is cut to
+   * the chunk's length. A damaged replica refuses, because the master may give up all others for it.
+   */
+  advance({ id, version, length, lease }: Chunk): Promise<number | null> {
+    return this.#inTurn(id, async (replica = empty(id, 0)) => {
+      if (replica.version === version + 1) return replica.length;
+      if (replica.version !== version || (this.#tombstones.get(id) ?? 0) > version) return null;
+      const bytes = await this.#checked(replica, { offset: 0, length: lease ? replica.length : length });
+      if (bytes === null) return null;
+      await this.#log(extended(empty(id, version + 1), bytes));
+      return bytes.length;
+    });
+  }
+
+  /** Appends bytes for the primary of this version. */
+  mutate({ id, version, offset }: Request<'mutate'>, bytes: Uint8Array): Promise<true | null> {
+    const { disk, failPoint } = this.#context;
+    return this.#inTurn(id, async (replica) => {
+      if (replica?.version !== version || offset > replica.length) return null;
+      // A primary uses each offset once, so this is a copy of an earlier request.
+      if (offset < replica.length) return true;
+      if (!(await this.#trim(replica))) return null;
+      disk.append(fileOf(id), bytes);
+      await disk.sync(fileOf(id));
+      failPoint('before-mutation-logged');
+      await this.#log(extended(replica, bytes));
+      return true;
+    });
+  }
+
+  /** Removes the replica, unless it has changed since it was `seen`. */
+  remove(id: ChunkId, seen: Replica | undefined): Promise<void> {
+    return this.#inTurn(id, async (replica) => {
+      if (replica !== seen) return;
+      this.damaged.delete(id);
+      if (replica === undefined) return;
+      await this.#context.disk.remove(fileOf(id));
+      void this.#log({ id, removed: Math.max(replica.version, this.#tombstones.get(id) ?? 0) });
+    });
+  }
+
+  protected isIntact(block: Uint8Array, checksum: number): boolean {
+    return crc32(block) === checksum;
+  }
+
+  async #checked(replica: Replica, { offset, length }: ByteRange): Promise<Uint8Array | null> {
+    const { id, checksums } = replica;
+    if (offset + length > replica.length) return null;
+    if (length === 0) return new Uint8Array();
+    const start = offset - (offset % BLOCK_BYTES);
+    const end = Math.min(replica.length, Math.ceil((offset + length) / BLOCK_BYTES) * BLOCK_BYTES);
+    const bytes = await this.#context.disk.read(fileOf(id), { offset: start, length: end - start });
+    if (bytes?.length !== end - start) return this.#foundDamage(id, start);
+    for (let at = start; at < end; at += BLOCK_BYTES) {
+      const block = bytes.subarray(at - start, at - start + BLOCK_BYTES);
+      if (!this.isIntact(block, checksums[at / BLOCK_BYTES])) return this.#foundDamage(id, at);
+    }
+    if (bytes.length === replica.length) this.damaged.delete(id);
+    return bytes.subarray(offset - start, offset - start + length);
+  }
+
+  #foundDamage(id: ChunkId, offset: number): null {
+    if (!this.damaged.has(id)) this.#context.log.warn('replica-damaged', { id, offset });
+    this.damaged.add(id);
+    return null;
+  }
+
+  /** Drops the bytes behind the logged length. False if the replica turns out to be damaged. */
+  async #trim(replica: Replica): Promise<boolean> {
+    const { disk } = this.#context;
+    const { id, length } = replica;
+    if ((await disk.read(fileOf(id), { offset: length, length: 1 }))?.length !== 1) return true;
+    const bytes = await this.#checked(replica, { offset: 0, length });
+    if (bytes !== null) await disk.replace(fileOf(id), bytes);
+    return bytes !== null;
+  }
+
+  #log(entry: Entry): Promise<void> {
+    this.#apply(entry);
+    this.#state.record(entry);
+    return this.#state.durable();
+  }
+
+  #apply(entry: Entry): void {
+    if (!('removed' in entry)) {
+      this.#index.set(entry.id, entry);
+      return;
+    }
+    this.#index.delete(entry.id);
+    if (entry.removed > 0) this.#tombstones.set(entry.id, entry.removed);
+    const [oldest] = this.#tombstones.keys();
+    if (this.#tombstones.size > TOMBSTONES_MAX) this.#tombstones.delete(oldest);
+  }
+
+  async #inTurn<T>(id: ChunkId, work: (replica: Replica | undefined) => Promise<T>): Promise<T> {
+    const turn = Promise.resolve(this.#turns.get(id)).then(() => work(this.#index.get(id)));
+    this.#turns.set(id, turn);
+    const result = await turn;
+    if (this.#turns.get(id) === turn) this.#turns.delete(id);
+    return result;
+  }
+}

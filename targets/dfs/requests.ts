@@ -1,0 +1,73 @@
+/**
+ * The client port, which is the same on every node. It speaks JSON, so bytes are given as `base64`, or as `text` by a
+ * person with curl. A malformed request gets a refusal that names the field.
+ */
+import type { Json, JsonObject } from '../../harness/json.ts';
+import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
+import type { Files } from './files.ts';
+import type { Moves } from './messages.ts';
+import { MIB } from './settings.ts';
+
+/** The most that one read returns. It limits the memory that a request takes. */
+export const PIECE_BYTES = 2 * MIB;
+
+export function requestsFor(files: Files): Record<string, RequestHandler> {
+  const done = (): null => null;
+  return {
+    list: async (body) => (await files.list(textOf(body, 'path'))).map((file) => ({ ...file })),
+    read: (body) => read(files, { offset: 0, length: PIECE_BYTES, as: 'text', ...body }),
+    write: (body) => files.write(textOf(body, 'path'), bytesOf(body)).then(done),
+    append: async (body) => ({ offset: await files.append(textOf(body, 'path'), bytesOf(body)) }),
+    rename: (body) => files.rename(movesOf(body)).then(done),
+    remove: (body) => files.remove(textOf(body, 'path')).then(done),
+    'begin-upload': async (body) => ({ upload: await files.beginUpload(textOf(body, 'path')) }),
+    upload: (body) =>
+      files.upload(numberOf(body, 'upload'), numberOf(body, 'offset'), bytesOf(body)).then(done),
+    'finish-upload': (body) => files.finishUpload(numberOf(body, 'upload'), textOf(body, 'path')).then(done),
+  };
+}
+
+export function encode(bytes: Uint8Array, encoding: 'base64' | 'utf8'): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
+}
+
+async function read(files: Files, body: JsonObject): Promise<Json> {
+  const range = { offset: numberOf(body, 'offset'), length: numberOf(body, 'length') };
+  if (range.length > PIECE_BYTES) throw malformed('length', `must be at most ${PIECE_BYTES}`);
+  if (body.as !== 'text' && body.as !== 'base64') throw malformed('as', 'must be "text" or "base64"');
+  const { file, bytes } = await files.readIdentified(textOf(body, 'path'), range);
+  return { [body.as]: encode(bytes, body.as === 'text' ? 'utf8' : 'base64'), file };
+}
+
+function textOf(body: JsonObject, field: string): string {
+  const value = body[field];
+  if (typeof value !== 'string') throw malformed(field, 'must be a text');
+  return value;
+}
+
+function numberOf(body: JsonObject, field: string): number {
+  const value = body[field];
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
+  throw malformed(field, 'must be a whole number from 0');
+}
+
+function bytesOf(body: JsonObject): Uint8Array {
+  if ('text' in body === 'base64' in body) throw malformed('text', 'or "base64" must be given, but not both');
+  if ('text' in body) return Buffer.from(textOf(body, 'text'));
+  const base64 = textOf(body, 'base64');
+  const bytes = Buffer.from(base64, 'base64');
+  // The decoder skips characters that it does not know.
+  if (base64.length % 4 === 0 && bytes.length === Buffer.byteLength(base64, 'base64')) return bytes;
+  throw malformed('base64', 'must be Base64, with padding and without line breaks');
+}
+
+function movesOf({ moves }: JsonObject): Moves {
+  const isMove = (move: unknown): move is [string, string] =>
+    Array.isArray(move) && move.length === 2 && move.every((path) => typeof path === 'string');
+  if (Array.isArray(moves) && moves.every(isMove)) return moves;
+  throw malformed('moves', 'must be a list of pairs, such as [["/old", "/new"]]');
+}
+
+function malformed(field: string, rule: string): Refusal {
+  return new Refusal(`bad-request: "${field}" ${rule}`);
+}
