@@ -19,8 +19,8 @@ import {
   type Kept,
 } from '../cap.ts';
 import { verdictWords } from '../words.ts';
-import { hashOf, markup, numberCells, tableHead, trusted, type Markup } from './markup.ts';
-import { STYLE } from './style.ts';
+import { markup, numberCells, tableHead, type Markup } from './markup.ts';
+import { plainPage } from './plain-page.ts';
 
 const OWN_STYLE = `
 .kept { color: var(--good); } .broken { color: var(--bad); } .unknown, .not-tested { color: var(--doubt); }
@@ -34,38 +34,25 @@ const OWN_STYLE = `
 dl.guide dt { font-weight: 600; } dl.guide dd { margin: 0 0 8px; max-width: 88ch; }
 .own td.number, .own th.number { padding-right: 12px; } .own + details { margin-top: 8px; }
 `;
-const CSS = STYLE + OWN_STYLE;
 
 /** A complete page, for a file of its own. */
 export function capPage(report: CapReport): string {
-  const policy = `default-src 'none'; style-src ${hashOf(CSS)}`;
   const { targets, started, version } = report;
-  return markup`<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="${policy}">
-<title>Consistency against availability: ${targets.map(({ name }) => name).join(', ')}</title>
-<style>${trusted(CSS)}</style>
-</head>
-<body>
-<header>
-  <div class="top"><span><span class="brand">splitbrain</span> · ${started}</span></div>
-  ${banner(report)}
-</header>
-<main>
-  ${openSection(report)}
-  ${partitionSection(report)}
-  ${comparison(report)}
-  ${guide(report)}
-  ${targets.map((target) => targetSection(target, report))}
-  <section id="again"><h2>Run it again</h2><pre>${report.command}</pre></section>
-</main>
-<footer>Made by splitbrain ${version}. Works offline.</footer>
-</body>
-</html>
-`.html;
+  return plainPage({
+    title: `Consistency against availability: ${targets.map(({ name }) => name).join(', ')}`,
+    about: started,
+    banner: banner(report),
+    main: [
+      openSection(report),
+      partitionSection(report),
+      comparison(report),
+      guide(report),
+      targets.map((target) => targetSection(target, report)),
+      markup`<section id="again"><h2>Run it again</h2><pre>${report.command}</pre></section>`,
+    ],
+    footer: `Made by splitbrain ${version}. Works offline.`,
+    style: OWN_STYLE,
+  });
 }
 
 function banner(report: CapReport): Markup {

@@ -10,8 +10,10 @@ import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import type { Reporter, RunRecord } from '../../harness/run/reporter.ts';
 import { decisionsIn } from '../decisions.ts';
+import { jobsIn } from '../jobs.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
+import { blameIn, jobsSection } from './jobs-section.ts';
 import { logsSection, timelineSection } from './live-sections.ts';
 import { hashOf, markup, trusted } from './markup.ts';
 import { PAYLOAD_ID } from './page/data.ts';
@@ -43,6 +45,7 @@ const SECTIONS: readonly (readonly [id: string, title: string])[] = [
   ['tested', 'What was tested'],
   ['claims', 'Claims'],
   ['problems', 'What failed'],
+  ['jobs', 'Jobs'],
   ['checks', 'Checks'],
   ['timeline', 'Timeline'],
   ['charts', 'Latency and throughput'],
@@ -59,7 +62,9 @@ function renderPage(record: RunRecord, code: string): string {
   const policy = `default-src 'none'; script-src ${hashOf(code)}; style-src ${hashOf(STYLE)}`;
   const trace = tracePart(record);
   const decisions = decisionsIn(record.logs);
+  const jobs = jobsIn(record.logs);
   const missing = new Set([
+    ...(jobs.length === 0 ? ['jobs'] : []),
     ...(trace === undefined ? ['messages'] : []),
     ...(decisions === undefined ? ['decisions'] : []),
   ]);
@@ -85,6 +90,7 @@ function renderPage(record: RunRecord, code: string): string {
   <section aria-label="Guide">${guide()}</section>
   <div class="columns">${testedSection(record)}${claimsSection(record)}</div>
   ${problemsSection(record)}
+  ${jobs.length === 0 ? '' : jobsSection(jobs, blameIn(record))}
   ${checksSection(record)}
   ${timelineSection(record)}
   ${decisions === undefined ? '' : decisionsSection(decisions, record)}

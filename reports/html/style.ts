@@ -110,6 +110,22 @@ canvas { display: block; width: 100%; margin: 6px 0; border-radius: 4px; touch-a
     .series-4 rect { fill: var(--muted); }
 .bar:focus { outline: none; } .bar:focus rect { stroke: var(--focus); stroke-width: 3; }
     .beside rect.whole { fill: var(--line); } .beside rect.part { fill: var(--bad); }
+.job { padding: 8px 12px; margin-top: 8px; overflow-wrap: break-word; } .job > summary { color: var(--text); }
+.job[open] > summary { margin-bottom: 10px; } .job .wrong { color: var(--bad); font-weight: 600; }
+.job .number { padding-right: 0; padding-left: 8px; }
+.lanes { display: grid; grid-template-columns: max-content minmax(0, 1fr); margin: 8px 0; font-size: 13px;
+    color: var(--muted); } .lanes > * { border-top: 1px solid var(--line); } .lanes > span { padding-right: 8px; }
+.lanes svg { width: 100%; overflow: visible; }
+.ticks { grid-column: 2; display: flex; justify-content: space-between; }
+.span rect { fill: var(--panel); stroke: var(--panel); rx: 2px; }
+.span text { fill: var(--text); font-size: 11px; text-anchor: middle; dominant-baseline: central; }
+.span.stage rect { fill: var(--line); } .span.committed rect { fill: var(--ok); }
+.span.discarded rect { stroke: var(--fail); } .span.running rect { stroke: var(--ok); stroke-dasharray: 1 2; }
+.span.lost rect { stroke: var(--info); stroke-width: 2; stroke-dasharray: 4 2; }
+.span.output rect { fill: var(--ok); fill-opacity: .3; } .span.failed rect { stroke: var(--bad); stroke-width: 3; }
+.span.twice rect { fill: var(--bad); stroke: var(--focus); stroke-width: 2; }
+.span.committed text, .span.twice text { fill: var(--label); }
+@media (max-width: 1000px) { .span .tight { display: none; } }
 #readout { min-height: 24px; font-size: 14px; color: var(--muted); }
 pre { overflow: auto; background: var(--page); border: 1px solid var(--line); border-radius: 6px;
     padding: 10px 12px; margin: 6px 0; white-space: pre-wrap; overflow-wrap: anywhere; }

@@ -14,6 +14,7 @@ import { html } from '../../reports/html/report.ts';
 import { junit } from '../../reports/junit.ts';
 import { frame, launchBrowser, press, whyNoBrowser } from '../fixtures/browser.ts';
 import { decisionEntries } from '../fixtures/decisions.ts';
+import { jobEvents, oneTask, SECOND_COMMIT } from '../fixtures/job-events.ts';
 import { sampleRecord } from '../fixtures/run-record.ts';
 import { sampleTrace } from '../fixtures/sample-trace.ts';
 
@@ -57,6 +58,19 @@ describe('report page in a browser', function () {
     };
     return { page, finish };
   }
+
+  it('should show both commits of a task within the width of a phone', async () => {
+    const logs = { n1: jobEvents('a', oneTask(...SECOND_COMMIT)) };
+    const { page, finish } = await open({ ...sampleRecord({ valid: true, operations: 100 }), logs });
+    await page.setViewportSize({ width: 390, height: 800 });
+    const bars = await page.locator('#jobs .lanes .twice rect').all();
+    assert.equal(bars.length, 2);
+    for (const bar of bars) {
+      const box = await bar.boundingBox();
+      assert.ok(box !== null && box.width > 10 && box.x + box.width < 390);
+    }
+    await finish();
+  });
 
   it('should open from disk and show the verdict, without a network and without errors', async () => {
     const record = sampleRecord({ valid: false });

@@ -1,0 +1,101 @@
+/**
+ * A job over time: a lane for its stages, and a lane of attempts for each worker. It needs no script. Places are
+ * percentages, so the chart fits any width while its text keeps its size.
+ */
+import { formatDuration } from '../../harness/time.ts';
+import { attemptWords, byName, stageName, taskName } from '../job-words.ts';
+import type { Attempt, Job, Span, Stage, Task } from '../jobs.ts';
+import { cut } from '../terminal.ts';
+import { markup, type Markup } from './markup.ts';
+
+const ROW_PX = 22;
+const BAR_PX = 16;
+/** In percent of the chart's width: the narrowest bar, and a letter of a label on wide screens and on phones. */
+const PERCENT = { barMin: 0.3, letter: 0.8, letterOnPhones: 3 };
+const WORDS_MAX = 300;
+
+const LOOKS = {
+  committed: 'committed',
+  discarded: 'discarded: not needed',
+  lost: 'lost: its worker or its input was gone',
+  'lost output': 'committed, then lost',
+  failed: "failed: the job's function",
+  running: 'still running',
+  twice: 'committed twice',
+};
+
+interface Bar extends Span {
+  /** Classes of the style sheet. */
+  readonly look: keyof typeof LOOKS | 'stage';
+  /** Stands in the bar if it fits. */
+  readonly label: string;
+  readonly words: string;
+}
+
+export function chartLegend(): Markup {
+  const keys = Object.entries(LOOKS).map(
+    ([look, meaning]) => markup`<span class="key"><svg width="26" height="16" aria-hidden="true">
+      <g class="span ${look}"><rect x="2" y="2" width="22" height="12"/></g></svg>${meaning}</span>`,
+  );
+  return markup`<div class="chart-head">${keys}</div>`;
+}
+
+/** Draws these stages and tasks of the job. */
+export function jobChart(job: Job, stages: readonly Stage[], tasks: readonly Task[]): Markup {
+  const stageBars = stages.map((stage): Bar => {
+    const { from, to, number } = stage;
+    return { from, to, look: 'stage', label: String(number), words: stageName(stage) };
+  });
+  const bars = tasks.flatMap((task) => task.attempts.map((attempt) => barOf(job, task, attempt)));
+  const workers = [...Map.groupBy(bars, ({ worker }) => worker)].sort(([left], [right]) =>
+    byName(left, right),
+  );
+  const ticks = [0, 0.5, 1].map(
+    (share) => markup`<span>${formatDuration(share * (job.to - job.from))}</span>`,
+  );
+  return markup`
+    <div class="lanes" role="img" aria-label="Attempts on workers over time; the tables below say the same">
+      ${lane(job, 'stages', stageBars)}${workers.map(([worker, own]) => lane(job, worker, own))}
+      <div class="ticks">${ticks}</div>
+    </div>`;
+}
+
+function barOf(job: Job, task: Task, attempt: Attempt): Bar & Pick<Attempt, 'worker'> {
+  const { worker, from, to, state, hasCommitted } = attempt;
+  const afterCommit = task.committedTwice ? 'twice' : state === 'lost' ? 'lost output' : state;
+  return {
+    worker,
+    from,
+    to: state === 'running' ? job.to : to,
+    look: hasCommitted ? afterCommit : state,
+    label: `${task.stage}.${task.number}`,
+    words: `${taskName(task)}, ${attemptWords(attempt)}`,
+  };
+}
+
+/** Bars that overlap in time go into different rows. */
+function lane(job: Job, name: string, bars: readonly Bar[]): Markup {
+  const rowEnds: number[] = [];
+  const shapes = bars
+    .toSorted((left, right) => left.from - right.from)
+    .map((bar) => {
+      const free = rowEnds.findIndex((end) => end <= bar.from);
+      const row = free === -1 ? rowEnds.length : free;
+      rowEnds[row] = bar.to;
+      return shape(job, bar, row);
+    });
+  return markup`<span>${name}</span><svg height="${rowEnds.length * ROW_PX}">${shapes}</svg>`;
+}
+
+function shape(job: Job, { from, to, look, label, words }: Bar, row: number): Markup {
+  const percentOf = (ms: number): number => (100 * ms) / Math.max(1, job.to - job.from);
+  const width = Math.max(PERCENT.barMin, percentOf(to - from));
+  const left = Math.min(100 - width, percentOf(from - job.from));
+  const middle = (row + 0.5) * ROW_PX;
+  const room = width / label.length;
+  const text = markup`<text class="${room < PERCENT.letterOnPhones ? 'tight' : ''}"
+    x="${(left + width / 2).toFixed(2)}%" y="${middle}">${label}</text>`;
+  return markup`<g class="span ${look}"><title>${cut(words, WORDS_MAX)}, ${formatDuration(to - from)}</title>
+    <rect x="${left.toFixed(2)}%" y="${middle - BAR_PX / 2}" width="${width.toFixed(2)}%" height="${BAR_PX}"/>
+    ${room < PERCENT.letter ? '' : text}</g>`;
+}

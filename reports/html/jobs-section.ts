@@ -1,0 +1,184 @@
+/**
+ * The section "Jobs": stages, tasks and attempts of each job, and which worker committed. Only for runs whose nodes log
+ * their jobs (../jobs.ts). A run has hundreds of jobs, and a job can have thousands of tasks. So the section shows a
+ * bounded number, those with trouble first, and says what it leaves out.
+ */
+import type { RunRecord } from '../../harness/run/reporter.ts';
+import { formatDuration } from '../../harness/time.ts';
+import {
+  attemptWords,
+  commitWords,
+  counterWords,
+  effortWords,
+  jobName,
+  stageName,
+  taskName,
+} from '../job-words.ts';
+import { tasksOf, type Attempt, type Job, type Stage, type Task } from '../jobs.ts';
+import { cut } from '../terminal.ts';
+import { formatCount, plural, problemsOf } from '../words.ts';
+import { chartLegend, jobChart } from './job-chart.ts';
+import { markup, numberCells, tableHead, type Markup } from './markup.ts';
+import { operationsOf } from './places.ts';
+import { plainPage } from './plain-page.ts';
+
+const JOBS_MAX = 20;
+const STAGES_MAX = 50;
+/** The jobs of a page share this number equally. */
+const ATTEMPTS_MAX = 3000;
+const ALERTS_MAX = 5;
+const LETTERS_MAX = { attempt: 300, job: 2000 };
+
+/** The most important kind first. */
+const KINDS = [
+  'named by a problem',
+  'with a task committed twice',
+  'failed',
+  'disturbed',
+  'undisturbed',
+] as const;
+
+const STYLES = { succeeded: 'is-pass', failed: 'is-fail', running: 'is-aside' };
+
+/** The title of the first problem that names a job, by the job's id. */
+type Blame = ReadonlyMap<string, string>;
+
+/** A problem names a job through an operation whose key is the job's id. */
+export function blameIn({ results, history }: RunRecord): Blame {
+  const blame = new Map<string, string>();
+  for (const [place, { problem }] of problemsOf(results).entries())
+    for (const { key } of operationsOf(problem, history))
+      if (typeof key === 'string' && !blame.has(key))
+        blame.set(key, `Problem ${place + 1}: ${problem.title}`);
+  return blame;
+}
+
+/** A complete page for one job, for a file of its own. */
+export function jobPage(job: Job, about: string): string {
+  const banner = markup`
+    <div class="verdict ${STYLES[job.state]}">
+      <span class="word">${stateWord(job)}</span><h1>${jobName(job)}</h1><p>${effortWords(job)}</p>
+    </div>`;
+  const title = `${stateWord(job)}: ${jobName(job)}`;
+  return plainPage({ title, about, banner, main: jobsSection([job], new Map()) });
+}
+
+export function jobsSection(jobs: readonly Job[], blame: Blame): Markup {
+  const byKind = Map.groupBy(jobs, (job) => kindOf(job, blame));
+  const ordered = KINDS.flatMap((kind) => byKind.get(kind) ?? []);
+  const [shown, rest] = [ordered.slice(0, JOBS_MAX), ordered.slice(JOBS_MAX)];
+  const tally = (own: readonly Job[]): string => {
+    const kinds = [...Map.groupBy(own, (job) => kindOf(job, blame))];
+    const counts = kinds.map(([kind, { length }]) => `${formatCount(length)} ${kind}`);
+    return `${plural(own.length, 'job')}: ${counts.join(', ')}`;
+  };
+  const attemptsMax = Math.floor(ATTEMPTS_MAX / shown.length);
+  const omitted =
+    rest.length === 0 ? '' : `The page leaves out ${tally(rest)}. The master's log has them all.`;
+  return markup`
+    <section id="jobs" aria-labelledby="jobs-title">
+      <h2 id="jobs-title">Jobs</h2>
+      <p class="hint">A job runs in stages, and a stage has a task for each part of its data: 0.7 is task 7 of stage 0.
+        A task gets another attempt if one fails, is lost or is slow. Only one attempt may commit its output, unless
+        that output is lost. Times count from the job's first event, by the master's clock.</p>
+      ${jobs.length > 1 ? markup`<p>${tally(ordered)}. ${omitted}</p>` : ''}
+      ${chartLegend()}
+      ${shown.map((job, place) => jobCard(job, blame.get(job.id), { isOpen: place === 0, attemptsMax }))}
+    </section>`;
+}
+
+function kindOf(job: Job, blame: Blame): (typeof KINDS)[number] {
+  const tasks = tasksOf(job);
+  if (blame.has(job.id)) return 'named by a problem';
+  if (tasks.some(({ committedTwice }) => committedTwice)) return 'with a task committed twice';
+  if (job.state === 'failed') return 'failed';
+  return job.restarts > 0 || tasks.some(isDisturbed) ? 'disturbed' : 'undisturbed';
+}
+
+function isDisturbed({ attempts }: Task): boolean {
+  return attempts.length > 1 || attempts.some(({ state }) => state === 'lost' || state === 'failed');
+}
+
+function stateWord({ state }: Job): string {
+  return state === 'running' ? 'UNFINISHED' : state.toUpperCase();
+}
+
+function jobCard(
+  job: Job,
+  problem: string | undefined,
+  { isOpen, attemptsMax }: { readonly isOpen: boolean; readonly attemptsMax: number },
+): Markup {
+  const twice = tasksOf(job).filter(({ committedTwice }) => committedTwice);
+  const marks = [
+    problem ?? [],
+    twice.length > 0 ? `${plural(twice.length, 'task')} committed twice` : [],
+  ].flat();
+  const alerts = twice.slice(0, ALERTS_MAX).map((task) => {
+    const commits = task.attempts.filter(({ hasCommitted }) => hasCommitted).map(attemptWords);
+    return markup`<p class="alert"><strong>Committed twice: ${taskName(task)}</strong>,
+      ${cut(commits.join('; '), LETTERS_MAX.attempt)}.</p>`;
+  });
+  return markup`
+    <details class="problem job ${marks.length > 0 ? 'is-fail' : STYLES[job.state]}" ${isOpen ? 'open' : ''}>
+      <summary><span class="badge ${STYLES[job.state]}">${stateWord(job)}</span> <strong>${jobName(job)}</strong>
+        <strong class="wrong">${marks.join('; ')}</strong> <span class="hint">${effortWords(job)}</span></summary>
+      ${alerts}
+      ${job.error === undefined ? '' : markup`<pre>${cut(job.error, LETTERS_MAX.job)}</pre>`}
+      ${job.stages.size === 0 ? markup`<p>No stage began.</p>` : course(job, attemptsMax)}
+    </details>`;
+}
+
+function course(job: Job, attemptsMax: number): Markup {
+  const stages = [...job.stages.values()].slice(0, STAGES_MAX);
+  const all = tasksOf(job);
+  const tasks = firstTasks(all, attemptsMax);
+  const attemptsIn = (own: readonly Task[]): number =>
+    own.reduce((sum, { attempts }) => sum + attempts.length, 0);
+  const omitted = Object.entries({
+    stage: job.stages.size - stages.length,
+    attempt: attemptsIn(all) - attemptsIn(tasks),
+  }).flatMap(([noun, count]) => (count > 0 ? [plural(count, noun)] : []));
+  return markup`
+    ${jobChart(job, stages, tasks)}
+    ${omitted.length === 0 ? '' : markup`<p>The chart and the tables leave out ${omitted.join(' and ')}.</p>`}
+    <div class="scroll"><table>
+      ${tableHead('Stage', 'Tasks', '#Took')}<tbody>${stages.map(stageRow)}</tbody>
+    </table></div>
+    <p class="hint">${cut(counterWords(job), LETTERS_MAX.job)}</p>
+    <details><summary>Tasks and their attempts, disturbed ones first</summary><div class="scroll"><table>
+      ${tableHead('Task', 'Attempt', '#Began', '#Took')}
+      <tbody>${tasks.map((task) => task.attempts.map((attempt) => attemptRow(job, task, attempt)))}</tbody>
+    </table></div></details>`;
+}
+
+/** The tasks with trouble first, up to this number of attempts. */
+function firstTasks(tasks: readonly Task[], attemptsMax: number): Task[] {
+  const rank = (task: Task): number => (task.committedTwice ? 0 : isDisturbed(task) ? 1 : 2);
+  let room = attemptsMax;
+  return tasks
+    .toSorted(
+      (left, right) => rank(left) - rank(right) || left.stage - right.stage || left.number - right.number,
+    )
+    .flatMap((task) => {
+      const attempts = task.attempts.slice(0, room);
+      room -= attempts.length;
+      return attempts.length === 0 ? [] : [{ ...task, attempts }];
+    });
+}
+
+function stageRow(stage: Stage): Markup {
+  const { plan, attempts, from, to } = stage;
+  const notes = [
+    plan === undefined || plan.parents.length === 0 ? [] : `after ${plan.parents.join(' and ')}`,
+    attempts === 1 ? [] : plural(attempts, 'stage attempt'),
+  ].flat();
+  return markup`<tr><td>${stageName(stage)} <span class="hint">${notes.join(', ')}</span></td>
+    <td>${commitWords(stage)}</td>${numberCells(formatDuration(to - from))}</tr>`;
+}
+
+function attemptRow(job: Job, task: Task, attempt: Attempt): Markup {
+  const { from, to, state, hasCommitted } = attempt;
+  return markup`<tr class="${task.committedTwice && hasCommitted ? 'wrong' : ''}">
+    <th scope="row">${task.stage}.${task.number}</th><td>${cut(attemptWords(attempt), LETTERS_MAX.attempt)}</td>
+    ${numberCells(formatDuration(from - job.from), state === 'running' ? '' : formatDuration(to - from))}</tr>`;
+}

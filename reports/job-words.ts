@@ -1,0 +1,112 @@
+/**
+ * The wording of batch jobs (jobs.ts) that the page and the terminal share, and the terminal's lines. A job can have
+ * thousands of attempts, so the terminal keeps a line only for stages and for attempts that did not go as planned.
+ */
+import { formatDuration } from '../harness/time.ts';
+import { tasksOf, type Attempt, type Job, type JobChange, type Stage, type Task } from './jobs.ts';
+import { formatCount, plural } from './words.ts';
+
+/** Orders n2 before n10. */
+export function byName(left: string, right: string): number {
+  return left.localeCompare(right, 'en', { numeric: true });
+}
+
+/** `word-count j-17`. */
+export function jobName({ id, name }: Job): string {
+  return name === undefined ? `job ${id}` : `${name} ${id}`;
+}
+
+/** `stage 0 (map)`. */
+export function stageName({ number, plan }: Stage): string {
+  return plan === undefined ? `stage ${number}` : `stage ${number} (${plan.name})`;
+}
+
+/** `task 0.7` is task 7 of stage 0. */
+export function taskName({ stage, number }: Task): string {
+  return `task ${stage}.${number}`;
+}
+
+/** `backup attempt 2 on n3: committed, then lost (n3 is gone)`. */
+export function attemptWords(attempt: Attempt): string {
+  const { isBackup, number, stageAttempt, worker, state, hasCommitted, why } = attempt;
+  const round = stageAttempt > 1 ? ` of stage attempt ${stageAttempt}` : '';
+  const outcome = hasCommitted && state !== 'committed' ? `committed, then ${state}` : state;
+  const reason = why === undefined ? '' : ` (${why})`;
+  return `${isBackup ? 'backup ' : ''}attempt ${number}${round} on ${worker}: ${outcome}${reason}`;
+}
+
+/** `7 of 12 tasks committed: 4 by n2, 3 by n3`. */
+export function commitWords({ plan, winners }: Stage): string {
+  const tasks =
+    plan === undefined
+      ? plural(winners.size, 'task')
+      : `${formatCount(winners.size)} of ${plural(plan.tasks, 'task')}`;
+  const shares = [...Map.groupBy(winners.values(), ({ worker }) => worker)]
+    .sort(([left], [right]) => byName(left, right))
+    .map(([worker, own]) => `${formatCount(own.length)} by ${worker}`);
+  return `${tasks} committed${shares.length === 0 ? '' : `: ${shares.join(', ')}`}`;
+}
+
+/** `3.2 s, 2 stages, 16 tasks, 19 attempts (1 discarded, 2 lost)`. */
+export function effortWords(job: Job): string {
+  const tasks = tasksOf(job);
+  const attempts = tasks.flatMap((task) => task.attempts);
+  const others = [...Map.groupBy(attempts, ({ state }) => state)]
+    .filter(([state]) => state !== 'committed')
+    .map(([state, own]) => `${formatCount(own.length)} ${state}`);
+  return [
+    formatDuration(job.to - job.from),
+    plural(job.stages.size, 'stage'),
+    plural(tasks.length, 'task'),
+    plural(attempts.length, 'attempt') + (others.length === 0 ? '' : ` (${others.join(', ')})`),
+    ...(job.restarts === 0 ? [] : [`${plural(job.restarts, 'restart')} of the master`]),
+  ].join(', ');
+}
+
+/** `Counters: lines 120, words 1403`; empty if the job has none. */
+export function counterWords({ counters }: Job): string {
+  const all = Object.entries(counters).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
+  return all.length === 0 ? '' : `Counters: ${all.join(', ')}`;
+}
+
+/** The lines that a terminal keeps of this change. Most attempts have none. */
+export function newsOf(change: JobChange): string[] {
+  if (change.kind === 'job') return jobNews(change.job);
+  const { stage } = change;
+  if (change.kind === 'stage')
+    return [`${stageName(stage)} begins${stage.tasks.size > 0 ? ` again, with ${commitWords(stage)}` : ''}`];
+  const { task, attempt } = change;
+  const commits = attempt.state === 'committed';
+  const isRoutine = task.attempts.length === 1 && (commits || attempt.state === 'running');
+  return [
+    ...(isRoutine ? [] : [`${taskName(task)}, ${attemptWords(attempt)}`]),
+    ...(commits && task.committedTwice ? [`${taskName(task)} is COMMITTED TWICE`] : []),
+    ...(commits && stage.winners.size === stage.plan?.tasks
+      ? [`${stageName(stage)}: ${commitWords(stage)}`]
+      : []),
+  ];
+}
+
+function jobNews(job: Job): string[] {
+  if (job.state === 'running')
+    return [job.restarts === 0 ? 'running' : 'running again: the master restarted'];
+  return [`${job.state} after ${effortWords(job)}`, counterWords(job)].filter((line) => line !== '');
+}
+
+/** The live line of a running job: its stages that have attempts running. */
+export function progressLine({ stages }: Job): string {
+  const parts = [...stages.values()].flatMap((stage) => {
+    const attempts = [...stage.tasks.values()].flatMap((task) => task.attempts);
+    const running = attempts.filter(({ state }) => state === 'running').length;
+    return running === 0 ? [] : [`${stageName(stage)}: ${running} running, ${commitWords(stage)}`];
+  });
+  return parts.length === 0 ? 'no task is running' : parts.join('; ');
+}
+
+/** Escapes control characters. A job's error quotes its input, which must not steer the terminal. */
+export function printable(text: string): string {
+  return text.replaceAll(
+    /\p{Cc}/gu,
+    (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`,
+  );
+}
