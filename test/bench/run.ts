@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { plainPage } from '../../reports/html/plain-page.ts';
 import { aim } from './aim.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';
 import { exploration } from './exploration.ts';
@@ -16,7 +17,6 @@ import { linearizable } from './linearizable.ts';
 import { links } from './links.ts';
 import { logWrites } from './log-writes.ts';
 import { moves } from './moves.ts';
-import { picturePage } from './picture-page.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
 import { simulator } from './simulator.ts';
@@ -83,7 +83,8 @@ for (const benchmark of benchmarks.filter(isChosen)) {
   results[benchmark.name] = measurements;
 }
 if (values.html !== undefined) {
-  const pictures = benchmarks.filter(isChosen).map((each) => each.draw?.(results[each.name]));
-  writeFileSync(values.html, picturePage(pictures.filter((picture) => picture !== undefined)));
+  const pictures = benchmarks.filter(isChosen).flatMap((each) => each.draw?.(results[each.name]) ?? []);
+  const main = pictures.length === 0 ? 'None of these benchmarks has a picture.' : pictures;
+  writeFileSync(values.html, plainPage({ title: 'splitbrain benchmarks', about: 'benchmarks', main }));
 }
 if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`);
