@@ -26,7 +26,6 @@ import {
   CLOCK_PATH,
   CONFIG_PATH,
   DATA_DIRECTORY,
-  MEMORY_MIB,
   PEER_PORT,
   PROGRAM_PATH,
   START_PATH,
@@ -38,6 +37,7 @@ import { NodeNetwork } from './node-network.ts';
 import { DockerNode } from './node.ts';
 import { findPublishedPorts, type PublishedPorts } from './reach.ts';
 import { removeRun } from './reap.ts';
+import { memoryMiBOf } from './settings.ts';
 import { startScript } from './start.ts';
 import { volumeOf } from './volumes.ts';
 
@@ -55,6 +55,7 @@ export class DockerCluster extends RealCluster implements Cluster {
   readonly #runId: string;
   readonly #options: DockerClusterOptions;
   readonly #engine: DockerEngine;
+  readonly #memoryMiB = memoryMiBOf(this.plan.settings);
   readonly #stopping = new AbortController();
   readonly #members = new Map<NodeId, DockerNode>();
   #image: string | undefined;
@@ -91,7 +92,7 @@ export class DockerCluster extends RealCluster implements Cluster {
   readonly memory = {
     exhaust: async (node: NodeId) => {
       // So much more than the container's limit that the kernel always ends the node.
-      await this.troubles.memory.exhaust(node, 2 * MEMORY_MIB);
+      await this.troubles.memory.exhaust(node, 2 * this.#memoryMiB);
       if (await this.#member(node).ranOutOfMemory()) return;
       throw new HarnessError(`Node ${node} died, but not because it had used up its memory: see its log.`);
     },
@@ -221,6 +222,7 @@ export class DockerCluster extends RealCluster implements Cluster {
         ip,
         labels: labelsFor(this.#runId, id),
         volume: volumeOf(this.#runId, id),
+        memoryMiB: this.#memoryMiB,
         files: (life) => this.#filesOf(id, life, ips),
         network: new NodeNetwork({
           id,

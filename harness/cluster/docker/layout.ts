@@ -1,4 +1,4 @@
-/** Paths, ports and limits inside a node's container. */
+/** Paths, ports and capabilities inside a node's container. */
 
 /** The container's command: applies the network rules, then starts the program. */
 export const START_PATH = '/splitbrain/start';
@@ -29,9 +29,6 @@ export const PROGRAM_PATH = '/splitbrain/node.mjs';
 export const TROUBLE_PATH = '/splitbrain/trouble.json';
 /** The offset of the node's wall clock, for libfaketime. */
 export const CLOCK_PATH = '/splitbrain/clock';
-
-/** Memory limit of a node: enough for any target, and quickly used up by the fault family `memory`. */
-export const MEMORY_MIB = 512;
 
 /** Needed to set packet filters, and to send the packets that end connections. */
 export const CAPABILITIES = ['NET_ADMIN', 'NET_RAW'];

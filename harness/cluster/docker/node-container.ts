@@ -10,7 +10,7 @@
 import { GenericContainer, type WaitStrategy } from 'testcontainers';
 import { DockerContainerClient } from 'testcontainers/build/container-runtime/clients/container/docker-container-client.js';
 import type { DockerEngine } from './engine.ts';
-import { CAPABILITIES, CLIENT_PORT, DATA_DIRECTORY, MEMORY_MIB, START_PATH } from './layout.ts';
+import { CAPABILITIES, CLIENT_PORT, DATA_DIRECTORY, START_PATH } from './layout.ts';
 import { volumeMount, type Volume } from './volumes.ts';
 
 const START_TIMEOUT_MS = 60_000;
@@ -26,6 +26,7 @@ export interface NodeContainerOptions {
   readonly published: { readonly ip: string; readonly port: number };
   /** The node's disk. */
   readonly volume: Volume;
+  readonly memoryMiB: number;
   /** Files that exist from the container's first moment: text by absolute path. */
   readonly files: ReadonlyMap<string, string>;
   /** Called with the container's id once it is made, before it starts. */
@@ -64,7 +65,7 @@ export class NodeContainer extends GenericContainer {
       [`${CLIENT_PORT}/tcp`]: [{ HostIp: options.published.ip, HostPort: String(options.published.port) }],
     };
     this.hostConfig.Mounts = [volumeMount(options.volume, DATA_DIRECTORY)];
-    this.hostConfig.Memory = MEMORY_MIB * 2 ** 20;
+    this.hostConfig.Memory = options.memoryMiB * 2 ** 20;
     // The limit is the same with swap as without: a node that uses up its memory must die, not become slow.
     this.hostConfig.MemorySwap = this.hostConfig.Memory;
   }

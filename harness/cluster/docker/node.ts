@@ -50,6 +50,7 @@ export interface DockerNodeOptions {
   readonly labels: Record<string, string>;
   /** The node's disk. */
   readonly volume: Volume;
+  readonly memoryMiB: number;
   /** Other files for the node's nth life, from 1: text by absolute path. */
   readonly files: (life: number) => ReadonlyMap<string, string>;
   readonly network: NodeNetwork;

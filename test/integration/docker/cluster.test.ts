@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findEngine } from '../../../harness/cluster/docker/engine.ts';
 import { requireDocker } from './engine.ts';
-import { notebooks, remainsOf, type Fixture } from './fixture.ts';
+import { fixtureOf, notebooks, remainsOf, type Fixture } from './fixture.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const CALL_TIMEOUT_MS = 10_000;
@@ -12,7 +12,7 @@ const CALL_TIMEOUT_MS = 10_000;
 describe('docker cluster', () => {
   let fixture: Fixture;
 
-  before(() => (fixture = notebooks(NODES)));
+  before(() => (fixture = fixtureOf({ nodes: NODES, settings: { memoryMiB: 256 } })));
   before(requireDocker);
   before(() => fixture.cluster.start());
   after(() => fixture[Symbol.asyncDispose]());
@@ -28,6 +28,12 @@ describe('docker cluster', () => {
       assert.deepEqual(await read(node), { kind: 'answer', body: { durable: null, volatile: null } });
     }
     assert.equal(new Set(NODES.map((node) => cluster.endpoint(node))).size, NODES.length);
+  });
+
+  it('should limit the memory of a node as the settings say', async () => {
+    const name = `splitbrain-${fixture.plan.runId}-n1`;
+    const { HostConfig } = await findEngine().ask('inspect', (docker) => docker.getContainer(name).inspect());
+    assert.equal(HostConfig.Memory, 256 * 2 ** 20);
   });
 
   it('should keep its port and synced data after a kill and a restart, and lose its memory', async () => {
