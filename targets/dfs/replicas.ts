@@ -102,6 +102,8 @@ export class Replicas {
       if (replica.version !== version || (this.#tombstones.get(id) ?? 0) > version) return null;
       const bytes = await this.#checked(replica, { offset: 0, length: lease ? replica.length : length });
       if (bytes === null) return null;
+      // A file that was appended to keeps its descriptor until it is replaced.
+      if (lease !== undefined) await this.#context.disk.replace(fileOf(id), bytes);
       await this.#log(extended(empty(id, version + 1), bytes));
       return bytes.length;
     });

@@ -1,0 +1,42 @@
+/** The distributed file system as a target, with its broken variants. */
+import { progress } from '../../checkers/index.ts';
+import { moduleBeside } from '../../harness/module-url.ts';
+import { defineTarget } from '../../harness/run/target.ts';
+import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { records } from '../workloads/records.ts';
+import { client } from './client.ts';
+
+const variant = variantsBeside(import.meta.url);
+
+export default defineTarget({
+  name: 'dfs',
+  summary: 'A file system like GFS: a master, chunk servers with checksums and replicas, and record append.',
+  nodeModule: moduleBeside(import.meta.url, './node'),
+  nodes: 5,
+  nodesMin: 2,
+  // The master is needed for every operation.
+  mayMiss: () => 0,
+  // Appends fill several chunks even in a short test. Whole files keep their large chunks.
+  options: { fullBytes: 1024 },
+  client,
+  workloads: [records],
+  checkers: [progress],
+  claims: [
+    safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
+    safe('corruption is never returned', 'record-integrity'),
+    noNodeFails,
+    progressOf('cluster'),
+  ],
+  variants: {
+    'unchecked-chunk': variant(
+      'unchecked-chunk',
+      'A chunk server serves a chunk without checking it.',
+      'record-integrity',
+    ),
+    'forgotten-lease': variant(
+      'forgotten-lease',
+      'The master forgets its leases in a restart.',
+      'record-append',
+    ),
+  },
+});

@@ -1,0 +1,41 @@
+/**
+ * Files to which several clients append records at once. A record is a line that names its file and its number, so a
+ * checker can tell where each byte of a read came from. The lengths differ, so that a wrong offset tears a record.
+ */
+import { recordAppend, recordIntegrity } from '../../checkers/records.ts';
+import { fromFunction } from '../../harness/generator/index.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
+
+const APPEND_SHARE = 0.8;
+const FILLING_MAX = 120;
+/** Few, because each read puts the whole file into the history. */
+const OPERATIONS_PER_KEY = 60;
+
+function append(file: number | string, index: number, filling = 0): { f: string; value: string } {
+  return { f: 'append', value: `${file}:${index}${'.'.repeat(filling)}\n` };
+}
+
+export const records: Workload = {
+  name: 'records',
+  summary: 'append records to files and read the files; no record is lost, moved, torn or corrupted',
+  operations: {
+    append: '{ key, value } appends a line of ASCII text at least once, and returns { record, offset }',
+    read: '{ key } returns the text of the file, which is empty at first',
+  },
+  generator: ({ concurrency }) =>
+    onManyKeys(
+      concurrency,
+      (file) => ({
+        updates: fromFunction((index, { random }) =>
+          random.chance(APPEND_SHARE)
+            ? append(file, index, random.int(FILLING_MAX))
+            : { f: 'read', value: null },
+        ),
+      }),
+      { operations: OPERATIONS_PER_KEY },
+    ),
+  progressGenerator: () => updateAndRead(fromFunction((index) => append('progress', index))),
+  finalGenerator: ({ keys }) => readEveryKey(keys),
+  checkers: [recordAppend, recordIntegrity],
+};
