@@ -21,7 +21,12 @@ export type {
 export type { History, Operation } from './history/operation.ts';
 export type { Json, JsonObject } from './json.ts';
 export type {
+  ByteRange,
+  FunctionData,
+  FunctionOutcome,
+  FunctionScope,
   NodeContext,
+  NodeFunction,
   NodeId,
   NodeProgram,
   NodeStatus,

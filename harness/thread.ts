@@ -1,5 +1,5 @@
 /**
- * Worker threads: the one way in which checks run apart from the harness. A thread runs a module, takes messages and
+ * Worker threads: the one way in which code runs apart from an event loop. A thread runs a module, takes messages and
  * sends messages, and can be ended from outside whatever it is doing: only so does a deadline hold for code that never
  * returns. A thread that ends by itself is reported once, whether it threw, ran out of memory or called `process.exit`.
  */
@@ -13,6 +13,8 @@ export interface ThreadOptions<Answer> {
   readonly data: unknown;
   /** Largest heap of the thread in MiB. A thread that exceeds it ends; the process goes on. */
   readonly heapMib?: number;
+  /** Size of the heap for new objects in MiB, in addition to `heapMib`. */
+  readonly youngMib?: number;
   /** Whether the thread gets a standard input of its own, written through `Thread.stdin`. */
   readonly stdin?: boolean;
   readonly onMessage: (message: Answer) => void;
@@ -22,7 +24,8 @@ export interface ThreadOptions<Answer> {
 
 /** A running thread, seen from the thread that started it. */
 export interface Thread<Question> {
-  post(message: Question): void;
+  /** The buffers in `moved` are not copied: they belong to the receiver from now on. */
+  post(message: Question, moved?: readonly ArrayBuffer[]): void;
   /** Ends the thread, whatever it is doing. No callback is called afterwards. */
   end(): Promise<void>;
   /** Lets the process exit while the thread still runs. */
@@ -33,12 +36,12 @@ export interface Thread<Question> {
 /** Starts a thread that runs this module, given by its URL. */
 export function startThread<Question, Answer>(
   module: string,
-  { data, heapMib, stdin = false, onMessage, onEnded }: ThreadOptions<Answer>,
+  { data, heapMib, youngMib, stdin = false, onMessage, onEnded }: ThreadOptions<Answer>,
 ): Thread<Question> {
   const worker = new Worker(new URL(module), {
     workerData: data,
     stdin,
-    ...(heapMib === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: heapMib } }),
+    resourceLimits: { maxOldGenerationSizeMb: heapMib, maxYoungGenerationSizeMb: youngMib },
   });
   let over = false;
   const ended = (why: string): void => {
@@ -51,7 +54,7 @@ export function startThread<Question, Answer>(
   worker.on('error', (error) => ended(messageOf(error)));
   worker.on('exit', (code) => ended(`its thread exited with code ${code}`));
   return {
-    post: (message) => worker.postMessage(message),
+    post: (message, moved) => worker.postMessage(message, moved),
     async end() {
       over = true;
       await worker.terminate();
@@ -64,7 +67,7 @@ export function startThread<Question, Answer>(
 /** The other end of a thread, for the module that runs in it. */
 export interface InsideThread<Data, Question, Answer> {
   readonly data: Data;
-  readonly post: (message: Answer) => void;
+  readonly post: (message: Answer, moved?: readonly ArrayBuffer[]) => void;
   /** Calls this for each message from now on, and keeps the thread alive until it is ended. */
   readonly listen: (take: (message: Question) => void) => void;
 }
@@ -75,7 +78,7 @@ export function insideThread<Data, Question = never, Answer = never>(): InsideTh
   const port = parentPort;
   return {
     data: workerData as Data,
-    post: (message) => port.postMessage(message),
+    post: (message, moved) => port.postMessage(message, moved),
     listen: (take) => void port.on('message', take),
   };
 }

@@ -3,10 +3,9 @@
  * and gets a context of its own: only it reads its messages and its files, and its log entries name it. The node then
  * decides which requests of clients go to which service.
  */
-import { isJsonObject, type Json } from '../harness/json.ts';
-import type { NodeContext, NodeId, RequestHandler } from '../harness/node/program.ts';
+import { isJsonObject } from '../harness/json.ts';
+import type { MessageHandler, NodeContext, RequestHandler } from '../harness/node/program.ts';
 
-type MessageHandler = (from: NodeId, message: Json) => void;
 type RequestHandlers = Readonly<Record<string, RequestHandler>>;
 
 export class Services {
@@ -16,9 +15,9 @@ export class Services {
 
   constructor(context: NodeContext) {
     this.#context = context;
-    context.network.receive((from, message) => {
+    context.network.receive((from, message, bytes) => {
       if (!isJsonObject(message) || typeof message.service !== 'string') return;
-      this.#receivers.get(message.service)?.(from, message.body ?? null);
+      this.#receivers.get(message.service)?.(from, message.body ?? null, bytes);
     });
   }
 
@@ -29,11 +28,11 @@ export class Services {
     return {
       ...this.#context,
       network: {
-        send: (to, body) => network.send(to, { service, body }),
+        send: (to, body, bytes) => network.send(to, { service, body }, bytes),
         receive: (handler) => void this.#receivers.set(service, handler),
       },
       disk: {
-        read: (name) => disk.read(file(name)),
+        read: (name, range) => disk.read(file(name), range),
         append: (name, bytes) => disk.append(file(name), bytes),
         sync: (name) => disk.sync(file(name)),
         replace: (name, bytes) => disk.replace(file(name), bytes),

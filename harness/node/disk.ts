@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import type { Random } from '../random.ts';
 import type { DiskGate } from './disk-gate.ts';
 import { DurableFile } from './durable-file.ts';
-import type { NodeDisk } from './program.ts';
+import type { ByteRange, NodeDisk } from './program.ts';
 
 /** Valid file names: no folders, no hidden files. */
 const NAME = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$/;
@@ -14,6 +14,13 @@ const NAME = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$/;
 export function requireFlatName(name: string): void {
   if (NAME.test(name)) return;
   throw new Error(`file name '${name}': expected letters, digits and ._- without folders`);
+}
+
+/** Throws a RangeError if a range is given that no file has. */
+export function requireRange(range: ByteRange | undefined): void {
+  if (range === undefined || [range.offset, range.length].every((n) => Number.isSafeInteger(n) && n >= 0))
+    return;
+  throw new RangeError(`range of ${range.length} bytes at ${range.offset}: expected whole numbers from 0`);
 }
 
 /** A disk with the means to end its use. */
@@ -43,11 +50,19 @@ export async function openDisk(directory: string, gate: DiskGate): Promise<OpenD
     return made;
   };
   return {
-    read: async (name) => file(name).read(),
+    read: async (name, range) => {
+      requireRange(range);
+      return file(name).read(range);
+    },
     append: (name, bytes) => file(name).append(bytes),
     sync: async (name) => file(name).sync(),
     replace: async (name, bytes) => file(name).replace(bytes),
-    remove: async (name) => file(name).remove(),
+    remove: async (name) => {
+      const removed = file(name);
+      await removed.remove();
+      // Programs with many short-lived files would otherwise fill the map.
+      if (removed.isUnused && files.get(name) === removed) files.delete(name);
+    },
     cutPower: async (random) => {
       gate.cut();
       // Operations that passed the gate before the cut have started after this.

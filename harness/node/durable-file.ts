@@ -7,10 +7,11 @@
  * (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
  */
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, statSync, writeSync } from 'node:fs';
-import { open, readFile, rename, unlink, type FileHandle } from 'node:fs/promises';
+import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Random } from '../random.ts';
 import type { DiskGate } from './disk-gate.ts';
+import type { ByteRange } from './program.ts';
 
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
@@ -52,14 +53,22 @@ export class DurableFile {
     this.#temporaryPath = join(directory, `.${name}.new`);
   }
 
+  /** Whether this object holds nothing that a new one would lack. */
+  get isUnused(): boolean {
+    const isClean = this.#batch.pieces.length === 0 && this.#failure === undefined;
+    return isClean && this.#pending === 0 && this.#handle === undefined;
+  }
+
   /** The synced and the unsynced content, or undefined if there is no file. */
-  read(): Promise<Uint8Array | undefined> {
+  read({ offset, length }: ByteRange = { offset: 0, length: Infinity }): Promise<Uint8Array | undefined> {
     return this.#inTurn(async () => {
       await this.#gate.enter('read', this.#path);
-      const synced = await unlessAbsent(readFile(this.#path));
+      const synced = await unlessAbsent(readRange(this.#path, { offset, length }));
       const { pieces } = this.#batch;
-      if (synced === undefined && pieces.length === 0) return undefined;
-      return Buffer.concat([synced ?? new Uint8Array(), ...pieces]);
+      if (pieces.length === 0) return synced?.bytes;
+      const { size = 0, bytes = new Uint8Array() } = synced ?? {};
+      const from = Math.max(0, offset - size);
+      return Buffer.concat([bytes, Buffer.concat(pieces).subarray(from, from + length - bytes.length)]);
     });
   }
 
@@ -194,14 +203,25 @@ export class DurableFile {
   }
 }
 
-async function withFile(
-  path: string,
-  flags: string,
-  use: (file: FileHandle) => Promise<void>,
-): Promise<void> {
+/** The bytes that the file has in this range, and the size of the whole file. */
+function readRange(path: string, { offset, length }: ByteRange): Promise<{ size: number; bytes: Buffer }> {
+  return withFile(path, 'r', async (file) => {
+    const { size } = await file.stat();
+    const bytes = Buffer.alloc(Math.max(0, Math.min(length, size - offset)));
+    let filled = 0;
+    while (filled < bytes.length) {
+      const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, offset + filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
+    }
+    return { size, bytes: bytes.subarray(0, filled) };
+  });
+}
+
+async function withFile<T>(path: string, flags: string, use: (file: FileHandle) => Promise<T>): Promise<T> {
   const file = await open(path, flags);
   try {
-    await use(file);
+    return await use(file);
   } finally {
     await file.close();
   }

@@ -9,6 +9,7 @@
  *     4 bytes   CRC-32 of what follows
  *     1 byte    kind
  *     n bytes   JSON, UTF-8
+ *     m bytes   only with a binary part: a zero, which JSON text never has, and the part
  */
 import { crc32 } from 'node:zlib';
 import type { Json } from '../json.ts';
@@ -29,6 +30,7 @@ export const FRAME = {
 export interface Frame {
   readonly kind: number;
   readonly body: Json;
+  readonly bytes?: Uint8Array;
 }
 
 /** Maximum length of a frame, in bytes after the length field. The largest messages are Raft snapshots. */
@@ -47,18 +49,25 @@ export class DamagedFrame extends Error {
 }
 
 /** Encodes a frame. Throws a RangeError if it is longer than `FRAME_BYTES_MAX`. */
-export function encodeFrame(kind: number, body: Json): Buffer {
+export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffer {
   const text = JSON.stringify(body);
-  const end = AT.body + Buffer.byteLength(text);
+  const textEnd = AT.body + Buffer.byteLength(text);
+  const end = bytes === undefined ? textEnd : textEnd + 1 + bytes.length;
   const length = end - AT.checksum;
-  if (length > FRAME_BYTES_MAX)
-    throw new RangeError(`a message of ${length} bytes exceeds ${FRAME_BYTES_MAX}`);
+  requireFitting(length);
   const frame = Buffer.allocUnsafe(end);
   frame.writeUInt32BE(length, 0);
   frame.writeUInt8(kind, AT.kind);
   frame.write(text, AT.body, 'utf8');
+  if (bytes !== undefined) frame.set(bytes, frame.writeUInt8(0, textEnd));
   frame.writeUInt32BE(crc32(frame.subarray(AT.kind)), AT.checksum);
   return frame;
+}
+
+/** Throws a RangeError if no frame can be this long. */
+export function requireFitting(length: number): void {
+  if (length > FRAME_BYTES_MAX)
+    throw new RangeError(`a message of ${length} bytes exceeds ${FRAME_BYTES_MAX}`);
 }
 
 /** The kind of a complete frame. */
@@ -74,7 +83,13 @@ export function decodeFrame(frame: Buffer): Frame {
   const checked = frame.subarray(AT.kind);
   if (crc32(checked) !== frame.readUInt32BE(AT.checksum))
     throw new DamagedFrame(`a frame of ${frame.length} bytes is not what was sent: its checksum is wrong`);
-  return { kind: kindOf(frame), body: JSON.parse(frame.toString('utf8', AT.body)) as Json };
+  const kind = kindOf(frame);
+  const zero = frame.indexOf(0, AT.body);
+  const body = JSON.parse(frame.toString('utf8', AT.body, zero < 0 ? frame.length : zero)) as Json;
+  if (zero < 0) return { kind, body };
+  // Not a Buffer, whose `slice` would behave differently from the one that simulated nodes get.
+  const { buffer, byteOffset, length } = frame.subarray(zero + 1);
+  return { kind, body, bytes: new Uint8Array(buffer, byteOffset, length) };
 }
 
 /**

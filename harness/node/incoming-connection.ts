@@ -29,7 +29,7 @@ export interface IncomingEvents {
   opened(from: NodeId): void;
   /** A connection that had opened has ended. */
   ended(from: NodeId): void;
-  message(from: NodeId, message: Json): void;
+  message(from: NodeId, message: Json, bytes?: Uint8Array): void;
   probe(from: NodeId, nonce: string): void;
   /** The connection was malformed or had a damaged frame, and is now closed. */
   refused(from: NodeId | undefined, reason: string, damaged: boolean): void;
@@ -51,7 +51,7 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
   };
 
   /** Handles a frame. Returns an error if the frame is not allowed here. */
-  const take = ({ kind, body }: Frame): Error | undefined => {
+  const take = ({ kind, body, bytes }: Frame): Error | undefined => {
     const fields = isJsonObject(body) ? body : {};
     if (from === undefined) {
       if (kind !== FRAME.hello) return new Error(`expected a hello first, found a frame of kind ${kind}`);
@@ -60,7 +60,7 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
       from = fields['from'];
       events.opened(from);
     } else if (kind === FRAME.message) {
-      events.message(from, body);
+      events.message(from, body, bytes);
     } else if (kind === FRAME.probe && typeof fields['nonce'] === 'string') {
       events.probe(from, fields['nonce']);
     } else {

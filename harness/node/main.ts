@@ -4,6 +4,7 @@
  * continued after an unexpected error would be a fault that the harness did not inject.
  */
 import { inspect } from 'node:util';
+import { isMainThread } from 'node:worker_threads';
 import { messageOf } from '../errors.ts';
 import { createRandom } from '../random.ts';
 import { openClientPort } from './client-port.ts';
@@ -11,10 +12,11 @@ import { realClock, realTimers } from './clock.ts';
 import { EXIT_PORT_TAKEN, readNodeConfig, type NodeConfig } from './config.ts';
 import { openDisk } from './disk.ts';
 import { NodeFaults } from './faults.ts';
+import { FunctionThread, serveFunctions } from './function-thread.ts';
 import { createLog } from './log.ts';
 import { startNetwork } from './network.ts';
 import type { NodeClock, NodeContext, NodeId, NodeLog, NodeProgram } from './program.ts';
-import { startProgram, unstartedWords } from './start.ts';
+import { hasFunctions, startProgram, unstartedWords } from './start.ts';
 
 /** Exit code of a node whose program crashed or could not start. */
 const EXIT_CRASHED = 1;
@@ -26,6 +28,10 @@ const UNSTARTED_MS = 5000;
  * Ends the process if anything fails, now or later.
  */
 export async function runNode(program: NodeProgram): Promise<void> {
+  if (!isMainThread) {
+    serveFunctions(program);
+    return;
+  }
   // The reader of the log is gone, so there is no way to report the error.
   process.stdout.on('error', () => undefined);
   let log = logOf('unknown', realClock);
@@ -79,12 +85,13 @@ async function startNode(program: NodeProgram, { config, log, faults }: StartPla
     },
     random: createRandom(config.seed),
     network: {
-      send: (to, message) => network.send(to, message),
-      receive: (handler) => network.receive((from, message) => inTurn(faults, () => handler(from, message))),
+      send: (...message) => network.send(...message),
+      receive: (handler) => network.receive((...message) => inTurn(faults, () => handler(...message))),
     },
     disk,
     log,
     clients: { serve: (handlers) => clients.serve(handlers) },
+    ...(hasFunctions(program) && { functions: new FunctionThread() }),
     options: config.options,
     failPoint: (name) => faults.failPoint(name),
   } satisfies NodeContext);

@@ -18,7 +18,7 @@ import { encodeFrame, FRAME } from './frames.ts';
 import { HeardProbes, type HeardProbe } from './heard-probes.ts';
 import { readConnection } from './incoming-connection.ts';
 import { PeerLink } from './peer-link.ts';
-import type { NodeId, NodeLog, NodeNetwork } from './program.ts';
+import type { MessageHandler, NodeId, NodeLog, NodeNetwork } from './program.ts';
 
 /** The part of the configuration that the network needs. */
 export type NetworkConfig = Pick<NodeConfig, 'id' | 'peers' | 'host' | 'peerPort' | 'hostsFile'>;
@@ -62,7 +62,7 @@ class TcpNetwork implements PeerNetwork {
   readonly #incoming = new Set<Socket>();
   readonly #received = new Map<NodeId, Received>();
   readonly #probes = new HeardProbes();
-  #handler: ((from: NodeId, message: Json) => void) | undefined;
+  #handler: MessageHandler | undefined;
 
   constructor(config: NetworkConfig, log: NodeLog) {
     this.#config = config;
@@ -82,11 +82,11 @@ class TcpNetwork implements PeerNetwork {
     }
   }
 
-  send(to: NodeId, message: Json): void {
-    this.#linkTo(to).send(encodeFrame(FRAME.message, message));
+  send(to: NodeId, message: Json, bytes?: Uint8Array): void {
+    this.#linkTo(to).send(encodeFrame(FRAME.message, message, bytes));
   }
 
-  receive(handler: (from: NodeId, message: Json) => void): void {
+  receive(handler: MessageHandler): void {
     this.#handler = handler;
   }
 
@@ -135,7 +135,7 @@ class TcpNetwork implements PeerNetwork {
         this.#count(from, 'open', 1);
       },
       ended: (from) => this.#count(from, 'open', -1),
-      message: (from, message) => this.#handler?.(from, message),
+      message: (...message) => this.#handler?.(...message),
       probe: (from, nonce) => this.#probes.remember(nonce, from),
       refused: (peer, reason, damaged) => {
         if (peer !== undefined && damaged) this.#count(peer, 'damaged', 1);

@@ -136,7 +136,8 @@ export class PeerLink {
       bytes += frame.length;
       count++;
     }
-    return Buffer.concat(this.#queue.splice(0, count), bytes);
+    const frames = this.#queue.splice(0, count);
+    return count === 1 ? frames[0] : Buffer.concat(frames, bytes);
   }
 
   #dropOldest(): void {

@@ -26,14 +26,24 @@ export interface NodeTimers {
   after(ms: number, run: () => void): () => void;
 }
 
+/** Handles a message. `bytes` is its binary part, if it has one. */
+export type MessageHandler = (from: NodeId, message: Json, bytes?: Uint8Array) => void;
+
 /** Messages between nodes. Messages can be lost, duplicated and reordered. */
 export interface NodeNetwork {
   /**
    * Sends a message without waiting. Throws if the node is unknown. If the node is unreachable, the message is lost.
+   * A copy of `bytes` travels with the message. Both together can have 16 MiB.
    */
-  send(to: NodeId, message: Json): void;
+  send(to: NodeId, message: Json, bytes?: Uint8Array): void;
   /** Sets the handler of incoming messages. There is only one. Messages that arrive before it is set are lost. */
-  receive(handler: (from: NodeId, message: Json) => void): void;
+  receive(handler: MessageHandler): void;
+}
+
+/** A part of a file, in bytes. */
+export interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
 }
 
 /**
@@ -44,8 +54,11 @@ export interface NodeNetwork {
  * content of the file is unknown, and a later sync may resolve although the earlier data is lost.
  */
 export interface NodeDisk {
-  /** The content of the file, synced and unsynced. Undefined if there is no file. */
-  read(name: string): Promise<Uint8Array | undefined>;
+  /**
+   * The content of the file, synced and unsynced, or only a range of it. The result is shorter than the range if the
+   * file ends before. Undefined if there is no file.
+   */
+  read(name: string, range?: ByteRange): Promise<Uint8Array | undefined>;
   /** Appends a copy of the bytes, and creates the file if necessary. Durable only after `sync`. */
   append(name: string, bytes: Uint8Array): void;
   /** Resolves when all earlier appends to the file are durable. Concurrent calls share one fsync. */
@@ -79,6 +92,45 @@ export interface NodeClients {
   serve(handlers: Readonly<Record<string, RequestHandler>>): void;
 }
 
+/** The input or the result of a function that runs apart from the event loop. The other side gets a copy. */
+export interface FunctionData {
+  readonly value: Json;
+  readonly blocks?: readonly Uint8Array[];
+}
+
+/** What a function can use while it runs. */
+export interface FunctionScope {
+  /** Counts a unit of work, such as a record. If the function fails, the count tells how far it came. */
+  readonly step: () => void;
+  /** A cache that the node's functions share between calls. It can be empty at any call. */
+  readonly memory: Map<string, unknown>;
+}
+
+/**
+ * A function that runs apart from the event loop. It is synchronous, and its result depends only on its input. It can
+ * be stopped at any point, and started again.
+ */
+export type NodeFunction = (input: FunctionData, scope: FunctionScope) => FunctionData;
+
+export type FunctionOutcome =
+  | ({ readonly kind: 'returned' } & FunctionData)
+  | {
+      readonly kind: 'threw' | 'timed-out' | 'out-of-memory';
+      /** Completes "The function …", for example "threw TypeError: x is not iterable". */
+      readonly error: string;
+      /** How often the function had called `step`. */
+      readonly steps: number;
+    };
+
+/** Runs the program's `functions`, one at a time. The node goes on serving meanwhile, whatever they do. */
+export interface NodeFunctions {
+  /**
+   * Never rejects. The deadline counts processor time, so that a paused node or a busy machine does not make a
+   * function miss it.
+   */
+  run(name: string, input: FunctionData, deadlineMs: number): Promise<FunctionOutcome>;
+}
+
 /** Everything that a node program can use. */
 export interface NodeContext {
   readonly id: NodeId;
@@ -96,6 +148,8 @@ export interface NodeContext {
   readonly disk: NodeDisk;
   readonly log: NodeLog;
   readonly clients: NodeClients;
+  /** Present if the program has `functions`. */
+  readonly functions?: NodeFunctions;
   /** Settings from the target, the same on every node. */
   readonly options: JsonObject;
   /**
@@ -139,6 +193,8 @@ export interface RunningNode {
 export interface NodeProgram {
   /** Recovers from the disk and starts to serve. The node is up when the result resolves. */
   start(context: NodeContext): RunningNode | Promise<RunningNode>;
+  /** Code that takes long or may never end, by name. `NodeContext.functions` runs it. */
+  readonly functions?: Readonly<Record<string, NodeFunction>>;
 }
 
 /**

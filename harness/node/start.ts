@@ -29,6 +29,11 @@ export async function startProgram(program: NodeProgram, context: NodeContext): 
   throw new TypeError(`start() gave ${givenWords(running)}${atStart(program)}: ${REMEDY}`);
 }
 
+/** False also for an export that is no program, which `startProgram` explains. */
+export function hasFunctions(program: unknown): boolean {
+  return isProgram(program) && program.functions !== undefined;
+}
+
 /** The message about a program that takes too long to start. */
 export function unstartedWords(program: NodeProgram): string {
   return `start() has not come to its end${atStart(program)}: ${REMEDY}, and leave what goes on for ever to timers`;

@@ -61,6 +61,16 @@ export function runForNobody(run: () => void): void {
   }
 }
 
+/** Runs code of the running node that has a deadline of its own, and so may compute for longer than an event. */
+export function runUnwatched<T>(run: () => T): T {
+  pulse[0] = beat & ~1;
+  try {
+    return run();
+  } finally {
+    pulse[0] = beat = (beat + 2) | 0;
+  }
+}
+
 /** A new event begins. It belongs to the harness until `runFor` is called. */
 export function beginEvent(): void {
   running = undefined;

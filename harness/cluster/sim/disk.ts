@@ -12,8 +12,8 @@
  *
  * Damage changes the durable bytes (harness/cluster/damage.ts), as on real disks.
  */
-import { requireFlatName } from '../../node/disk.ts';
-import type { NodeId } from '../../node/program.ts';
+import { requireFlatName, requireRange } from '../../node/disk.ts';
+import type { ByteRange, NodeId } from '../../node/program.ts';
 import type { DiskOperation, DiskTrouble, FlippedBit, SwappedBlocks, TruncatedFile } from '../cluster.ts';
 import { applyEdit, flipBits, swapBlocks, truncateFiles, unflipBits, type Edit } from '../damage.ts';
 import { subjectOf, type Subject } from './event-queue.ts';
@@ -112,12 +112,13 @@ class SimFile {
     return this.#durable === undefined ? undefined : joined(this.#durable);
   }
 
-  read(answer: DiskAnswer): void {
+  read(answer: DiskAnswer, range?: ByteRange): void {
+    requireRange(range);
     const end = (): void => {
       const error = this.#failure('read');
       const appended = [...this.#committing, ...this.#unsynced];
       const none = (this.#durable === undefined && appended.length === 0) || error !== undefined;
-      const bytes = none ? undefined : joined([...(this.#durable ?? []), ...appended]);
+      const bytes = none ? undefined : joined([...(this.#durable ?? []), ...appended], range);
       this.#note('read', bytes?.length, error);
       answer(error, bytes);
     };
@@ -365,12 +366,15 @@ function sizeOf(chunks: readonly Uint8Array[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }
 
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(sizeOf(chunks));
-  let offset = 0;
+function joined(chunks: readonly Uint8Array[], range?: ByteRange): Uint8Array {
+  const { offset = 0, length = Infinity } = range ?? {};
+  const bytes = new Uint8Array(Math.max(0, Math.min(length, sizeOf(chunks) - offset)));
+  let at = -offset;
   for (const chunk of chunks) {
-    bytes.set(chunk, offset);
-    offset += chunk.length;
+    if (at >= bytes.length) break;
+    if (at + chunk.length > 0)
+      bytes.set(chunk.subarray(Math.max(0, -at), bytes.length - at), Math.max(0, at));
+    at += chunk.length;
   }
   return bytes;
 }

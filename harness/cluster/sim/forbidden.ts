@@ -115,7 +115,7 @@ function areas(): Area[] {
     },
     {
       is: 'a process or thread beside the node',
-      instead: 'this one thread for everything',
+      instead: 'context.functions',
       things: [
         all(builtin('child_process'), 'child_process.'),
         { holder: builtin('worker_threads'), prefix: 'worker_threads.', names: ['Worker', ...CHANNELS] },

@@ -17,6 +17,7 @@ import { HeardProbes } from '../../node/heard-probes.ts';
 import { createLog } from '../../node/log.ts';
 import {
   Refusal,
+  type MessageHandler,
   type NodeClock,
   type NodeContext,
   type NodeDisk,
@@ -35,6 +36,7 @@ import type { Random } from '../../random.ts';
 import type { Reply } from '../cluster.ts';
 import type { DiskAnswer, SimDisk } from './disk.ts';
 import type { Subject } from './event-queue.ts';
+import { simulatedFunctions } from './functions.ts';
 import type { Parcel } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { drawMs, type SimSettings } from './options.ts';
@@ -83,7 +85,7 @@ export class Life {
   readonly #clock: NodeClock;
   readonly #disk: NodeDisk;
   readonly #points = new FailPoints({ die: (crash) => this.#dieAt(crash) });
-  #receive: ((from: NodeId, message: Json) => void) | undefined;
+  #receive: MessageHandler | undefined;
   #running: RunningNode | undefined;
   #ended = false;
 
@@ -112,7 +114,7 @@ export class Life {
 
   /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
   async start(program: NodeProgram): Promise<void> {
-    const running = await startProgram(program, this.#context());
+    const running = await startProgram(program, this.#context(program));
     this.#running = running;
     this.#router.started(running);
     this.log.info('started');
@@ -135,7 +137,7 @@ export class Life {
 
   deliver(from: NodeId, parcel: Parcel): void {
     if ('probe' in parcel) this.#heard.remember(parcel.probe, from);
-    else this.#receive?.(from, parcel.message);
+    else this.#receive?.(from, parcel.message, parcel.bytes);
   }
 
   /** Answers a client's request. Never rejects. */
@@ -155,7 +157,7 @@ export class Life {
     }
   }
 
-  #context(): NodeContext {
+  #context({ functions }: NodeProgram): NodeContext {
     const { id, peers, spares, options, random } = this.#plan;
     return {
       id,
@@ -167,13 +169,16 @@ export class Life {
       clock: this.#clock,
       timers: { after: (ms, run) => this.#after(ms, run) },
       network: {
-        send: (to, message) => this.#send(to, { message }),
+        send: (to, message, bytes) => this.#send(to, bytes === undefined ? { message } : { message, bytes }),
         receive: (handler) => {
           this.#receive = handler;
         },
       },
       disk: this.#disk,
       clients: { serve: (handlers) => this.#router.serve(handlers) },
+      ...(functions && {
+        functions: simulatedFunctions(functions, (cpuMs, then) => this.#spend(cpuMs, then)),
+      }),
       failPoint: (name) => {
         if (this.#mayAct()) this.#points.pass(name);
       },
@@ -195,12 +200,14 @@ export class Life {
   }
 
   /** Computing takes no virtual time, so this waits for as long as it would take. */
+  #spend(cpuMs: number, then: () => void): void {
+    this.#after(cpuMs / this.#plan.processorShare(), then);
+  }
+
   #burn(cpuMs: number): Promise<Json> {
     const begun = this.#monotonic();
     return new Promise((resolve) => {
-      this.#after(cpuMs / this.#plan.processorShare(), () =>
-        resolve({ cpuMs, ms: this.#monotonic() - begun }),
-      );
+      this.#spend(cpuMs, () => resolve({ cpuMs, ms: this.#monotonic() - begun }));
     });
   }
 
@@ -254,7 +261,7 @@ export class Life {
   #diskOfThisLife(): NodeDisk {
     const { disk } = this.#plan;
     return {
-      read: (name) => this.#ask((answer) => disk.file(name).read(answer)),
+      read: (name, range) => this.#ask((answer) => disk.file(name).read(answer, range)),
       append: (name, bytes) => {
         if (this.#mayAct()) disk.file(name).append(bytes);
       },

@@ -7,6 +7,7 @@ import { HarnessError } from '../../errors.ts';
 import { received, type Json } from '../../json.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { PeerConnections } from '../../node/connections.ts';
+import { requireFitting } from '../../node/frames.ts';
 import { QUEUE_MAX } from '../../node/peer-link.ts';
 import { NANOS_PER_MS } from '../../time.ts';
 import type { Random } from '../../random.ts';
@@ -19,7 +20,7 @@ import { drawMs, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
 
 /** A message of the program, or a probe of the harness that travels in line with the messages. */
-export type Parcel = { readonly message: Json } | { readonly probe: string };
+export type Parcel = { readonly message: Json; readonly bytes?: Uint8Array } | { readonly probe: string };
 
 /** The receiving end of a link. */
 export interface Receiver {
@@ -287,7 +288,7 @@ export class SimNetwork {
     const travel = latency + delayMs + jitter + heldBack;
     if (rate === undefined) return travel;
     const now = this.#nowMs;
-    link.busyUntil = Math.max(now, link.busyUntil) + (1000 * JSON.stringify(parcel).length) / rate;
+    link.busyUntil = Math.max(now, link.busyUntil) + (1000 * sizeOf(parcel)) / rate;
     return travel + link.busyUntil - now;
   }
 
@@ -325,7 +326,16 @@ export class SimNetwork {
 }
 
 function copyOf(parcel: Parcel): Parcel {
-  return 'message' in parcel ? { message: received(parcel.message) } : parcel;
+  if ('probe' in parcel) return parcel;
+  const message = received(parcel.message);
+  if (parcel.bytes === undefined) return { message };
+  requireFitting(sizeOf(parcel));
+  return { message, bytes: new Uint8Array(parcel.bytes) };
+}
+
+function sizeOf(parcel: Parcel): number {
+  if ('probe' in parcel) return JSON.stringify(parcel).length;
+  return JSON.stringify({ message: parcel.message }).length + (parcel.bytes?.length ?? 0);
 }
 
 function happens(probability: number, random: Random): boolean {

@@ -1,0 +1,100 @@
+/**
+ * Calls the functions of a program with a deadline, in this thread. A real node does that in a second thread
+ * (function-thread.ts), and the simulator within an event. V8 can stop a script at any point, so a function that never
+ * ends costs neither the thread nor the cache that the functions share.
+ *
+ * V8's limit is real time, and the deadline is processor time. A function that was stopped before it had its processor
+ * time starts again with a longer limit.
+ */
+import { createContext, Script } from 'node:vm';
+import { messageOf } from '../errors.ts';
+import { received } from '../json.ts';
+import { formatDuration } from '../time.ts';
+import type { FunctionData, FunctionOutcome, NodeFunction } from './program.ts';
+
+/** The first limit of real time, as a multiple of the deadline. */
+const FIRST_LIMIT = 1.5;
+const LIMIT_MS_MAX = 2 ** 31 - 1;
+const MICROS_PER_MS = 1000;
+
+export interface FunctionCall {
+  readonly name: string;
+  readonly input: FunctionData;
+  readonly deadlineMs: number;
+}
+
+export class FunctionRunner {
+  readonly #functions: Readonly<Record<string, NodeFunction>>;
+  readonly #steps: Uint32Array;
+  readonly #memory = new Map<string, unknown>();
+
+  /** @param steps its first element counts the steps of the latest call */
+  constructor(functions: Readonly<Record<string, NodeFunction>>, steps: Uint32Array) {
+    this.#functions = functions;
+    this.#steps = steps;
+  }
+
+  run(call: FunctionCall): FunctionOutcome {
+    for (let limitMs = Math.max(1, FIRST_LIMIT * call.deadlineMs); ; limitMs *= 2) {
+      const before = processorMs();
+      const outcome = within(limitMs, () => this.#try(call));
+      if (outcome !== undefined) return outcome;
+      if (processorMs() - before >= call.deadlineMs) {
+        const error = `did not end within ${formatDuration(call.deadlineMs)}`;
+        return { kind: 'timed-out', error, steps: this.#steps[0] };
+      }
+    }
+  }
+
+  #try({ name, input }: FunctionCall): FunctionOutcome {
+    const steps = this.#steps.fill(0);
+    try {
+      if (!Object.hasOwn(this.#functions, name)) throw new Error(`the program has no function '${name}'`);
+      const result: unknown = this.#functions[name](input, {
+        step: () => void steps[0]++,
+        memory: this.#memory,
+      });
+      // A promise that rejects later would end the node.
+      if (result instanceof Promise) result.catch(() => undefined);
+      if (!isData(result)) throw new TypeError(`'${name}' must return { value, blocks? }, and not a promise`);
+      return { kind: 'returned', ...copyOf(result) };
+    } catch (error) {
+      const type = error instanceof Error ? `${error.name}: ` : '';
+      return { kind: 'threw', error: `threw ${type}${messageOf(error)}`, steps: steps[0] };
+    }
+  }
+}
+
+/** A copy whose blocks each have a buffer of their own. */
+export function copyOf({ value, blocks = [] }: FunctionData): {
+  readonly value: FunctionData['value'];
+  readonly blocks: readonly Uint8Array<ArrayBuffer>[];
+} {
+  return { value: received(value), blocks: blocks.map((block) => new Uint8Array(block)) };
+}
+
+function isData(result: unknown): result is FunctionData {
+  return (result as Partial<FunctionData> | null | undefined)?.value !== undefined;
+}
+
+function processorMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / MICROS_PER_MS;
+}
+
+/** Made when it is first needed, because most programs have no functions. */
+let caller: { readonly script: Script; readonly globals: { run?: unknown } } | undefined;
+
+/** The result of `run`, or undefined if it was stopped after this much real time. */
+function within<T>(limitMs: number, run: () => T): T | undefined {
+  const { script, globals } = (caller ??= { script: new Script('run()'), globals: createContext() });
+  globals.run = run;
+  try {
+    return script.runInContext(globals, { timeout: Math.min(LIMIT_MS_MAX, Math.ceil(limitMs)) }) as T;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined;
+    throw error;
+  } finally {
+    globals.run = undefined;
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The second thread of a real node, in which the program's functions run. It loads the node's own bundle again. Its
+ * heap is limited, so that a function that uses up memory ends the thread and not the node. The next call starts a new
+ * thread.
+ */
+import { insideThread, startThread, type Thread } from '../thread.ts';
+import { copyOf, FunctionRunner, type FunctionCall } from './function-runner.ts';
+import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from './program.ts';
+
+/** The thread's share of the node's memory. The rest is for Node.js, the main thread, and buffers. */
+const HEAP_SHARE = 5 / 16;
+const HEAP_MIB_MAX = 1024;
+/** V8's default for new objects would take most of a small container. */
+const YOUNG_MIB = 12;
+
+export class FunctionThread implements NodeFunctions {
+  /** In shared memory, so that the count outlives the thread. */
+  readonly #steps = new Uint32Array(new SharedArrayBuffer(Uint32Array.BYTES_PER_ELEMENT));
+  #thread: Thread<FunctionCall> | undefined;
+  #settle: (outcome: FunctionOutcome) => void = () => undefined;
+  #last: Promise<unknown> = Promise.resolve();
+
+  run(name: string, given: FunctionData, deadlineMs: number): Promise<FunctionOutcome> {
+    const input = copyOf(given);
+    const call = (settle: (outcome: FunctionOutcome) => void): void => {
+      this.#settle = settle;
+      this.#steps.fill(0);
+      this.#thread ??= this.#start();
+      this.#thread.post({ name, input, deadlineMs }, buffersOf(input));
+    };
+    const outcome = this.#last.then(() => new Promise(call));
+    this.#last = outcome.then(() => undefined);
+    return outcome;
+  }
+
+  #start(): Thread<FunctionCall> {
+    const limitMib = (process.constrainedMemory() || Infinity) / 2 ** 20;
+    const heapMib = Math.min(HEAP_MIB_MAX, Math.floor(HEAP_SHARE * limitMib));
+    return startThread<FunctionCall, FunctionOutcome>(import.meta.url, {
+      data: this.#steps,
+      heapMib,
+      youngMib: YOUNG_MIB,
+      onMessage: (outcome) => this.#settle(outcome),
+      onEnded: (why) => {
+        this.#thread = undefined;
+        const [steps] = this.#steps;
+        this.#settle(
+          why.includes('out of memory')
+            ? { kind: 'out-of-memory', error: `needed more than ${heapMib} MiB of memory`, steps }
+            : { kind: 'threw', error: `ended early: ${why}`, steps },
+        );
+      },
+    });
+  }
+}
+
+/** The work of the thread. */
+export function serveFunctions({ functions = {} }: NodeProgram): void {
+  const { data, listen, post } = insideThread<Uint32Array, FunctionCall, FunctionOutcome>();
+  const runner = new FunctionRunner(functions, data);
+  listen((call) => {
+    const outcome = runner.run(call);
+    post(outcome, outcome.kind === 'returned' ? buffersOf(outcome) : []);
+  });
+}
+
+/** The buffers of a copy, which can move to the other thread. */
+function buffersOf({ blocks = [] }: FunctionData): ArrayBuffer[] {
+  return blocks.map(({ buffer }) => buffer as ArrayBuffer);
+}
