@@ -1,0 +1,53 @@
+/**
+ * The order in which jobs start. `job-dependencies`: a job starts after all its dependencies are done, and dies with
+ * any of them. `job-priority`: a worker gets the due job with the highest priority, and the oldest among equals. Both
+ * compare places in the order of commands, so concurrent operations leave no doubt.
+ */
+import { byUrgency, dispatchesOf, indexOfEnd } from './dispatches.ts';
+import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence.ts';
+
+export const jobDependencies = queueChecker({
+  name: 'job-dependencies',
+  subjects: 'dependencies',
+  count: ({ jobs }) => jobs.reduce((total, { spec }) => total + spec.after.length, 0),
+  *flaws(evidence) {
+    const { jobs, byId, horizon } = evidence;
+    for (const { id, spec, state, attempts } of jobs) {
+      const start = attempts.at(0)?.started.index ?? Infinity;
+      for (const other of spec.after) {
+        const [dependency, request] = [byId.get(other), requestOf(other, evidence)];
+        const done = indexOfEnd('done', dependency);
+        if (start <= horizon.index && start <= done) {
+          const when = done === Infinity ? 'is not done' : `was done only at command ${done}`;
+          const explanation = `The job started at command ${start}, but its dependency ${quoted(other)} ${when}.`;
+          yield flaw('started too soon', id, explanation, request);
+        } else if (state !== 'dead' && indexOfEnd('dead', dependency) <= horizon.index) {
+          yield flaw(
+            'stranded',
+            id,
+            `Its dependency ${quoted(other)} is dead, but the job is ${state}.`,
+            request,
+          );
+        }
+      }
+    }
+  },
+});
+
+export const jobPriority = queueChecker({
+  name: 'job-priority',
+  subjects: 'attempts',
+  count: countAttempts,
+  *flaws(evidence) {
+    for (const { job, waiting, moment, call } of dispatchesOf(evidence)) {
+      if (job === undefined || waiting === undefined || byUrgency(waiting.job, job) >= 0) continue;
+      const { priority } = waiting.job.spec;
+      const rival =
+        job.spec.priority === priority ? 'was submitted later' : `has priority ${job.spec.priority}`;
+      const explanation =
+        `The job has priority ${priority} and was due at command ${moment.index}. ` +
+        `The worker got ${quoted(job.id)}, which ${rival}.`;
+      yield flaw('overtaken', waiting.job.id, explanation, call, requestOf(job.id, evidence));
+    }
+  },
+});

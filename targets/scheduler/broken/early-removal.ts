@@ -1,0 +1,16 @@
+/**
+ * Wrong on purpose: a job leaves the queue when a worker takes it.
+ *
+ * If the worker dies, or the answer never reaches it, no time-out brings the job back.
+ */
+import type { Job } from '../../../checkers/scheduler/records.ts';
+import { Jobs } from '../jobs.ts';
+import { schedulerProgram } from '../node.ts';
+
+class EarlyRemoval extends Jobs {
+  protected override enqueue(job: Job): void {
+    if (job.state !== 'running') super.enqueue(job);
+  }
+}
+
+export const node = schedulerProgram(EarlyRemoval);

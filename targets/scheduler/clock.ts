@@ -1,0 +1,28 @@
+/**
+ * The time that a leader writes into its commands. Replicas read no clock, so all see a time-out at the same entry.
+ *
+ * The time is the leader's wall clock, but it never goes back. After a leader whose clock was ahead, it must not stand
+ * still either: no attempt would time out. So it runs at half speed until the wall clock has caught up.
+ */
+import type { NodeClock } from '../../harness/node/program.ts';
+
+const SLOWEST_RATE = 0.5;
+
+export class QueueClock {
+  readonly #clock: NodeClock;
+  #time = -Infinity;
+  #readAt = 0;
+
+  constructor(clock: NodeClock) {
+    this.#clock = clock;
+  }
+
+  /** @param applied the time of the last applied command, which another leader may have written */
+  now(applied: number): number {
+    const readAt = this.#clock.monotonic();
+    const slowed = this.#time + SLOWEST_RATE * (readAt - this.#readAt);
+    this.#time = Math.max(this.#clock.wall(), applied, slowed);
+    this.#readAt = readAt;
+    return Math.floor(this.#time);
+  }
+}

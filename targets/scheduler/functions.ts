@@ -1,0 +1,50 @@
+/**
+ * The plain functions that jobs can name, and how their results become reports to the queue. A result is checked
+ * where the function runs, because the copy that leaves that thread would turn a Map into `{}` without a word.
+ */
+import type { Json, JsonObject } from '../../harness/json.ts';
+import type { NodeFunction, NodeFunctions } from '../../harness/node/program.ts';
+import type { Assignment } from './machine.ts';
+import { flawOf, shortened } from './values.ts';
+
+/** Characters of the input, and of the reason, in an error. */
+const QUOTED_MAX = 300;
+
+/** A synchronous function from a job's input to its effect. Both are JSON. It can run several times for one job. */
+export type JobFunction = (input: never, job: { readonly id: string; readonly attempt: number }) => Json;
+
+type Result = { readonly effect: Json } | { readonly error: string };
+
+/** Every scheduler has this function, so that the workload can run on it. */
+export function sum(numbers: Json): number {
+  if (!Array.isArray(numbers)) throw new TypeError('expected a list of numbers');
+  return (numbers as readonly Json[]).reduce<number>((total, number) => total + Number(number), 0);
+}
+
+export function nodeFunctionOf(run: JobFunction): NodeFunction {
+  return ({ value }): { readonly value: Result } => {
+    const { input, id, attempt } = value as Assignment;
+    const effect: unknown = run(input as never, { id, attempt });
+    // A promise that rejects later would end the thread.
+    if (effect instanceof Promise) effect.catch(() => undefined);
+    const flaw = flawOf(effect);
+    if (flaw === undefined) return { value: { effect: effect as Json } };
+    return { value: { error: `must return plain JSON, but returned ${flaw}` } };
+  };
+}
+
+/** Runs a job's function. Returns the request that reports the result. */
+export async function perform(
+  functions: NodeFunctions,
+  job: Assignment,
+): Promise<[f: string, body: JsonObject]> {
+  const { id, attempt, input, deadlineMs } = job;
+  const name = String(job.function);
+  const outcome = await functions.run(name, { value: job }, deadlineMs);
+  const result = outcome.kind === 'returned' ? (outcome.value as Result) : outcome;
+  if ('effect' in result) return ['ack', { id, attempt, effect: result.effect }];
+  const error =
+    `the function ${name} ${shortened(result.error, QUOTED_MAX)} ` +
+    `(input ${shortened(JSON.stringify(input), QUOTED_MAX)}, attempt ${attempt})`;
+  return ['fail', { id, attempt, error }];
+}

@@ -1,0 +1,57 @@
+/** The scheduler's node program. Each node is a replica of the queue, and a worker for jobs that name a function. */
+import { UsageError } from '../../harness/errors.ts';
+import type { NodeProgram } from '../../harness/node/program.ts';
+import { ofVoters } from '../raft/members.ts';
+import { Storage } from '../raft/storage.ts';
+import type { StateMachine } from '../replicated-log/state-machine.ts';
+import { Services } from '../services.ts';
+import { nodeFunctionOf, sum, type JobFunction } from './functions.ts';
+import { Jobs } from './jobs.ts';
+import { QueueMachine } from './machine.ts';
+import { Runner } from './runner.ts';
+import { QueueServer } from './server.ts';
+
+/**
+ * A scheduler whose jobs can name these functions, and `sum`. Throws a UsageError for an entry that is no function.
+ *
+ * @example export const node = schedulerNode({ shout: (text: string) => text.toUpperCase() });
+ */
+export function schedulerNode(functions: Readonly<Record<string, JobFunction>>): NodeProgram {
+  for (const [name, run] of Object.entries<unknown>(functions)) {
+    if (typeof run !== 'function')
+      throw new UsageError(`schedulerNode: "${name}" is no function; leave it out`);
+  }
+  return schedulerProgram(Jobs, functions);
+}
+
+/** Broken variants pass their own class. */
+export function schedulerProgram(
+  JobsClass: typeof Jobs,
+  more: Readonly<Record<string, JobFunction>> = {},
+): NodeProgram {
+  const functions = Object.entries<JobFunction>({ sum, ...more });
+  class Server extends QueueServer {
+    protected readonly functionNames = functions.map(([name]) => name);
+
+    protected override createMachine(): StateMachine {
+      return new QueueMachine(JobsClass);
+    }
+  }
+  return {
+    functions: Object.fromEntries(functions.map(([name, run]) => [name, nodeFunctionOf(run)])),
+    async start(context) {
+      if (context.functions === undefined) throw new Error('the scheduler needs a context with "functions"');
+      const services = new Services(context);
+      const own = services.contextOf('queue');
+      const members = ofVoters([context.id, ...context.peers].toSorted());
+      const replica = new Server(own, await Storage.open(own.disk, members));
+      replica.start();
+      const requests = services.requestsOf('queue');
+      context.clients.serve(requests);
+      void new Runner(services.contextOf('runner'), replica, requests).work(context.functions);
+      return replica;
+    },
+  };
+}
+
+export const node: NodeProgram = schedulerNode({});

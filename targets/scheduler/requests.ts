@@ -1,0 +1,130 @@
+/**
+ * Parses the requests of clients. Every replica applies a command, so a malformed one must never reach the log. An
+ * unknown field is refused too: a job with a misspelt "after" would otherwise start too early.
+ */
+import type { Spec } from '../../checkers/scheduler/records.ts';
+import type { Json, JsonObject } from '../../harness/json.ts';
+import { Refusal } from '../../harness/node/program.ts';
+import { count, flag, natural, type Setting } from '../replicated-log/options.ts';
+import { nextOccurrence } from './cron.ts';
+import type { QueueCommand, QueueQuery } from './machine.ts';
+import { flawOf, shortened } from './values.ts';
+
+const NAME_LENGTH_MAX = 200;
+const ERROR_LENGTH_MAX = 1000;
+const DAY_MS = 86_400_000;
+
+const anything: Setting = { expected: 'JSON', accepts: () => true };
+const text: Setting = { expected: 'a text', accepts: (value) => typeof value === 'string' };
+const shortText: Setting = {
+  expected: `a text of 1 to ${NAME_LENGTH_MAX} characters`,
+  accepts: (value) => typeof value === 'string' && value !== '' && value.length <= NAME_LENGTH_MAX,
+};
+const texts: Setting = {
+  expected: 'a list of ids',
+  accepts: (value) => Array.isArray(value) && (value as readonly Json[]).every(text.accepts),
+};
+const newId: Setting = {
+  expected: `${shortText.expected} without "@", which marks the occurrences of schedules`,
+  accepts: (value) => shortText.accepts(value) && !(value as string).includes('@'),
+};
+
+function between(low: number, high: number): Setting {
+  return {
+    expected: `a whole number from ${low} to ${high}`,
+    accepts: (value) => Number.isInteger(value) && Number(value) >= low && Number(value) <= high,
+  };
+}
+
+/** Reads one field of a request. A field without a default is required. */
+type Field = <Value extends Json>(name: string, setting: Setting, otherwise?: Value) => Value;
+
+/** Parses a body, and refuses the fields that `parse` did not ask for. */
+export function parsed<Request>(body: JsonObject, parse: (field: Field) => Request): Request {
+  const known: string[] = [];
+  const request = parse(<Value extends Json>(name: string, setting: Setting, otherwise?: Value): Value => {
+    known.push(name);
+    const { [name]: value = null } = body;
+    if (value === null && otherwise !== undefined) return otherwise;
+    if (!setting.accepts(value)) throw new Refusal(`bad-request: "${name}" must be ${setting.expected}`);
+    const flaw = flawOf(value);
+    if (flaw !== undefined) throw new Refusal(`bad-request: "${name}" must not have ${flaw}`);
+    return value as Value;
+  });
+  const stray = Object.keys(body).find((name) => !known.includes(name));
+  if (stray === undefined) return request;
+  const fields = known.join(', ') || 'none';
+  throw new Refusal(`bad-request: there is no field ${JSON.stringify(stray)}; this request has ${fields}`);
+}
+
+/** The fields that single jobs and schedules share. */
+function specOf(field: Field, functions: readonly string[]): Spec {
+  const known: Setting = {
+    expected: `one of ${functions.join(', ')}`,
+    accepts: (value) => functions.some((name) => name === value),
+  };
+  return {
+    input: field('input', anything, null),
+    function: field('function', known, null),
+    deadlineMs: field('deadlineMs', between(1, DAY_MS), 5000),
+    priority: field('priority', between(-1_000_000, 1_000_000), 0),
+    visibilityMs: field('visibilityMs', between(10, DAY_MS), 30_000),
+    attemptsMax: field('attemptsMax', between(1, 100), 3),
+    backoffMs: field('backoffMs', natural, 1000),
+    backoffMsMax: field('backoffMsMax', natural, DAY_MS),
+    after: [],
+    at: 0,
+    delayMs: 0,
+  };
+}
+
+function cronOf(field: Field): string {
+  const cron = field<string>('cron', shortText);
+  if (nextOccurrence(cron, 0) === null) throw new Refusal('bad-request: "cron" must name a date that exists');
+  return cron;
+}
+
+function attemptOf(field: Field): { readonly id: string; readonly attempt: number } {
+  return { id: field('id', text), attempt: field('attempt', count) };
+}
+
+export const COMMANDS: Readonly<
+  Record<string, (field: Field, functions: readonly string[]) => QueueCommand>
+> = {
+  submit: (field, functions) => ({
+    f: 'submit',
+    id: field('id', newId),
+    spec: {
+      ...specOf(field, functions),
+      after: field('after', texts, []),
+      at: field('at', natural, 0),
+      delayMs: field('delayMs', natural, 0),
+    },
+  }),
+  schedule: (field, functions) => ({
+    f: 'schedule',
+    id: field('id', newId),
+    rule: { cron: cronOf(field), times: field('times', count, null), spec: specOf(field, functions) },
+  }),
+  unschedule: (field) => ({ f: 'unschedule', id: field('id', text) }),
+  take: (field) => ({
+    f: 'take',
+    token: field('token', shortText, null),
+    functions: field('functions', flag, false),
+  }),
+  extend: (field) => ({ f: 'extend', ...attemptOf(field) }),
+  ack: (field) => ({ f: 'ack', ...attemptOf(field), effect: field('effect', anything, null) }),
+  fail: (field) => ({
+    f: 'fail',
+    ...attemptOf(field),
+    error: shortened(field('error', text, 'the worker gave no reason'), ERROR_LENGTH_MAX),
+  }),
+};
+
+export const QUERIES: Readonly<Record<string, (field: Field) => QueueQuery>> = {
+  job: (field) => ({ f: 'job', id: field('id', text) }),
+  jobs: (field) => ({ f: 'jobs', from: field('from', natural, 0) }),
+  'dead-letters': (field) => ({ f: 'dead-letters', from: field('from', natural, 0) }),
+  schedules: () => ({ f: 'schedules' }),
+  summary: () => ({ f: 'summary' }),
+};

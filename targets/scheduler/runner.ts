@@ -1,0 +1,87 @@
+/**
+ * The worker inside each node, which runs the jobs that name a function. It sends the leader the same requests as a
+ * worker outside, and is fenced in the same way. It asks only when its own replica shows a ready job, so an idle
+ * cluster writes nothing to its log.
+ */
+import { isJsonObject, type JsonObject } from '../../harness/json.ts';
+import type { NodeContext, NodeFunctions, RequestHandler } from '../../harness/node/program.ts';
+import { Calls, pause } from '../calls.ts';
+import { perform } from './functions.ts';
+import type { Assignment } from './machine.ts';
+import type { QueueServer } from './server.ts';
+
+/** Time between two looks at the replica. */
+const LOOK_MS = 50;
+/** Time after which a request goes to the node that leads by then. */
+const ASK_MS = 500;
+/** Extensions within one visibility time-out. With three, one can be lost. */
+const EXTENSIONS = 3;
+
+export class Runner {
+  readonly #context: NodeContext;
+  readonly #replica: QueueServer;
+  readonly #calls: Calls;
+
+  constructor(
+    context: NodeContext,
+    replica: QueueServer,
+    requests: Readonly<Record<string, RequestHandler>>,
+  ) {
+    this.#context = context;
+    this.#replica = replica;
+    this.#calls = new Calls(context, async (_, { f, body }) => {
+      try {
+        return (await requests[f as string](body as JsonObject)) as JsonObject;
+      } catch {
+        // This node does not lead. Without an answer, the sender asks the next leader.
+        return undefined;
+      }
+    });
+  }
+
+  /** Runs one job after another, as long as the node lives. */
+  async work(functions: NodeFunctions): Promise<never> {
+    const { timers, failPoint } = this.#context;
+    for (;;) {
+      const job = await this.#take();
+      const { id, attempt, visibilityMs } = job;
+      const keepHidden = (): (() => void) =>
+        timers.after(visibilityMs / EXTENSIONS, () => {
+          void this.#ask('extend', { id, attempt });
+          cancel = keepHidden();
+        });
+      let cancel = keepHidden();
+      failPoint('before-function');
+      const report = await perform(functions, job);
+      failPoint('after-function');
+      cancel();
+      await this.#insist(...report);
+    }
+  }
+
+  /** Keeps its token until it has a job, because a late copy of a request can take one. */
+  async #take(): Promise<Assignment> {
+    const { id, clock, random, timers } = this.#context;
+    const token = `${id}/${Math.floor(clock.wall())}/${random.int(2 ** 30)}`;
+    for (;;) {
+      if (this.#replica.hasFunctionFor(token)) {
+        const { value } = await this.#insist('take', { token, functions: true });
+        if (isJsonObject(value) && value.job !== null) return value.job as Assignment;
+      }
+      await pause(timers, LOOK_MS);
+    }
+  }
+
+  async #insist(f: string, body: JsonObject): Promise<JsonObject> {
+    for (;;) {
+      const answer = await this.#ask(f, body);
+      if (answer !== undefined) return answer;
+      await pause(this.#context.timers, LOOK_MS);
+    }
+  }
+
+  async #ask(f: string, body: JsonObject): Promise<JsonObject | undefined> {
+    const { leader } = this.#replica.status();
+    return typeof leader === 'string' ? this.#calls.ask(leader, { f, body }, ASK_MS) : undefined;
+  }
+}

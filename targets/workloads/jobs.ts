@@ -1,0 +1,103 @@
+/**
+ * Producers and unreliable workers at a task queue. Workers fail, vanish, and acknowledge after their time-out, so
+ * retries and fencing are at work even without faults. Producers and workers take turns at being faster: priorities
+ * show only in a long queue, and a job that is early or late shows best in an empty one.
+ */
+import { jobDependencies, jobPriority } from '../../checkers/scheduler/order.ts';
+import { jobEffects, jobsKept } from '../../checkers/scheduler/outcomes.ts';
+import type { Shift, Spec, Submission } from '../../checkers/scheduler/records.ts';
+import { jobTiming, queueClock } from '../../checkers/scheduler/timing.ts';
+import {
+  delay,
+  fromFunction,
+  op,
+  phases,
+  repeat,
+  timeLimit,
+  untilOk,
+} from '../../harness/generator/index.ts';
+import type { Json } from '../../harness/json.ts';
+import type { Random } from '../../harness/random.ts';
+import type { Workload } from '../../harness/run/target.ts';
+
+/** Operations in a round. Each round begins with its submissions, and its jobs depend only on each other. */
+const ROUND = { operations: 40, submissions: 12 };
+const VISIBILITY_MS = 200;
+/** Pause between two attempts to prove progress or to audit. */
+const ATTEMPT_GAP_MS = 1000;
+/** The limit leaves time for the audit. */
+const DRAIN = { perClient: 3, limitMs: 5000 };
+
+function policy(random: Random): Partial<Spec> {
+  return {
+    priority: random.int(4),
+    visibilityMs: VISIBILITY_MS,
+    attemptsMax: 2 + random.int(4),
+    backoffMs: random.pick([0, 50, 150]),
+    backoffMsMax: 500,
+  };
+}
+
+function addition(number: number): Omit<Submission, 'id'> {
+  return { function: 'sum', input: [number, 1], returns: number + 1 };
+}
+
+function submission(index: number, random: Random): Submission {
+  const earlier = Array.from({ length: index % ROUND.operations }, (_, back) => `job ${index - 1 - back}`);
+  const call = random.chance(0.8) ? addition(index) : { function: 'sum', input: 'no list' };
+  return {
+    id: `job ${index}`,
+    ...policy(random),
+    ...(random.chance(0.3) ? { after: random.shuffle(earlier).slice(0, 1 + random.int(3)) } : {}),
+    ...(random.chance(0.2) ? { delayMs: random.int(1000) } : {}),
+    ...(random.chance(0.1) ? call : {}),
+  };
+}
+
+function shift(index: number, random: Random): Shift {
+  const isSlow = random.chance(0.2);
+  return {
+    token: `work ${index}`,
+    holdMs: isSlow ? VISIBILITY_MS + random.int(VISIBILITY_MS) : random.int(20),
+    extend: isSlow && random.chance(0.3),
+    end: random.chance(0.75) ? 'ack' : random.pick(['fail', 'fail', 'vanish'] as const),
+  };
+}
+
+function operation(index: number, random: Random): { readonly f: string; readonly value: Json } {
+  if (index % ROUND.operations < ROUND.submissions) return { f: 'submit', value: submission(index, random) };
+  if (random.chance(0.98)) return { f: 'work', value: shift(index, random) };
+  const recurs = { everySeconds: 1 + random.int(2), times: 1 + random.int(4) };
+  return { f: 'submit', value: { id: `cron ${index}`, recurs, ...policy(random) } };
+}
+
+export const jobs: Workload = {
+  name: 'jobs',
+  summary: 'submit jobs with priorities, delays, schedules and dependencies; unreliable workers run them',
+  operations: {
+    submit:
+      '{ value: { id, priority, after, delayMs, recurs, function, … } } adds a job; returns { moment, submitted }',
+    run: 'like submit, and waits until the job is done',
+    work:
+      '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges it, fails it or vanishes; ' +
+      'returns { moment, job, extended, accepted }',
+    drain:
+      'acknowledges jobs until all have ended, or for a limited time; returns the result of its last work',
+    audit: 'returns the records of all jobs: { moment, jobs }',
+  },
+  generator: () => fromFunction((index, { random }) => operation(index, random)),
+  // A job with a function needs every step: it is submitted, dispatched, run and acknowledged.
+  progressGenerator: () => {
+    const attempts = fromFunction((index) => ({
+      f: 'run',
+      value: { id: `late job ${index}`, priority: 100, visibilityMs: 2000, ...addition(index) },
+    }));
+    return untilOk(delay(ATTEMPT_GAP_MS, attempts));
+  },
+  finalGenerator: ({ concurrency }) =>
+    phases(
+      timeLimit(DRAIN.limitMs, repeat(op('drain'), DRAIN.perClient * concurrency)),
+      untilOk(delay(ATTEMPT_GAP_MS, repeat(op('audit')))),
+    ),
+  checkers: [jobsKept, jobEffects, jobDependencies, jobPriority, jobTiming, queueClock],
+};

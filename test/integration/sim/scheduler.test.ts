@@ -1,0 +1,29 @@
+/** The scheduler in the simulator. Runs repeat, and it keeps its promises while jobs are retried and fenced. */
+import assert from 'node:assert/strict';
+import { judge } from '../../../harness/explore/simulate.ts';
+import { assertKept } from '../../fixtures/kept-promises.ts';
+import { assertRepeatable } from '../../fixtures/repeatable.ts';
+import { simulate, testbedOf } from '../../fixtures/simulate.ts';
+
+const target = 'scheduler';
+
+describe('the scheduler in the simulator', () => {
+  it('should give the same history for the same seed, byte for byte', () => assertRepeatable(target));
+
+  for (const nemesis of ['partition,kill,pause', 'crash-point,power,packets', 'hunt']) {
+    it(`should keep its promises under ${nemesis}`, async () => {
+      const { history } = await assertKept({ target, seed: 1, nemesis, rate: 60 });
+      const { jobs } = history.findLast(({ f, type }) => f === 'audit' && type === 'ok').value;
+      assert.ok(jobs.some(({ committed }) => committed > 1));
+      assert.ok(jobs.some(({ state }) => state === 'dead'));
+      assert.ok(history.some(({ value }) => value?.accepted === false));
+    });
+  }
+
+  it('should lose only real time under wrong clocks', async () => {
+    const run = await simulate({ target, seed: 1, nemesis: 'clock,kill', rate: 60 });
+    const { claims } = await judge(run, await testbedOf(target), 20_000);
+    const unkept = claims.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
+    assert.deepEqual(unkept, ['queue-clock']);
+  });
+});
