@@ -23,4 +23,8 @@ export const targets: Readonly<Record<string, string>> = {
   'dynamo-kv': moduleBeside(import.meta.url, './dynamo-kv/target'),
   'abd-register': moduleBeside(import.meta.url, './abd-register/target'),
   cache: moduleBeside(import.meta.url, './cache/target'),
+  dfs: moduleBeside(import.meta.url, './dfs/target'),
+  mapreduce: moduleBeside(import.meta.url, './mapreduce/target'),
+  dataflow: moduleBeside(import.meta.url, './dataflow/target'),
+  scheduler: moduleBeside(import.meta.url, './scheduler/target'),
 };

@@ -1,0 +1,200 @@
+/**
+ * Checks batch jobs from the outside: the result of a job equals that of a sequential run over the same input, and it
+ * is committed once. The key of an operation names the job.
+ *
+ * - `submit` takes `{ name, lines, parameters }`.
+ * - `result` returns `{ state: 'succeeded', parts, counters }`, `{ state: 'failed', error }`, or `{ state: 'unknown' }`
+ *   if the system has no such job. Each part is `{ partition, file, lines }`. It fails while the job runs.
+ */
+import { UsageError } from '../harness/errors.ts';
+import type { Checker, Problem } from '../harness/history/checker.ts';
+import { pairCalls, type Call } from '../harness/history/operation.ts';
+import { canonical, equal, type Json, type JsonObject } from '../harness/json.ts';
+import { answered, callsOf, type Answered } from './workloads/elements.ts';
+import { finding, undecided, verdictOn } from './workloads/findings.ts';
+
+/** Number of wrong lines that a problem shows. */
+const SHOWN = 3;
+
+const TITLES = {
+  'committed twice': 'was committed more than once',
+  wrong: 'has a wrong result',
+  miscounted: 'has wrong counters',
+  failed: 'failed without a reason',
+  lost: 'was lost',
+  unexpected: 'ran without being accepted',
+} as const;
+
+/** The reference for the jobs of one name. */
+export interface SequentialJob {
+  /** Throws if the job must fail on this input. */
+  sequential(lines: Iterable<string>, parameters: JsonObject): { lines: string[]; counters: JsonObject };
+  /** Whether the order of the lines is a part of the result. */
+  readonly ordered: boolean;
+}
+
+type Submission = {
+  readonly name: string;
+  readonly lines: readonly string[];
+  readonly parameters?: JsonObject;
+};
+type Part = { readonly partition: number; readonly file: string; readonly lines: readonly string[] };
+type Success = {
+  readonly state: 'succeeded';
+  readonly parts: readonly Part[];
+  readonly counters?: JsonObject;
+};
+type Result = Success | { readonly state: 'failed'; readonly error: string } | { readonly state: 'unknown' };
+
+interface Flaw {
+  readonly kind: keyof typeof TITLES;
+  readonly explanation: string;
+}
+
+type Found = Flaw & { readonly value: Json; readonly calls: readonly Call[] };
+
+export function batchResult(jobs: Readonly<Record<string, SequentialJob>>): Checker {
+  return {
+    name: 'batch-result',
+    check(history) {
+      const all = [
+        ...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values(),
+      ];
+      const found = all.flatMap((calls) => judge(calls, jobs) ?? []);
+      const ended = all.filter((calls) => endsIn(calls).length > 0).length;
+      const open = all.filter(
+        (calls) => acceptanceIn(calls) !== undefined && endsIn(calls).length === 0,
+      ).length;
+      if (found.length === 0 && (ended === 0 || open > 0)) {
+        const title =
+          ended === 0 ? 'No job was seen to end' : `${open} of ${ended + open} jobs were not seen to end`;
+        return undecided(title, 'Read the result of every accepted job after all faults are healed.', {
+          ended,
+          open,
+        });
+      }
+      const findings = Object.keys(TITLES).map((kind) =>
+        finding(
+          kind,
+          found.filter((each) => each.kind === kind),
+          problemOf,
+        ),
+      );
+      return verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open });
+    },
+  };
+}
+
+function resultOf({ completion }: Answered): Result {
+  return completion.value as Result;
+}
+
+function endsIn(calls: readonly Call[]): Answered[] {
+  return answered(calls, 'result').filter((read) => resultOf(read).state !== 'unknown');
+}
+
+function acceptanceIn(calls: readonly Call[]): Call | undefined {
+  return callsOf(calls, 'submit').find(({ completion }) => completion?.type === 'ok');
+}
+
+/** The first flaw of one job. */
+function judge(calls: readonly Call[], jobs: Readonly<Record<string, SequentialJob>>): Found | undefined {
+  const value = calls[0].invoke.key ?? null;
+  const ends = endsIn(calls);
+  const proof = acceptanceIn(calls) ?? ends.at(0);
+  const denial = answered(calls, 'result').findLast((read) => resultOf(read).state === 'unknown');
+  if (proof?.completion !== undefined && denial !== undefined && denial.invoke.index > proof.completion.index)
+    return {
+      kind: 'lost',
+      explanation: 'The system accepted the job, and did not know it later.',
+      value,
+      calls: [proof, denial],
+    };
+  if (ends.length === 0) return undefined;
+  const submit = callsOf(calls, 'submit').find(({ completion }) => completion?.type !== 'fail');
+  if (submit === undefined)
+    return {
+      kind: 'unexpected',
+      explanation: 'The job has a result, although no submission can have succeeded.',
+      value,
+      calls,
+    };
+  const submission = submit.invoke.value as Submission;
+  if (!Object.hasOwn(jobs, submission.name))
+    throw new UsageError(
+      `operation ${submit.invoke.index}: no sequential program for the job '${submission.name}'`,
+    );
+  const flaw = flawOf(resultOf(ends[0]), submission, jobs[submission.name]);
+  if (flaw !== undefined) return { ...flaw, value, calls: [submit, ends[0]] };
+  const changed = ends.find((read) => !equal(resultOf(read), resultOf(ends[0])));
+  const explanation = 'The result changed after the job had ended.';
+  return changed && { kind: 'committed twice', explanation, value, calls: [ends[0], changed] };
+}
+
+function flawOf(
+  result: Result,
+  { name, lines, parameters = {} }: Submission,
+  job: SequentialJob,
+): Flaw | undefined {
+  let expected: ReturnType<SequentialJob['sequential']>;
+  try {
+    expected = job.sequential(lines, parameters);
+  } catch {
+    return result.state === 'failed'
+      ? undefined
+      : { kind: 'wrong', explanation: `A sequential ${name} fails, but the job did not.` };
+  }
+  if (result.state === 'failed')
+    return {
+      kind: 'failed',
+      explanation: `A sequential ${name} succeeds, but the job failed: ${result.error}.`,
+    };
+  const { parts, counters = {} } = result as Success;
+  for (const [partition, own] of Map.groupBy(parts, (part) => part.partition)) {
+    if (own.length === 1) continue;
+    const explanation = `Partition ${partition} of the output has the files ${own.map(({ file }) => file).join(' and ')}.`;
+    return { kind: 'committed twice', explanation };
+  }
+  const difference = differenceOf(
+    expected.lines,
+    parts.flatMap((part) => part.lines),
+    job.ordered,
+  );
+  if (difference !== undefined)
+    return { kind: 'wrong', explanation: `Compared with a sequential ${name}, the output ${difference}.` };
+  if (equal(counters, expected.counters)) return undefined;
+  const explanation = `A sequential ${name} counts ${canonical(expected.counters)}, but the job counted ${canonical(counters)}.`;
+  return { kind: 'miscounted', explanation };
+}
+
+/** Completes "The output …". */
+function differenceOf(
+  expected: readonly string[],
+  got: readonly string[],
+  ordered: boolean,
+): string | undefined {
+  const surplus = new Map<string, number>();
+  for (const line of got) surplus.set(line, (surplus.get(line) ?? 0) + 1);
+  for (const line of expected) surplus.set(line, (surplus.get(line) ?? 0) - 1);
+  const words = (verb: string, sign: number): string[] => {
+    const lines = [...surplus]
+      .filter(([, count]) => Math.sign(count) === sign)
+      .map(([line]) => canonical(line));
+    const more = lines.length > SHOWN ? ` and ${lines.length - SHOWN} more` : '';
+    return lines.length === 0 ? [] : [`${verb} ${lines.slice(0, SHOWN).join(', ')}${more}`];
+  };
+  const differences = [...words('lacks', -1), ...words('has an extra', 1)];
+  if (differences.length > 0) return differences.join(', and ');
+  const at = ordered ? got.findIndex((line, place) => line !== expected[place]) : -1;
+  return at < 0
+    ? undefined
+    : `has ${canonical(got[at])} in line ${at + 1}, where ${canonical(expected[at])} belongs`;
+}
+
+function problemOf({ kind, value, explanation, calls }: Found): Problem {
+  const operations = calls.flatMap(({ invoke, completion }) => [
+    invoke.index,
+    ...(completion ? [completion.index] : []),
+  ]);
+  return { title: `Job ${canonical(value)} ${TITLES[kind]}`, explanation, operations };
+}

@@ -1,0 +1,69 @@
+/**
+ * The client of both engines. It puts a job's input into the file system, and reads the output from there, as a user
+ * would. It never takes the master's word for what was committed.
+ */
+import { completionOf, type ClientFactory, type Completion } from '../../harness/client/client.ts';
+import type { Reply } from '../../harness/cluster/cluster.ts';
+import { messageOf } from '../../harness/errors.ts';
+import type { JsonObject } from '../../harness/json.ts';
+import { callWhenUp } from '../call-when-up.ts';
+import { RemoteFiles } from '../dfs/remote.ts';
+import { inOrder } from '../node-order.ts';
+import type { JobStatus } from './protocol.ts';
+
+type Call = (path: string, body: JsonObject) => Promise<Reply>;
+
+export const client: ClientFactory = (context) => {
+  const [master] = context.nodes.toSorted(inOrder);
+  let inputs = 0;
+  return {
+    async invoke({ f, key, value }, timeoutMs): Promise<Completion> {
+      const deadline = context.now() + timeoutMs;
+      const call: Call = (path, body) => callWhenUp(context, master, path, body, deadline - context.now());
+      const id = key as string;
+      try {
+        if (f === 'drain') return completionOf(await drain(call), master);
+        if (f === 'result')
+          return { type: 'ok', value: await resultOf(call, id, timeoutMs / 2), node: master };
+        const { lines, ...settings } = value as JsonObject;
+        const input = `/input/${context.session}-${++inputs}`;
+        const text = (lines as string[]).map((line) => `${line}\n`).join('');
+        await new RemoteFiles(call).put(input, [Buffer.from(text)]);
+        return completionOf(await call('submit', { ...settings, id, input, output: outputOf(id) }), master);
+      } catch (error) {
+        // Only the request `submit` starts a job, and a request never throws.
+        return { type: 'fail', error: messageOf(error), node: master };
+      }
+    },
+  };
+};
+
+function outputOf(id: string): string {
+  return `/output/${id}`;
+}
+
+async function drain(call: Call): Promise<Reply> {
+  const reply = await call('_/status', {});
+  if (reply.kind !== 'answer') throw new Error(reply.error);
+  const { running } = reply.body as { running: string[] };
+  if (running.length > 0) throw new Error(`${running[0]} is running`);
+  return { kind: 'answer', body: null };
+}
+
+async function resultOf(call: Call, id: string, waitMs: number): Promise<JsonObject> {
+  const reply = await call('job', { id, waitMs });
+  if (reply.kind === 'refused' && reply.details.unknown === true) return { state: 'unknown' };
+  if (reply.kind !== 'answer') throw new Error(reply.error);
+  const status = reply.body as JobStatus;
+  if (status.state === 'running') throw new Error('the job is running');
+  if (status.state === 'failed') return status;
+  const files = new RemoteFiles(call);
+  const parts = (await files.list(outputOf(id))).map(async ({ path }) => {
+    const pieces: Uint8Array[] = [];
+    for await (const piece of files.get(path)) pieces.push(piece);
+    const file = path.slice(path.lastIndexOf('/') + 1);
+    const lines = Buffer.concat(pieces).toString().split('\n').slice(0, -1);
+    return { partition: Number(file.split('-')[1]), file, lines };
+  });
+  return { ...status, parts: await Promise.all(parts) };
+}

@@ -1,0 +1,125 @@
+/**
+ * The durable decisions about the tasks of a job: which attempt of each task counts, and the sums of the accumulators.
+ * Any number of attempts can succeed, because of backup tasks and stage attempts. Each task still counts once, and the
+ * three methods `mayCommit`, `revoke` and `count` are the reason.
+ */
+import type { Json } from '../../harness/json.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+import type { Count, Counters } from './protocol.ts';
+
+/** An attempt of a task. */
+export type AttemptId = {
+  readonly stage: number;
+  readonly stageAttempt: number;
+  readonly task: number;
+  /** From 1 in each stage attempt. */
+  readonly attempt: number;
+  readonly worker: NodeId;
+};
+
+export type Commit = {
+  readonly by: AttemptId;
+  /** The name under which the attempt stored its output. */
+  readonly name: string;
+  readonly value: Json;
+  /** Only for output on the worker's own disk, which ends with this life of the worker. */
+  readonly life?: string;
+};
+
+export type CommitChange =
+  | { readonly began: number }
+  | { readonly committed: Commit }
+  | { readonly revoked: Commit }
+  | { readonly counted: Count };
+
+interface StageCommits {
+  attempts: number;
+  readonly byTask: Map<number, Commit>;
+  readonly byName: Map<string, Commit>;
+}
+
+export class Commits {
+  readonly #record: (change: CommitChange) => void;
+  readonly #stages = new Map<number, StageCommits>();
+  readonly #counts = new Map<string, Counters>();
+
+  /** @param record writes a change to the journal */
+  constructor(record: (change: CommitChange) => void) {
+    this.#record = record;
+  }
+
+  apply(change: CommitChange): void {
+    if ('began' in change) this.#stage(change.began).attempts++;
+    else if ('counted' in change) this.#counts.set(change.counted.source, change.counted.counters);
+    else if ('committed' in change) {
+      const { by, name } = change.committed;
+      this.#stage(by.stage).byTask.set(by.task, change.committed);
+      this.#stage(by.stage).byName.set(name, change.committed);
+    } else {
+      const { by, name } = change.revoked;
+      this.#stage(by.stage).byTask.delete(by.task);
+      this.#stage(by.stage).byName.delete(name);
+    }
+  }
+
+  /** Returns the number of a new stage attempt. */
+  begin(stage: number): number {
+    this.#change({ began: stage });
+    return this.#stage(stage).attempts;
+  }
+
+  /** Takes the result of an attempt that succeeded. Returns whether the attempt is committed. */
+  offer(commit: Commit, counts: readonly Count[]): boolean {
+    // The counts come first in the journal, so that a crash leaves no commit without them.
+    for (const count of counts) this.count(count, commit);
+    if (!this.mayCommit(commit.by)) return false;
+    this.#change({ committed: commit });
+    return true;
+  }
+
+  /** The first attempt that succeeds wins, from whichever stage attempt it comes. */
+  protected mayCommit({ stage, task }: AttemptId): boolean {
+    return !this.tasksOf(stage).has(task);
+  }
+
+  /** Counts by function and partition, and not by task: a lost cache is computed again in the task of another stage. */
+  protected count(count: Count, _from: Commit): void {
+    if (!this.#counts.has(count.source)) this.#change({ counted: count });
+  }
+
+  /** Takes back the commits whose output was on a worker's disk and is lost, so that their tasks run again. */
+  revoke(isLost: (commit: Commit) => boolean): Commit[] {
+    const all = [...this.#stages.values()].flatMap(({ byName }) => [...byName.values()]);
+    const lost = all.filter((commit) => commit.life !== undefined && isLost(commit));
+    for (const revoked of lost) this.#change({ revoked });
+    return lost;
+  }
+
+  tasksOf(stage: number): ReadonlyMap<number, Commit> {
+    return this.#stage(stage).byTask;
+  }
+
+  /** The committed output of a stage, in the order of its tasks. */
+  outputsOf(stage: number): Commit[] {
+    return [...this.#stage(stage).byName.values()].sort((a, b) => a.by.task - b.by.task);
+  }
+
+  /** Adds in a fixed order, so that sums of fractions do not depend on which task ended first. */
+  counters(): Counters {
+    const sums = new Map<string, number>();
+    for (const [, counters] of [...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)))
+      for (const [name, amount] of Object.entries(counters)) sums.set(name, (sums.get(name) ?? 0) + amount);
+    return Object.fromEntries(sums);
+  }
+
+  #change(change: CommitChange): void {
+    this.apply(change);
+    this.#record(change);
+  }
+
+  #stage(number: number): StageCommits {
+    const stage = this.#stages.get(number) ?? { attempts: 0, byTask: new Map(), byName: new Map() };
+    this.#stages.set(number, stage);
+    return stage;
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Runs a job's driver program, which defines stages and asks for their results in actions.
+ *
+ * JavaScript cannot send a closure to another node. So every node has the job's module, and replays the driver: earlier
+ * actions return their logged results at once, and the first new action stops the replay. The master learns the stages
+ * of that action in this way, also after a crash, and a worker gets the closures of its task.
+ */
+import { received, type Json, type JsonObject } from '../../harness/json.ts';
+import {
+  JobError,
+  type Counters,
+  type DataFile,
+  type DriverStep,
+  type JobSpec,
+  type Replay,
+  type Split,
+  type StagePlan,
+} from './protocol.ts';
+import { mishapOf, type UserCode } from './user-code.ts';
+
+const TASKS_MAX = 10_000;
+/** A driver with more stages is taken to be in an endless loop. */
+const STAGES_MAX = 1000;
+
+/** What a stage uses to compute one partition. Inputs are named first, and read when all of them have arrived. */
+export interface Task {
+  readonly job: number;
+  readonly partition: number;
+  readonly user: UserCode;
+  /** Outlives the task. Entries whose names begin with `<job>/` are removed after the job. */
+  readonly memory: Map<string, unknown>;
+  lines(split: Split): () => readonly string[];
+  /** This partition's block from each task of a parent stage, in the order of the tasks. */
+  shuffled(stage: number): () => readonly Uint8Array[];
+  /** Changes of `memory` wait for success, so that a failed task can be repeated step by step. */
+  onSuccess(run: () => void): void;
+}
+
+export type TaskOutput =
+  { readonly shuffle: readonly Uint8Array[] } | { readonly file: Uint8Array } | { readonly value: Json };
+
+/** Names the inputs of a task, and returns the computation. */
+export type OpenTask = (task: Task) => () => TaskOutput;
+
+/** A sum that tasks add to. Each record counts once, however often its partition is computed. */
+export interface Accumulator {
+  /** For the functions of tasks. */
+  add(amount?: number): void;
+  /** For the driver: the sum after its latest action. */
+  value(): number;
+}
+
+/** What the driver programs of both engines get. */
+export interface JobContext {
+  readonly parameters: JsonObject;
+  /** The default number of partitions of a shuffle. */
+  readonly partitions: number;
+  readonly accumulator: (name: string) => Accumulator;
+}
+
+/** Runs the driver program of an export of a job module. Returns the files of the job's output. */
+export type Engine = (job: object, driver: Driver) => readonly DataFile[];
+
+/** Unwinds the driver program. */
+const SUSPENDED = new Error('the driver waits for the result of an action');
+
+export class Driver {
+  readonly job: JobSpec;
+  readonly #results: Replay['results'];
+  readonly #stages: { readonly plan: StagePlan; readonly open: OpenTask }[] = [];
+  #actions = 0;
+  #counters: Counters = {};
+  #isSuspended = false;
+  /** The functions of the latest task. Undefined while the driver program runs. */
+  #user: UserCode | undefined;
+
+  constructor({ job, results }: Replay) {
+    this.job = job;
+    this.#results = results;
+  }
+
+  /** The number of the action at which the replay stops. */
+  get action(): number {
+    return this.#results.length;
+  }
+
+  get context(): JobContext {
+    const { parameters, partitions } = this.job;
+    return {
+      parameters: received(parameters) as JsonObject,
+      partitions,
+      accumulator: (name) => this.#accumulator(name),
+    };
+  }
+
+  /** Throws a JobError if the program is wrong. */
+  replay(engine: Engine, job: object): DriverStep {
+    try {
+      const output = engine(job, this);
+      if (!this.#isSuspended) return { output };
+    } catch (error) {
+      // The program may have caught SUSPENDED, and thrown something else.
+      if (!this.#isSuspended) throw new JobError(`the driver of ${this.job.name} ${mishapOf(error)}`);
+    }
+    return { plan: this.#stages.map(({ plan }) => plan) };
+  }
+
+  /** Defines a stage without running it. Returns its number. */
+  stage(plan: StagePlan, open: OpenTask): number {
+    if (this.#user !== undefined) throw new Error('only the driver can start an action');
+    if (this.#isSuspended) throw SUSPENDED;
+    if (!Number.isInteger(plan.tasks) || plan.tasks < 1 || plan.tasks > TASKS_MAX)
+      throw new RangeError(`${plan.name} has ${plan.tasks} partitions or splits: expected 1 to ${TASKS_MAX}`);
+    if (this.#stages.length === STAGES_MAX) throw new RangeError(`a job can have ${STAGES_MAX} stages`);
+    return this.#stages.push({ plan, open }) - 1;
+  }
+
+  /** An action. Returns the value of each task of the stage, which is a `DataFile` if the task makes a file. */
+  run(plan: StagePlan, open: OpenTask): readonly Json[] {
+    this.stage(plan, open);
+    const result = this.#results.at(this.#actions++);
+    if (result === undefined) {
+      this.#isSuspended = true;
+      throw SUSPENDED;
+    }
+    this.#counters = result.counters;
+    return received(result.values) as readonly Json[];
+  }
+
+  open(stage: number, task: Task): () => TaskOutput {
+    const defined = this.#stages.at(stage);
+    if (defined === undefined)
+      throw new JobError(
+        `the driver of ${this.job.name} is not deterministic: it made other stages this time`,
+      );
+    this.#user = task.user;
+    return defined.open(task);
+  }
+
+  #accumulator(name: string): Accumulator {
+    return {
+      add: (amount = 1) => {
+        if (this.#user === undefined) throw new Error(`only tasks can add to the accumulator '${name}'`);
+        if (!Number.isFinite(amount)) throw new TypeError(`the accumulator '${name}' takes finite numbers`);
+        this.#user.count(name, amount);
+      },
+      value: () => {
+        if (this.#user !== undefined) throw new Error(`only the driver can read the accumulator '${name}'`);
+        return Object.hasOwn(this.#counters, name) ? this.#counters[name] : 0;
+      },
+    };
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * A job on the master, from its acceptance to its output. It asks the driver for the next action, runs the stages, and
+ * logs the result. At the end, one atomic rename turns the files of the committed attempts into the output. After a
+ * crash, the same loop goes on from the journal.
+ */
+import { equal, type JsonObject } from '../../harness/json.ts';
+import { Refusal, type NodeContext, type NodeFunctions, type NodeId } from '../../harness/node/program.ts';
+import { pause } from '../calls.ts';
+import type { FileSystem } from '../dfs/file-system.ts';
+import type { CommitChange, Commits } from './commits.ts';
+import {
+  MIB,
+  RESULTS_BYTES_MAX,
+  type ActionResult,
+  type DataFile,
+  type DriverStep,
+  type Failure,
+  type JobSpec,
+  type JobStatus,
+  type Replay,
+} from './protocol.ts';
+import { Stages, type Slot } from './stages.ts';
+import type { Work } from './workers.ts';
+
+const RENAME_AGAIN_MS = 200;
+
+export type JobChange = CommitChange | { readonly result: ActionResult };
+
+/** The parts of the master that a job uses. */
+export interface JobHost {
+  readonly context: NodeContext;
+  readonly functions: NodeFunctions;
+  readonly files: FileSystem;
+  readonly Commits: typeof Commits;
+  readonly record: (change: JobChange) => void;
+  readonly durable: () => Promise<void>;
+  readonly announce: (event: string, fields: JsonObject) => void;
+  /** Offers the free slots of all workers to all jobs. */
+  readonly dispatch: () => void;
+}
+
+export class Job {
+  readonly spec: JobSpec;
+  /** Everything that the journal has about this job. */
+  readonly changes: JobChange[] = [];
+  readonly #host: JobHost;
+  readonly #commits: Commits;
+  readonly #stages: Stages;
+  readonly #results: ActionResult[] = [];
+
+  constructor(spec: JobSpec, host: JobHost) {
+    this.spec = spec;
+    this.#host = host;
+    this.#commits = new host.Commits((change) => this.#record(change));
+    const now = (): number => host.context.clock.monotonic();
+    this.#stages = new Stages({ commits: this.#commits, now, announce: host.announce });
+  }
+
+  recover(change: JobChange): void {
+    this.changes.push(change);
+    if ('result' in change) this.#results.push(change.result);
+    else this.#commits.apply(change);
+  }
+
+  async run(): Promise<JobStatus> {
+    for (;;) {
+      // Workers and the rename must never act on a result that a crash can take back.
+      await this.#host.durable();
+      const step = await this.#drive();
+      if ('failed' in step) return { state: 'failed', error: step.failed };
+      if ('output' in step) return this.#commit(step.output);
+      const running = this.#stages.run(step.plan);
+      this.#host.dispatch();
+      const result = await running;
+      if ('failed' in result) return { state: 'failed', error: result.failed };
+      this.#results.push(result);
+      this.#record({ result });
+      this.#host.context.failPoint('after-action');
+    }
+  }
+
+  replay(action: number): Replay {
+    return { job: this.spec, results: this.#results.slice(0, action) };
+  }
+
+  workFor(slot: Slot): Work | undefined {
+    const started = this.#stages.start(slot);
+    if (started === undefined) return undefined;
+    const { id, sources } = started;
+    const { serial, deadlineMs } = this.spec;
+    const address = { job: serial, action: this.#results.length, stage: id.stage, task: id.task };
+    return {
+      assignment: { ...address, attempt: slot.name, life: slot.life, deadlineMs, sources },
+      report: (report) => this.#stages.report(id, report),
+    };
+  }
+
+  workerChanged(worker: NodeId, life: string | undefined): void {
+    this.#stages.workerChanged(worker, life);
+  }
+
+  #record(change: JobChange): void {
+    this.changes.push(change);
+    this.#host.record(change);
+  }
+
+  async #drive(): Promise<DriverStep | Failure> {
+    const { name, deadlineMs } = this.spec;
+    const value = this.replay(this.#results.length);
+    if (JSON.stringify(value).length > RESULTS_BYTES_MAX)
+      return {
+        failed: `the driver of ${name} got more than ${RESULTS_BYTES_MAX / MIB} MiB: reduce the data first`,
+      };
+    const outcome = await this.#host.functions.run('drive', { value }, deadlineMs);
+    if (outcome.kind === 'returned') return outcome.value as DriverStep | Failure;
+    return { failed: `the driver of ${name} ${outcome.error}` };
+  }
+
+  async #commit(files: readonly DataFile[]): Promise<JobStatus> {
+    const { timers, failPoint } = this.#host.context;
+    failPoint('before-rename');
+    for (;;) {
+      const status = await this.#rename(files).catch(() => undefined);
+      failPoint('after-rename');
+      if (status !== undefined) return status;
+      await pause(timers, RENAME_AGAIN_MS);
+    }
+  }
+
+  /** Rejects if the outcome is unknown. */
+  async #rename(files: readonly DataFile[]): Promise<JobStatus> {
+    const { output } = this.spec;
+    const paths = files.map(({ path }) => output + path.slice(path.lastIndexOf('/')));
+    try {
+      await this.#host.files.rename(files.map(({ path }, at) => [path, paths[at]]));
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      // An earlier try may have succeeded, also in an earlier life.
+      const present = (await this.#host.files.list(output)).map(({ path }) => path);
+      if (!equal(present, paths.toSorted()))
+        return { state: 'failed', error: `the output cannot be committed: ${error.message}` };
+    }
+    return { state: 'succeeded', counters: this.#commits.counters() };
+  }
+}

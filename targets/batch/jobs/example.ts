@@ -1,0 +1,53 @@
+/**
+ * What the example jobs have in common. Each has a driver for both engines, and a sequential program that uses neither.
+ * They compute with whole numbers, so that the order of additions cannot change a result.
+ */
+import type { SequentialJob } from '../../../checkers/batch-result.ts';
+import type { JsonObject } from '../../../harness/json.ts';
+import type { Random } from '../../../harness/random.ts';
+import type { DataflowJob } from '../../dataflow/flow.ts';
+import type { MapReduceJob } from '../../mapreduce/rounds.ts';
+
+const VOCABULARY = 20_000;
+const SYLLABLES = 'ba de fi go ku la me ni po ru sa te vi wo zu an el ir'.split(' ');
+
+export type Example = MapReduceJob &
+  DataflowJob &
+  SequentialJob & {
+    readonly summary: string;
+    /** Makes this many lines of input. */
+    generate(random: Random, lines: number): Iterable<string>;
+  };
+
+export function wordsOf(line: string): string[] {
+  return line.match(/\S+/g) ?? [];
+}
+
+export function add(a: number, b: number): number {
+  return a + b;
+}
+
+/** The counters of a sequential run. An accumulator appears only if something was added to it. */
+export function counted(name: string, amount: number): Record<string, number> {
+  return amount === 0 ? {} : { [name]: amount };
+}
+
+export function countIn(parameters: JsonObject, name: string, usual: number): number {
+  const value = parameters[name] ?? usual;
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 1) return value;
+  throw new RangeError(`parameter ${name}: expected a whole number from 1, got ${JSON.stringify(value)}`);
+}
+
+/** A number below the bound. Its probability falls with its size, as Zipf found for words. */
+export function zipf(random: Random, bound: number): number {
+  return Math.floor((bound + 1) ** random.next()) - 1;
+}
+
+export function sentence(random: Random, words: number): string {
+  return Array.from({ length: words }, () => wordAt(zipf(random, VOCABULARY))).join(' ');
+}
+
+export function wordAt(rank: number): string {
+  const rest = Math.floor(rank / SYLLABLES.length);
+  return SYLLABLES[rank % SYLLABLES.length] + (rest === 0 ? '' : wordAt(rest));
+}

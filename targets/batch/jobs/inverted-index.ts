@@ -1,0 +1,23 @@
+/** An inverted index. It is a single round without a driver, and both engines run it as it stands. */
+import { sentence, wordsOf, type Example } from './example.ts';
+
+export const invertedIndex: Example = {
+  summary: 'the documents that have each word; a line is the name of a document and its text',
+  map(line) {
+    const [document, ...words] = wordsOf(line);
+    return [...new Set(words)].map((word) => [word, document]);
+  },
+  reduce: (word: string, documents: string[]) => [`${word} ${[...new Set(documents)].join(' ')}`],
+  ordered: false,
+  sequential(input) {
+    const index = new Map<string, Set<string>>();
+    for (const line of input) {
+      const [document, ...words] = wordsOf(line);
+      for (const word of words) index.set(word, (index.get(word) ?? new Set<string>()).add(document));
+    }
+    return { lines: Array.from(index, ([word, documents]) => [word, ...documents].join(' ')), counters: {} };
+  },
+  *generate(random, lines) {
+    for (let line = 0; line < lines; line++) yield `doc${line} ${sentence(random, 6)}`;
+  },
+};

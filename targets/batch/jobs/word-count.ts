@@ -1,0 +1,40 @@
+/** Word count. The combiner makes the shuffle as small as the vocabulary. */
+import type { JobContext } from '../driver.ts';
+import type { Pair } from '../records.ts';
+import { add, counted, sentence, wordsOf, type Example } from './example.ts';
+
+function occurrences({ accumulator }: JobContext): (line: string) => Pair<string, number>[] {
+  const lines = accumulator('lines');
+  return (line) => {
+    lines.add();
+    return wordsOf(line).map((word) => [word, 1]);
+  };
+}
+
+export const wordCount: Example = {
+  summary: 'how often each word occurs',
+  mapreduce: (rounds) =>
+    rounds.run(rounds.input, {
+      map: occurrences(rounds),
+      combine: add,
+      reduce: (word, counts) => [`${word} ${counts.reduce(add)}`],
+    }),
+  dataflow: (flow) =>
+    flow.input
+      .flatMap(occurrences(flow))
+      .reduceByKey(add)
+      .map(([word, count]) => `${word} ${count}`),
+  ordered: false,
+  sequential(input) {
+    const counts = new Map<string, number>();
+    let lines = 0;
+    for (const line of input) {
+      lines++;
+      for (const word of wordsOf(line)) counts.set(word, (counts.get(word) ?? 0) + 1);
+    }
+    return { lines: Array.from(counts, (entry) => entry.join(' ')), counters: counted('lines', lines) };
+  },
+  *generate(random, lines) {
+    for (let line = 0; line < lines; line++) yield sentence(random, 13);
+  },
+};

@@ -1,0 +1,103 @@
+/**
+ * Map output on a worker's own disk, and how other workers fetch it. An attempt's output is one file with a block for
+ * each partition. It has no replica, and its index is only in memory: computing it again is cheaper than keeping it
+ * safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as lost too.
+ */
+import type { NodeDisk } from '../../harness/node/program.ts';
+import { WithBytes, type Calls } from '../calls.ts';
+import { crc32 } from '../storage/checksum.ts';
+import { MIB, type Location, type WorkerRequest } from './protocol.ts';
+
+/** A disk cannot list its files. So files have numbers, and this one has a byte for each number that was used. */
+const NUMBERS = 'map-outputs';
+const PIECE_BYTES = MIB;
+const FETCH_MS = 1500;
+
+type Block = { readonly start: number; readonly length: number; readonly checksum: number };
+
+const fileName = (number: number): string => `map-output-${number}`;
+
+/** A failed write is not handled, and ends the node. */
+export class MapOutputs {
+  readonly #disk: NodeDisk;
+  readonly #outputs = new Map<string, { readonly file: number; readonly blocks: readonly Block[] }>();
+  readonly #free: number[] = [];
+  #numbers = 0;
+
+  constructor(disk: NodeDisk) {
+    this.#disk = disk;
+  }
+
+  /** Removes the files of earlier lives, in the background. */
+  async recover(): Promise<void> {
+    const used = (this.#numbers = (await this.#disk.read(NUMBERS))?.length ?? 0);
+    void this.#release(Array.from({ length: used }, (_, file) => file));
+  }
+
+  async write(attempt: string, partitions: readonly Uint8Array[]): Promise<void> {
+    const file = this.#free.pop() ?? (await this.#newNumber());
+    const bytes = new Uint8Array(partitions.reduce((sum, { length }) => sum + length, 0));
+    let end = 0;
+    const blocks = partitions.map((partition): Block => {
+      const start = end;
+      bytes.set(partition, start);
+      end += partition.length;
+      return { start, length: partition.length, checksum: crc32(partition) };
+    });
+    await this.#disk.replace(fileName(file), bytes);
+    this.#outputs.set(attempt, { file, blocks });
+  }
+
+  /** A piece of a block, with the length and the checksum of the whole block. Undefined if the output is lost. */
+  async read(attempt: string, partition: number, offset: number): Promise<WithBytes | undefined> {
+    const output = this.#outputs.get(attempt);
+    const block = output?.blocks[partition];
+    if (output === undefined || block === undefined) return undefined;
+    if (block.length === 0) return new WithBytes(block);
+    const range = { offset: block.start + offset, length: Math.min(PIECE_BYTES, block.length - offset) };
+    const bytes = await this.#disk.read(fileName(output.file), range).catch(() => undefined);
+    return bytes?.length === range.length ? new WithBytes(block, bytes) : undefined;
+  }
+
+  remove(attempts: readonly string[]): void {
+    void this.#release(attempts.flatMap((attempt) => this.#outputs.get(attempt)?.file ?? []));
+    for (const attempt of attempts) this.#outputs.delete(attempt);
+  }
+
+  async #release(files: readonly number[]): Promise<void> {
+    for (const file of files) {
+      await this.#disk.remove(fileName(file));
+      this.#free.push(file);
+    }
+  }
+
+  async #newNumber(): Promise<number> {
+    const number = this.#numbers++;
+    this.#disk.append(NUMBERS, new Uint8Array(1));
+    await this.#disk.sync(NUMBERS);
+    return number;
+  }
+}
+
+/**
+ * Resolves with undefined if the block is lost or damaged, or if its worker does not answer.
+ *
+ * @param allocate gives the memory for the block, and throws if the task has too much already
+ */
+export async function fetchBlock(
+  calls: Calls,
+  { worker, attempt }: Location,
+  partition: number,
+  allocate: (length: number) => Uint8Array,
+): Promise<Uint8Array | undefined> {
+  let bytes: Uint8Array | undefined;
+  for (let offset = 0; ; offset += PIECE_BYTES) {
+    const request: WorkerRequest = { kind: 'fetch', attempt, partition, offset };
+    const answerBytes = offset === 0 ? 0 : PIECE_BYTES;
+    const piece = await calls.transfer(worker, request, { timeoutMs: FETCH_MS, answerBytes });
+    if (piece === undefined || 'lost' in piece.body) return undefined;
+    const { length, checksum } = piece.body as Block;
+    (bytes ??= allocate(length)).set(piece.bytes, offset);
+    if (offset + PIECE_BYTES >= length) return crc32(bytes) === checksum ? bytes : undefined;
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * A node of either engine. Every node is also a node of the file system, so that tasks can run where their data is. The
+ * first node is the master of both.
+ */
+import { isJsonObject } from '../../harness/json.ts';
+import { Refusal, type NodeContext, type NodeId, type NodeProgram } from '../../harness/node/program.ts';
+import { startFileSystem } from '../dfs/node.ts';
+import { inOrder } from '../node-order.ts';
+import { Services } from '../services.ts';
+import { Commits } from './commits.ts';
+import type { Engine } from './driver.ts';
+import { functionsOf } from './functions.ts';
+import { MapOutputs } from './map-outputs.ts';
+import { Master } from './master.ts';
+import { Worker } from './worker.ts';
+
+/** A module whose exports are jobs. Other exports are ignored. */
+export type JobModule = Readonly<Record<string, unknown>>;
+
+/** The classes that a broken variant can replace. */
+export interface Replacements {
+  readonly Commits?: typeof Commits;
+  readonly MapOutputs?: typeof MapOutputs;
+}
+
+/** @param driver the name of a job's driver program for this engine */
+export function batchNode(
+  driver: string,
+  engine: Engine,
+  module: JobModule,
+  replaced: Replacements = {},
+): NodeProgram {
+  const isJob = (entry: [string, unknown]): entry is [string, object] =>
+    isJsonObject(entry[1]) && (driver in entry[1] || 'map' in entry[1]);
+  const jobs = Object.fromEntries(Object.entries(module).filter(isJob));
+  return {
+    functions: functionsOf(engine, jobs),
+    async start(node) {
+      const { id, peers, functions } = node;
+      if (functions === undefined) throw new Error('this context cannot run functions');
+      const [master] = [id, ...peers].sort(inOrder);
+      const services = new Services(node);
+      const fileSystem = await startFileSystem(services.contextOf('dfs'));
+      const context = services.contextOf('batch');
+      const parts = { functions, files: fileSystem.files, Commits, MapOutputs, ...replaced };
+      let role: Master | Worker;
+      if (id === master) role = await new Master(context, { ...parts, names: Object.keys(jobs) }).start();
+      else {
+        const outputs = new parts.MapOutputs(context.disk);
+        await outputs.recover();
+        role = new Worker(context, master, { ...parts, outputs });
+        referTo(master, context);
+      }
+      node.clients.serve({ ...services.requestsOf('dfs'), ...services.requestsOf('batch') });
+      return { status: () => ({ ...fileSystem.status(), ...role.status() }) };
+    },
+  };
+}
+
+function referTo(master: NodeId, { id, clients }: NodeContext): void {
+  const refuse = (): never => {
+    throw new Refusal(`${id} is a worker: ask the master, ${master}`, { leader: master });
+  };
+  clients.serve({ submit: refuse, job: refuse, events: refuse });
+}

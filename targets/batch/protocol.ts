@@ -1,0 +1,133 @@
+/**
+ * The data that master, workers and their functions exchange. A job is a driver program. Each action of the driver asks
+ * for the result of a stage. A stage has a task for each partition, and a task has attempts on workers.
+ */
+import type { Json, JsonObject } from '../../harness/json.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+
+/** A file in the distributed file system. */
+export type DataFile = {
+  readonly path: string;
+  readonly length: number;
+  readonly chunks?: readonly { readonly length: number; readonly servers: readonly NodeId[] }[];
+};
+
+/** The lines of a file that begin in this range of bytes. */
+export type Split = {
+  readonly path: string;
+  readonly fileLength: number;
+  readonly start: number;
+  readonly end: number;
+  /** Nodes that have the first byte on their own disk. */
+  readonly hosts: readonly NodeId[];
+};
+
+/** A job as the master accepted it. */
+export type JobSpec = {
+  readonly id: string;
+  /** Counts the master's jobs. */
+  readonly serial: number;
+  readonly name: string;
+  readonly input: readonly DataFile[];
+  readonly output: string;
+  readonly parameters: JsonObject;
+  readonly partitions: number;
+  readonly splitBytes: number;
+  readonly deadlineMs: number;
+};
+
+/** Sums of accumulators by name. */
+export type Counters = Readonly<Record<string, number>>;
+
+/** What one function added to accumulators in one partition. Every computation of that has the same `source`. */
+export type Count = { readonly source: string; readonly counters: Counters };
+
+export type JobStatus =
+  | { readonly state: 'running' }
+  | { readonly state: 'succeeded'; readonly counters: Counters }
+  | { readonly state: 'failed'; readonly error: string };
+
+/** The values of a stage's tasks, and the accumulators after them. */
+export type ActionResult = { readonly values: readonly Json[]; readonly counters: Counters };
+
+/** Everything that is needed to run a driver up to its next action. */
+export type Replay = { readonly job: JobSpec; readonly results: readonly ActionResult[] };
+
+/** What the master knows about a stage. The number of a stage is its place in the plan. */
+export type StagePlan = {
+  readonly name: string;
+  readonly tasks: number;
+  /** The stages whose output this one reads through a shuffle. */
+  readonly parents: readonly number[];
+  /** For each task, the nodes that have its split. */
+  readonly hosts?: readonly (readonly NodeId[])[];
+  /** The cached datasets that the tasks compute or use. */
+  readonly caches?: readonly number[];
+};
+
+/** A mistake of the job. Completes "The job failed: …". */
+export type Failure = { readonly failed: string };
+
+/** The driver's next wish: the result of the plan's last stage, or that these files become the job's output. */
+export type DriverStep = { readonly plan: readonly StagePlan[] } | { readonly output: readonly DataFile[] };
+
+/** A task of the job with this serial number, whose driver has the results of `action` actions. */
+export type TaskAddress = {
+  readonly job: number;
+  readonly action: number;
+  readonly stage: number;
+  readonly task: number;
+};
+
+/** A split, or the task's partition of all outputs of a stage. */
+export type Input = { readonly split: Split } | { readonly stage: number };
+
+/** The value of the function `task`. Its blocks are the partitions of a shuffle, or the content of a file. */
+export type TaskStep =
+  | { readonly missing: 'replay' | readonly Input[] }
+  | { readonly made: 'shuffle' | 'file' | 'value'; readonly value: Json; readonly counts: readonly Count[] };
+
+/** The argument of the function `task`. `given` says how many of the call's blocks belong to each input. */
+export type TaskCall = TaskAddress & {
+  readonly given: readonly { readonly input: Input; readonly blocks: number }[];
+  readonly replay?: Replay;
+  /** The step at which an earlier call was stopped, and why. This call only finds the function and the record. */
+  readonly stopped?: { readonly steps: number; readonly error: string };
+};
+
+/** Map output: the attempt that made it, and the worker that has it. */
+export type Location = { readonly attempt: string; readonly worker: NodeId };
+
+/** An attempt, as the master sends it to one life of a worker. */
+export type Assignment = TaskAddress & {
+  readonly attempt: string;
+  readonly life: string;
+  readonly deadlineMs: number;
+  /** By the number of each parent stage. */
+  readonly sources: Readonly<Record<number, readonly Location[]>>;
+};
+
+/** The end of an attempt. `lost` is not the job's fault. */
+export type Report =
+  | { readonly value: Json; readonly isLocal: boolean; readonly counts: readonly Count[] }
+  | Failure
+  | { readonly lost: string; readonly unfetched?: Location };
+
+export type WorkerRequest =
+  /** All jobs up to `newest` that are not `running` have ended. */
+  | { readonly kind: 'ping'; readonly newest: number; readonly running: readonly number[] }
+  | { readonly kind: 'run'; readonly assignment: Assignment }
+  | { readonly kind: 'fetch'; readonly attempt: string; readonly partition: number; readonly offset: number };
+
+/** Attempts write their files to `<SCRATCH>/<serial number of the job>/`. */
+export const SCRATCH = '/_attempts';
+
+export const MIB = 2 ** 20;
+
+/** Limit for the results of all actions of a job, which travel in single messages. */
+export const RESULTS_BYTES_MAX = 4 * MIB;
+
+/** Thrown for a mistake of the job. The message is that of a `Failure`. */
+export class JobError extends Error {
+  override readonly name = 'JobError';
+}

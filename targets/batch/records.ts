@@ -1,0 +1,149 @@
+/**
+ * Records where they leave a task: pairs in a shuffle, lines in a file, values for the driver. They are checked here,
+ * because JSON would silently turn a wrong value, such as NaN or a Map, into another one.
+ */
+import { fnv1a } from '../../harness/fnv.ts';
+import type { Json } from '../../harness/json.ts';
+import { WrongRecord, type Sink } from './user-code.ts';
+
+export type Key = string | number;
+export type Pair<K extends Key = Key, V = Json> = readonly [key: K, value: V];
+
+/** A key with its values. */
+export type Group = [Key, ...Json[]];
+
+/** Merges two values of a key. */
+export type Combiner = (a: Json, b: Json) => Json;
+
+/** Deeper values are taken to be circular. */
+const DEPTH_MAX = 100;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** Numbers come before texts. Texts are ordered by UTF-16 code units, the same on every machine. */
+export function compareKeys(a: Key, b: Key): number {
+  if (typeof a !== typeof b) return typeof a === 'number' ? -1 : 1;
+  return a < b ? -1 : Number(a > b);
+}
+
+export function hashPartition(key: Key, partitions: number): number {
+  const hash = fnv1a(String(key));
+  // The low bits of FNV depend only on the low bits of each character.
+  return ((hash ^ (hash >>> 16)) >>> 0) % partitions;
+}
+
+/** Puts keys into ranges, so that each range has an equal share of the sample. */
+export function rangePartitioner(sample: readonly Key[], partitions: number): (key: Key) => number {
+  const sorted = sample.toSorted(compareKeys);
+  return (key) => {
+    let [low, high] = [0, sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareKeys(sorted[middle], key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return Math.floor((low * partitions) / (sorted.length + 1));
+  };
+}
+
+/** At most `count` of the items, evenly spaced. */
+export function sampleOf<T>(items: readonly T[], count: number): T[] {
+  const length = Math.min(count, items.length);
+  return Array.from({ length }, (_, at) => items[Math.floor(((at + 0.5) * items.length) / length)]);
+}
+
+export function asJson(record: unknown): Json {
+  if (!isJson(record, DEPTH_MAX)) throw new WrongRecord(record, 'a JSON value');
+  return record as Json;
+}
+
+export function asPair(record: unknown): Pair<Key, unknown> {
+  const key: unknown = Array.isArray(record) && record.length === 2 ? record[0] : undefined;
+  if (typeof key === 'string' || Number.isFinite(key)) return record as Pair<Key, unknown>;
+  throw new WrongRecord(record, 'a pair [key, value] whose key is a text or a number');
+}
+
+/** Returns a check for the results of a job's own partition function. */
+export function asPartition(partitions: number): (result: unknown) => number {
+  return (result) => {
+    if (typeof result === 'number' && Number.isInteger(result) && result >= 0 && result < partitions)
+      return result;
+    throw new WrongRecord(result, `a whole number from 0 to ${partitions - 1}`);
+  };
+}
+
+function isJson(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object')
+    return Number.isFinite(value) || typeof value === 'string' || typeof value === 'boolean';
+  if (value === null) return true;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const isPlain = Array.isArray(value) || prototype === Object.prototype || prototype === null;
+  return isPlain && depth > 0 && Object.values(value).every((part) => isJson(part, depth - 1));
+}
+
+/** Collects the lines of a task's output. */
+export class TextFile {
+  readonly #lines: string[] = [];
+
+  readonly sink: Sink = (line) => {
+    if (typeof line !== 'string' || line.includes('\n')) throw new WrongRecord(line, 'one line of text');
+    this.#lines.push(line);
+  };
+
+  bytes(): Uint8Array {
+    return encoder.encode([...this.#lines, ''].join('\n'));
+  }
+}
+
+/** Collects values by key, on both sides of a shuffle. With a combiner, it keeps one value for each key. */
+export class Groups {
+  readonly #groups = new Map<Key, Group>();
+  readonly #combine: Combiner | undefined;
+
+  constructor(combine?: Combiner) {
+    this.#combine = combine;
+  }
+
+  readonly sink: Sink = (record) => {
+    const pair = asPair(record);
+    this.#add(pair[0], asJson(pair[1]));
+  };
+
+  /** Adds blocks that `partitioned` made. */
+  read(blocks: readonly Uint8Array[]): this {
+    for (const block of blocks) {
+      for (const group of JSON.parse(decoder.decode(block) || '[]') as Group[])
+        for (let at = 1; at < group.length; at++) this.#add(group[0], group[at]);
+    }
+    return this;
+  }
+
+  #add(key: Key, value: Json): void {
+    const group = this.#groups.get(key);
+    if (group === undefined) this.#groups.set(key, [key, value]);
+    else if (this.#combine === undefined) group.push(value);
+    else group[1] = this.#combine(group[1], value);
+  }
+
+  /** In the order in which their keys first came. */
+  unsorted(): Iterable<Group> {
+    return this.#groups.values();
+  }
+
+  /** Blocks that were sorted are only merged, because the language's sort finds their runs. */
+  sorted(): Group[] {
+    return [...this.#groups.values()].sort((a, b) => compareKeys(a[0], b[0]));
+  }
+}
+
+/** One block for each partition. An empty partition has no bytes. */
+export function partitioned(
+  groups: Iterable<Group>,
+  partitions: number,
+  partitionOf: (key: Key, partitions: number) => number,
+): Uint8Array[] {
+  const parts = Array.from({ length: partitions }, (): Group[] => []);
+  for (const group of groups) parts[partitionOf(group[0], partitions)].push(group);
+  return parts.map((part) => encoder.encode(part.length === 0 ? '' : JSON.stringify(part)));
+}

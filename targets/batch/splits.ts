@@ -1,0 +1,55 @@
+/**
+ * Cuts text files into splits of equal size, without reading them. A line belongs to the split in which it begins. So
+ * the reader of a split skips the rest of an earlier line, and reads beyond the end until its last line is complete.
+ */
+import type { FileSystem } from '../dfs/file-system.ts';
+import { JobError, MIB, type DataFile, type Split } from './protocol.ts';
+
+const NEWLINE = 0x0a;
+/** How far the reader looks for the end of its last line: at first, and then at most. */
+const BEYOND_BYTES = [4096, 4 * MIB];
+
+/** An empty file has one split, so that every stage has a task. */
+export function splitsOf(files: readonly DataFile[], splitBytes: number): Split[] {
+  return files.flatMap(({ path, length: fileLength, chunks = [] }) => {
+    const count = Math.max(1, Math.ceil(fileLength / splitBytes));
+    const border = (at: number): number => Math.floor((at * fileLength) / count);
+    let [chunk, chunkStart] = [0, 0];
+    return Array.from({ length: count }, (_, at) => {
+      const [start, end] = [border(at), border(at + 1)];
+      while (chunk < chunks.length && chunkStart + chunks[chunk].length <= start)
+        chunkStart += chunks[chunk++].length;
+      return { path, fileLength, start, end, hosts: chunks.at(chunk)?.servers ?? [] };
+    });
+  });
+}
+
+/** The whole lines of a split. */
+export async function readSplit(files: Pick<FileSystem, 'read'>, split: Split): Promise<Uint8Array> {
+  const { path, fileLength, start, end } = split;
+  // The byte before the split tells whether a line begins with it.
+  const offset = Math.max(0, start - 1);
+  for (const beyond of BEYOND_BYTES) {
+    const length = Math.min(fileLength, end + beyond) - offset;
+    const bytes = await files.read(path, { offset, length });
+    if (bytes.length < length) throw new JobError(`${path} has become shorter since the job began`);
+    const lineAfter = (at: number): number => bytes.indexOf(NEWLINE, at) + 1 || Infinity;
+    const [first, last] = [start === 0 ? 0 : lineAfter(0), lineAfter(end - 1 - offset)];
+    if (first >= end - offset) return new Uint8Array();
+    if (last < Infinity || offset + length === fileLength) return bytes.subarray(first, last);
+  }
+  throw new JobError(`${path} has a line of more than ${BEYOND_BYTES[1] / MIB} MiB at byte ${end}`);
+}
+
+/** Accepts a byte-order mark and Windows line ends. */
+export function linesOf(bytes: Uint8Array, { path, start, end }: Split): string[] {
+  let text: string;
+  try {
+    text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: start > 0 }).decode(bytes);
+  } catch {
+    throw new JobError(`${path} is not UTF-8 between bytes ${start} and ${end}: convert the file`);
+  }
+  const lines = text.split(text.includes('\r') ? /\r?\n/ : '\n');
+  if (lines.at(-1) === '') lines.pop();
+  return lines;
+}

@@ -1,0 +1,104 @@
+/**
+ * One try to run the missing tasks of a stage. It chooses the task for a free worker: near its data if possible, and a
+ * backup of a straggler when nothing else is left (MapReduce, sections 3.4 and 3.6).
+ */
+import type { NodeId } from '../../harness/node/program.ts';
+import type { AttemptId } from './commits.ts';
+
+/** How long a task waits for the worker that has its partition in memory (delay scheduling). */
+const CACHE_WAIT_MS = 3000;
+/** Waiting tasks among which a near one is looked for. */
+const LOOK_AHEAD = 64;
+/** A straggler has run for this long, and for this multiple of the time that its siblings took on average. */
+const STRAGGLER = { ms: 300, factor: 2 };
+
+export interface Locality {
+  /** The worker that has a cached partition for this task. */
+  cachedAt(task: number): NodeId | undefined;
+  /** The nodes that have this task's split on their disks. */
+  storedAt(task: number): readonly NodeId[];
+}
+
+export class StageAttempt {
+  readonly #id: Pick<AttemptId, 'stage' | 'stageAttempt'>;
+  readonly #locality: Locality;
+  readonly #waiting: Set<number>;
+  /** The attempts of tasks that are not committed, each with the time of its start. */
+  readonly #running = new Map<AttemptId, number>();
+  /** Number of attempts so far, by task. */
+  readonly #attempts = new Map<number, number>();
+  readonly #done = { tasks: 0, ms: 0 };
+  #lastStart: number;
+
+  constructor(
+    id: Pick<AttemptId, 'stage' | 'stageAttempt'>,
+    tasks: readonly number[],
+    locality: Locality,
+    now: number,
+  ) {
+    this.#id = id;
+    this.#waiting = new Set(tasks);
+    this.#locality = locality;
+    this.#lastStart = now;
+  }
+
+  get number(): number {
+    return this.#id.stageAttempt;
+  }
+
+  start(worker: NodeId, now: number): { readonly id: AttemptId; readonly isBackup: boolean } | undefined {
+    const task = this.#nearest(worker, now) ?? this.#straggler(worker, now);
+    if (task === undefined) return undefined;
+    const id = { ...this.#id, task, attempt: (this.#attempts.get(task) ?? 0) + 1, worker };
+    this.#attempts.set(task, id.attempt);
+    this.#running.set(id, now);
+    this.#lastStart = now;
+    return { id, isBackup: !this.#waiting.delete(task) };
+  }
+
+  /** The attempt can also be one of an earlier stage attempt. */
+  committed(id: AttemptId, now: number): void {
+    const started = this.#running.get(id);
+    if (started !== undefined) {
+      this.#done.tasks++;
+      this.#done.ms += now - started;
+    }
+    this.#waiting.delete(id.task);
+    for (const rival of this.#attemptsOf(id.task)) this.#running.delete(rival);
+  }
+
+  /** The attempt has left its task without output. */
+  retry(id: AttemptId): void {
+    this.#running.delete(id);
+    if (this.#attemptsOf(id.task).length === 0) this.#waiting.add(id.task);
+  }
+
+  #nearest(worker: NodeId, now: number): number | undefined {
+    const isPatient = now - this.#lastStart < CACHE_WAIT_MS;
+    let far: number | undefined;
+    let seen = 0;
+    for (const task of this.#waiting) {
+      const holder = this.#locality.cachedAt(task);
+      if (holder === undefined ? this.#locality.storedAt(task).includes(worker) : holder === worker)
+        return task;
+      if (holder === undefined || !isPatient) far ??= task;
+      if (++seen === LOOK_AHEAD) break;
+    }
+    return far;
+  }
+
+  #straggler(worker: NodeId, now: number): number | undefined {
+    const { tasks, ms } = this.#done;
+    if (this.#waiting.size > 0 || tasks === 0) return undefined;
+    const usualMs = Math.max(STRAGGLER.ms, (STRAGGLER.factor * ms) / tasks);
+    for (const [id, started] of this.#running) {
+      if (now - started > usualMs && id.worker !== worker && this.#attemptsOf(id.task).length === 1)
+        return id.task;
+    }
+    return undefined;
+  }
+
+  #attemptsOf(task: number): AttemptId[] {
+    return [...this.#running.keys()].filter((id) => id.task === task);
+  }
+}

@@ -1,0 +1,187 @@
+/**
+ * Schedules the stages of a job. It follows the lineage back from the stage that the driver asked for, and runs the
+ * missing tasks of the stages whose parents are complete. Recovery needs nothing more: lost output makes its task
+ * missing again, and the task runs only if a later stage still needs it.
+ *
+ * A task that cannot fetch its input ends its stage attempt. Its siblings go on and can still commit, while the next
+ * stage attempt runs the same tasks.
+ */
+import type { JsonObject } from '../../harness/json.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+import type { AttemptId, Commit, Commits } from './commits.ts';
+import type { ActionResult, Assignment, Failure, Location, Report, StagePlan } from './protocol.ts';
+import { StageAttempt } from './stage-attempt.ts';
+
+/** A job fails when its functions have failed this often in one task. Lost attempts do not count. */
+const FAILURES_MAX = 3;
+
+/** A free place on one life of a worker, with a new name for the attempt that takes it. */
+export interface Slot {
+  readonly worker: NodeId;
+  readonly life: string;
+  readonly name: string;
+}
+
+export interface StagesPlan {
+  readonly commits: Commits;
+  readonly now: () => number;
+  readonly announce: (event: 'stage' | 'attempt', fields: JsonObject) => void;
+}
+
+export class Stages {
+  readonly #commits: Commits;
+  readonly #now: StagesPlan['now'];
+  readonly #announce: StagesPlan['announce'];
+  #plan: readonly StagePlan[] = [];
+  /** Undefined between actions. */
+  #settle: ((end: ActionResult | Failure) => void) | undefined;
+  readonly #current = new Map<number, StageAttempt>();
+  readonly #running = new Map<AttemptId, Slot>();
+  /** By `stage/task`. */
+  readonly #failures = new Map<string, number>();
+  /** By `dataset/partition`. Only a hint: a task that finds no cache computes the partition. */
+  readonly #cachedAt = new Map<string, NodeId>();
+
+  constructor({ commits, now, announce }: StagesPlan) {
+    this.#commits = commits;
+    this.#now = now;
+    this.#announce = announce;
+  }
+
+  /** Resolves with the result of the plan's last stage. */
+  run(plan: readonly StagePlan[]): Promise<ActionResult | Failure> {
+    this.#plan = plan;
+    return new Promise((settle) => {
+      this.#settle = settle;
+      this.#endIfComplete();
+    });
+  }
+
+  /** Starts an attempt in the slot, if there is work for its worker. */
+  start(slot: Slot): { readonly id: AttemptId; readonly sources: Assignment['sources'] } | undefined {
+    for (const stage of this.#runnable()) {
+      const started = (this.#current.get(stage) ?? this.#begin(stage)).start(slot.worker, this.#now());
+      if (started === undefined) continue;
+      const { id, isBackup } = started;
+      this.#running.set(id, slot);
+      this.#announce('attempt', { ...id, state: 'running', ...(isBackup && { backup: true }) });
+      const sources = this.#plan[stage].parents.map((parent) => [parent, this.#locations(parent)] as const);
+      return { id, sources: Object.fromEntries(sources) };
+    }
+    return undefined;
+  }
+
+  report(id: AttemptId, report: Report): void {
+    const slot = this.#running.get(id);
+    if (slot === undefined) return;
+    this.#running.delete(id);
+    if ('failed' in report) this.#failed(id, report.failed);
+    else if ('lost' in report) {
+      this.#retry(id, 'lost', report.lost);
+      if (report.unfetched !== undefined) this.#fetchFailed(id, report.unfetched);
+    } else {
+      const commit = {
+        by: id,
+        name: slot.name,
+        value: report.value,
+        ...(report.isLocal && { life: slot.life }),
+      };
+      if (this.#commits.offer(commit, report.counts)) this.#committed(id);
+      else this.#announce('attempt', { ...id, state: 'discarded' });
+    }
+  }
+
+  /** Gives up everything of a worker's other lives. `life` is undefined if the worker does not answer. */
+  workerChanged(worker: NodeId, life: string | undefined): void {
+    const why = `${worker} ${life === undefined ? 'does not answer' : 'restarted'}`;
+    for (const id of this.#running.keys()) if (id.worker === worker) this.report(id, { lost: why });
+    for (const [partition, holder] of this.#cachedAt) if (holder === worker) this.#cachedAt.delete(partition);
+    this.#revoke((commit) => commit.by.worker === worker && commit.life !== life, why);
+  }
+
+  *#runnable(): Generator<number> {
+    if (this.#settle === undefined) return;
+    const needed = new Set([this.#plan.length - 1]);
+    for (const stage of needed) {
+      const missing = this.#plan[stage].parents.filter((parent) => !this.#isComplete(parent));
+      if (missing.length === 0) yield stage;
+      for (const parent of missing) needed.add(parent);
+    }
+  }
+
+  #isComplete(stage: number): boolean {
+    return this.#commits.tasksOf(stage).size === this.#plan[stage].tasks;
+  }
+
+  #locations(stage: number): Location[] {
+    return this.#commits.outputsOf(stage).map(({ name, by }) => ({ attempt: name, worker: by.worker }));
+  }
+
+  #begin(stage: number): StageAttempt {
+    const { name, tasks, parents, hosts, caches = [] } = this.#plan[stage];
+    const id = { stage, stageAttempt: this.#commits.begin(stage) };
+    const committed = this.#commits.tasksOf(stage);
+    const missing = Array.from({ length: tasks }, (_, task) => task).filter((task) => !committed.has(task));
+    const locality = {
+      cachedAt: (task: number) =>
+        caches.flatMap((dataset) => this.#cachedAt.get(`${dataset}/${task}`) ?? []).at(0),
+      storedAt: (task: number) => hosts?.[task] ?? [],
+    };
+    const attempt = new StageAttempt(id, missing, locality, this.#now());
+    this.#current.set(stage, attempt);
+    this.#announce('stage', { ...id, name, tasks, parents });
+    return attempt;
+  }
+
+  #committed(id: AttemptId): void {
+    const { stage, task, worker } = id;
+    this.#announce('attempt', { ...id, state: 'committed' });
+    for (const dataset of this.#plan[stage].caches ?? []) this.#cachedAt.set(`${dataset}/${task}`, worker);
+    this.#current.get(stage)?.committed(id, this.#now());
+    if (this.#isComplete(stage)) this.#current.delete(stage);
+    this.#endIfComplete();
+  }
+
+  #retry(id: AttemptId, state: 'lost' | 'failed', why: string): void {
+    this.#announce('attempt', { ...id, state, why });
+    if (!this.#commits.tasksOf(id.stage).has(id.task)) this.#current.get(id.stage)?.retry(id);
+  }
+
+  #failed(id: AttemptId, why: string): void {
+    const { stage, stageAttempt, task, attempt, worker } = id;
+    this.#retry(id, 'failed', why);
+    const failures = (this.#failures.get(`${stage}/${task}`) ?? 0) + 1;
+    this.#failures.set(`${stage}/${task}`, failures);
+    if (failures < FAILURES_MAX) return;
+    const again = stageAttempt > 1 ? `, stage attempt ${stageAttempt}` : '';
+    this.#end({ failed: `${why} (stage ${stage}${again}, task ${task}, attempt ${attempt} on ${worker})` });
+  }
+
+  /** A late report must neither end a later stage attempt nor revoke output that was made since. */
+  #fetchFailed({ stage, stageAttempt, worker }: AttemptId, source: Location): void {
+    if (this.#current.get(stage)?.number === stageAttempt) this.#current.delete(stage);
+    const sources = this.#plan[stage].parents.flatMap((parent) => this.#locations(parent));
+    if (!sources.some(({ attempt }) => attempt === source.attempt)) return;
+    // The worker's other output is probably out of reach too. Finding that out would take a stage attempt for each.
+    this.#revoke(({ by }) => by.worker === source.worker, `${worker} could not fetch from ${source.worker}`);
+  }
+
+  #revoke(isLost: (commit: Commit) => boolean, why: string): void {
+    for (const { by } of this.#commits.revoke(isLost)) this.#retry(by, 'lost', why);
+  }
+
+  #endIfComplete(): void {
+    const last = this.#plan.length - 1;
+    if (!this.#isComplete(last)) return;
+    const values = this.#commits.outputsOf(last).map(({ value }) => value);
+    this.#end({ values, counters: this.#commits.counters() });
+  }
+
+  #end(end: ActionResult | Failure): void {
+    for (const id of this.#running.keys()) this.#announce('attempt', { ...id, state: 'discarded' });
+    this.#running.clear();
+    this.#current.clear();
+    this.#settle?.(end);
+    this.#settle = undefined;
+  }
+}

@@ -1,0 +1,74 @@
+/** Checks the request for a job, and fills in the defaults. Every mistake is a refusal that names the field. */
+import { didYouMean } from '../../harness/errors.ts';
+import { isJsonObject, type JsonObject } from '../../harness/json.ts';
+import { Refusal } from '../../harness/node/program.ts';
+import type { FileSystem } from '../dfs/file-system.ts';
+import { MIB, SCRATCH, type JobSpec } from './protocol.ts';
+
+const FIELDS = ['id', 'name', 'input', 'output', 'parameters', 'partitions', 'splitBytes', 'deadlineMs'];
+const SPLIT_BYTES = { usual: 2 * MIB, most: 16 * MIB };
+const DEADLINE_MS = { usual: 10_000, most: 3_600_000 };
+const PARTITIONS_MAX = 10_000;
+/** By default, a shuffle has a partition for this much of the input, and at least one for each worker. */
+const PARTITION_BYTES = 4 * MIB;
+
+export interface Capabilities {
+  readonly names: readonly string[];
+  readonly workers: number;
+  readonly files: FileSystem;
+}
+
+export function idIn({ id }: JsonObject): string {
+  if (typeof id === 'string' && /^[\w-]{1,64}$/.test(id)) return id;
+  throw new Refusal('id: expected 1 to 64 letters, digits, - and _');
+}
+
+export async function specOf(
+  body: JsonObject,
+  { names, workers, files }: Capabilities,
+): Promise<Omit<JobSpec, 'serial'>> {
+  const unknown = Object.keys(body).find((field) => !FIELDS.includes(field));
+  if (unknown !== undefined) throw new Refusal(`${unknown}: no such field${didYouMean(unknown, FIELDS)}`);
+  const [name, from, output] = ['name', 'input', 'output'].map((field) => textIn(body, field));
+  if (!names.includes(name))
+    throw new Refusal(
+      `name: no job '${name}'${didYouMean(name, names)}; this engine has ${names.join(', ') || 'none'}`,
+    );
+  const { parameters = {} } = body;
+  if (!isJsonObject(parameters)) throw new Refusal('parameters: expected an object');
+  if (output.endsWith('/')) throw new Refusal('output: expected a path without / at its end');
+  if (overlap(output, SCRATCH))
+    throw new Refusal(`output: ${SCRATCH} belongs to the engine; choose another folder`);
+  const [input, taken] = await Promise.all([files.list(from), files.list(output)]);
+  if (input.length === 0) throw new Refusal(`input: there is no file at ${from}; put it there first`);
+  if (taken.length > 0) throw new Refusal(`output: ${output} exists; remove it, or choose another folder`);
+  const bytes = input.reduce((sum, { length }) => sum + length, 0);
+  const usual = Math.min(PARTITIONS_MAX, workers * Math.ceil((bytes + 1) / (workers * PARTITION_BYTES)));
+  return {
+    id: idIn(body),
+    name,
+    input,
+    output,
+    parameters,
+    partitions: countIn(body, 'partitions', { usual, most: PARTITIONS_MAX }),
+    splitBytes: countIn(body, 'splitBytes', SPLIT_BYTES),
+    deadlineMs: countIn(body, 'deadlineMs', DEADLINE_MS),
+  };
+}
+
+/** Whether one folder is, or lies in, the other. */
+export function overlap(a: string, b: string): boolean {
+  return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
+}
+
+function textIn(body: JsonObject, field: string): string {
+  const value = body[field];
+  if (typeof value === 'string') return value;
+  throw new Refusal(`${field}: expected a text`);
+}
+
+function countIn(body: JsonObject, field: string, { usual, most }: { usual: number; most: number }): number {
+  const value = body[field] ?? usual;
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= most) return value;
+  throw new Refusal(`${field}: expected a whole number from 1 to ${most}`);
+}

@@ -1,0 +1,95 @@
+/**
+ * A worker runs the attempts that the master sends, each at most once, and serves its map output to other workers. It
+ * keeps nothing over a restart. Its answers to pings name its life, which tells the master about a restart.
+ */
+import type { JsonObject } from '../../harness/json.ts';
+import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
+import { Calls, type WithBytes } from '../calls.ts';
+import { Attempt, type Workplace } from './attempt.ts';
+import type { Assignment, Replay, Report, WorkerRequest } from './protocol.ts';
+
+const REPLAY_MS = 3000;
+const FORGET_MS = 1000;
+
+interface JobHere {
+  readonly reports: Map<string, Promise<Report>>;
+  running: number;
+  /** Holds the values of broadcast variables. It is fetched once for all tasks of an action. */
+  replay?: { readonly action: number; readonly answer: Promise<JsonObject | undefined> };
+}
+
+type Parts = Pick<Workplace, 'functions' | 'files' | 'outputs'>;
+
+export class Worker {
+  readonly #context: NodeContext;
+  readonly #master: NodeId;
+  readonly #parts: Parts;
+  readonly #calls: Calls;
+  readonly #jobs = new Map<number, JobHere>();
+
+  constructor(context: NodeContext, master: NodeId, parts: Parts) {
+    this.#context = context;
+    this.#master = master;
+    this.#parts = parts;
+    this.#calls = new Calls(context, (_, request) => this.#handle(request as WorkerRequest));
+  }
+
+  status(): NodeStatus {
+    const attempts = [...this.#jobs.values()].reduce((sum, { running }) => sum + running, 0);
+    return { role: 'worker', jobs: this.#jobs.size, attempts };
+  }
+
+  async #handle(request: WorkerRequest): Promise<JsonObject | WithBytes> {
+    switch (request.kind) {
+      case 'ping':
+        this.#forget((job) => job <= request.newest && !request.running.includes(job));
+        return { life: this.#calls.life };
+      case 'run':
+        return this.#runOnce(request.assignment);
+      case 'fetch':
+        return (
+          (await this.#parts.outputs.read(request.attempt, request.partition, request.offset)) ?? {
+            lost: true,
+          }
+        );
+    }
+  }
+
+  #runOnce(assignment: Assignment): Report | Promise<Report> {
+    if (assignment.life !== this.#calls.life) return { lost: `${this.#context.id} restarted` };
+    const job: JobHere = this.#jobs.get(assignment.job) ?? { reports: new Map(), running: 0 };
+    this.#jobs.set(assignment.job, job);
+    const report = job.reports.get(assignment.attempt) ?? this.#run(job, assignment);
+    job.reports.set(assignment.attempt, report);
+    return report;
+  }
+
+  async #run(job: JobHere, assignment: Assignment): Promise<Report> {
+    job.running++;
+    const place = { ...this.#parts, calls: this.#calls, replay: () => this.#replay(job, assignment) };
+    const report = await new Attempt(assignment, place).run();
+    this.#context.failPoint('before-report');
+    job.running--;
+    return report;
+  }
+
+  async #replay(here: JobHere, { job, action }: Assignment): Promise<Replay | undefined> {
+    if (here.replay?.action !== action) {
+      this.#context.log.debug('fetching-broadcast', { serial: job, action });
+      here.replay = { action, answer: this.#calls.ask(this.#master, { job, action }, REPLAY_MS) };
+    }
+    const replay = (await here.replay.answer)?.replay as Replay | undefined;
+    if (replay === undefined) delete here.replay;
+    return replay;
+  }
+
+  #forget(hasEnded: (job: number) => boolean): void {
+    const ended = [...this.#jobs].filter(([job, { running }]) => running === 0 && hasEnded(job));
+    for (const [job, { reports }] of ended) {
+      this.#jobs.delete(job);
+      this.#parts.outputs.remove([...reports.keys()]);
+    }
+    if (ended.length > 0)
+      void this.#parts.functions.run('forget', { value: ended.map(([job]) => job) }, FORGET_MS);
+  }
+}

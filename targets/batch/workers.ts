@@ -1,0 +1,107 @@
+/**
+ * The workers as the master sees them. The master pings each one, and keeps its slots filled. A worker that is wrongly
+ * taken for dead costs only time, because its attempts have no effect without a commit.
+ */
+import type { NodeContext, NodeId } from '../../harness/node/program.ts';
+import { pause, type Calls } from '../calls.ts';
+import type { Assignment, Report, WorkerRequest } from './protocol.ts';
+import type { Slot } from './stages.ts';
+
+/** One attempt computes while the other reads or writes. */
+const SLOTS = 2;
+const PING = { everyMs: 200, timeoutMs: 800 };
+/** An attempt can take any time. The master asks for its report again and again, while the worker lives. */
+const REPORT_MS = 2000;
+/** A slot rests after a lost attempt. A worker that loses attempts at once would otherwise attract all tasks. */
+const REST_MS = 100;
+
+export interface Work {
+  readonly assignment: Assignment;
+  report(report: Report): void;
+}
+
+export interface WorkersPlan {
+  readonly context: NodeContext;
+  readonly calls: Calls;
+  /** Counts the master's lives, and makes the names of attempts unique. */
+  readonly epoch: number;
+  ping(): WorkerRequest;
+  workFor(slot: Slot): Work | undefined;
+  /** `life` is undefined if the worker does not answer. */
+  changed(worker: NodeId, life: string | undefined): void;
+}
+
+/** A stretch of time in which one life of a worker answers. */
+interface Contact {
+  readonly life: string;
+  busy: number;
+}
+
+export class Workers {
+  readonly #plan: WorkersPlan;
+  /** The worker that has waited longest for an attempt comes first. */
+  readonly #live = new Map<NodeId, Contact>();
+  #attempts = 0;
+
+  constructor(plan: WorkersPlan) {
+    this.#plan = plan;
+    for (const worker of plan.context.peers) void this.#watch(worker);
+  }
+
+  get live(): NodeId[] {
+    return [...this.#live.keys()].sort();
+  }
+
+  /** Gives every worker one attempt before any gets a second. */
+  dispatch(): void {
+    for (let busy = 0; busy < SLOTS; busy++) {
+      for (const [worker, contact] of [...this.#live]) {
+        if (contact.busy > busy) continue;
+        const name = `${this.#plan.epoch}-${this.#attempts + 1}`;
+        const work = this.#plan.workFor({ worker, life: contact.life, name });
+        if (work !== undefined) void this.#run(worker, contact, work);
+      }
+    }
+  }
+
+  async #run(worker: NodeId, contact: Contact, work: Work): Promise<void> {
+    const { calls, context } = this.#plan;
+    const request: WorkerRequest = { kind: 'run', assignment: work.assignment };
+    this.#attempts++;
+    contact.busy++;
+    this.#live.delete(worker);
+    this.#live.set(worker, contact);
+    let report: Report | undefined;
+    while (report === undefined) {
+      report = (await calls.ask(worker, request, REPORT_MS)) as Report | undefined;
+      if (this.#live.get(worker) !== contact) return;
+    }
+    work.report(report);
+    context.failPoint('after-report');
+    if ('lost' in report) {
+      this.dispatch();
+      await pause(context.timers, REST_MS);
+    }
+    contact.busy--;
+    this.dispatch();
+  }
+
+  async #watch(worker: NodeId): Promise<never> {
+    const { calls, context } = this.#plan;
+    const ping = async (): Promise<string | undefined> =>
+      (await calls.ask(worker, this.#plan.ping(), PING.timeoutMs))?.life as string | undefined;
+    for (let isFirst = true; ; isFirst = false) {
+      // One missed answer may be due to a pause of the master itself.
+      const life = (await ping()) ?? (await ping());
+      if (isFirst || life !== this.#live.get(worker)?.life) {
+        if (life === undefined) this.#live.delete(worker);
+        else this.#live.set(worker, { life, busy: 0 });
+        context.log.info(life === undefined ? 'worker-lost' : 'worker-joined', { worker });
+        this.#plan.changed(worker, life);
+      }
+      // Time alone makes stragglers, and ends the wait for a cache.
+      this.dispatch();
+      await pause(context.timers, PING.everyMs);
+    }
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * Small batch jobs, one after another on each client. The inputs have a few lines and tiny splits. So a job has many
+ * tasks for faults to hit, and its whole input and output fit into the history.
+ */
+import { batchResult } from '../../checkers/batch-result.ts';
+import {
+  concurrentKeys,
+  delay,
+  fromFunction,
+  once,
+  onKey,
+  op,
+  repeat,
+  sequence,
+  untilOk,
+  type Generator,
+} from '../../harness/generator/index.ts';
+import type { JsonObject } from '../../harness/json.ts';
+import { createRandom, type Random } from '../../harness/random.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { readEveryKey } from '../workloads/keys.ts';
+import { examples } from './jobs/index.ts';
+
+const MOST = { lines: 12, splits: 4, partitions: 4, iterations: 3 };
+/** Time between two operations of all clients. A job costs as much as hundreds of reads and writes of a store. */
+const GAP_MS = 80;
+
+const RESULTS = repeat(op('result'));
+
+function submission(random: Random, name = random.pick(Object.keys(examples))): JsonObject {
+  const upTo = (most: number): number => 1 + random.int(most);
+  const lines = [...examples[name].generate(random, upTo(MOST.lines))];
+  return {
+    name,
+    lines,
+    parameters: { iterations: upTo(MOST.iterations) },
+    partitions: upTo(MOST.partitions),
+    splitBytes: Math.ceil((1 + lines.join('\n').length) / upTo(MOST.splits)),
+  };
+}
+
+function job(): Generator {
+  const submit = fromFunction((_, { random }) => ({ f: 'submit', value: submission(random) }));
+  return sequence(once(submit), untilOk(RESULTS));
+}
+
+export const batch: Workload = {
+  name: 'batch',
+  summary: 'run word count, inverted index, sort, PageRank, a join and k-means on small inputs',
+  operations: {
+    submit:
+      '{ key, value: { name, lines, parameters, partitions, splitBytes } } stores the lines, and starts the job',
+    result: '{ key } waits for the end of the job; returns { state, parts, counters } or { state, error }',
+    drain: 'succeeds if no job is running',
+  },
+  generator: () =>
+    delay(
+      GAP_MS,
+      concurrentKeys(1, (index) => `job-${index}`, job),
+    ),
+  // A new job must end, and so must all that the faults have hit.
+  progressGenerator() {
+    const submit = op('submit', submission(createRandom('progress'), 'word-count'));
+    const steps = [submit, op('drain')].map((step) => untilOk(delay(GAP_MS, repeat(step))));
+    return onKey('progress', sequence(...steps));
+  },
+  // The newest jobs come first, because their results may not have been read yet.
+  finalGenerator: ({ keys }) => readEveryKey(keys.toReversed(), () => delay(GAP_MS, RESULTS)),
+  checkers: [batchResult(examples)],
+};

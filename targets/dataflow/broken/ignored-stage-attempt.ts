@@ -1,0 +1,16 @@
+/**
+ * Broken: the master knows the attempt that may commit only by its number. That keeps a backup task out. But numbers
+ * begin at 1 again in each stage attempt, so a task that is left from an earlier one commits beside its successor.
+ */
+import type { NodeProgram } from '../../../harness/node/program.ts';
+import { Commits, type AttemptId } from '../../batch/commits.ts';
+import { examples } from '../../batch/jobs/index.ts';
+import { dataflowNode } from '../node.ts';
+
+class ByNumber extends Commits {
+  protected override mayCommit(id: AttemptId): boolean {
+    return super.mayCommit(id) || this.tasksOf(id.stage).get(id.task)?.by.attempt === id.attempt;
+  }
+}
+
+export const node: NodeProgram = dataflowNode(examples, { Commits: ByNumber });

@@ -1,0 +1,69 @@
+/**
+ * Cached partitions in a worker's memory, as objects. The least recently used ones make room for new ones, but not for
+ * a partition of their own dataset: a scan would otherwise evict each partition just before it is needed (Zaharia et
+ * al., section 5.3). A partition that is not here is computed again from its lineage.
+ */
+import type { Task } from '../batch/driver.ts';
+import { MIB, type Count } from '../batch/protocol.ts';
+import { sampleOf } from '../batch/records.ts';
+
+const CAPACITY_BYTES = 32 * MIB;
+/** The size of a partition is estimated from samples of its lists, down to this depth. */
+const ESTIMATE = { sample: 16, depth: 5, slotBytes: 8, headerBytes: 24 };
+
+class CachedPartition {
+  readonly records: readonly unknown[];
+  /** A task that uses the partition reports these again, because the attempt that made it may have been lost. */
+  readonly counts: readonly Count[];
+  readonly bytes: number;
+
+  constructor(records: readonly unknown[], counts: readonly Count[]) {
+    this.records = records;
+    this.counts = counts;
+    this.bytes = sizeOf(records, ESTIMATE.depth);
+  }
+}
+
+type Place = Pick<Task, 'job' | 'partition' | 'memory'>;
+
+export function findPartition(
+  { job, partition, memory }: Place,
+  dataset: number,
+): CachedPartition | undefined {
+  const name = `${job}/${dataset}/${partition}`;
+  const found = memory.get(name) as CachedPartition | undefined;
+  // The order of the map is the order of use.
+  if (memory.delete(name)) memory.set(name, found);
+  return found;
+}
+
+export function keepPartition(
+  { job, partition, memory }: Place,
+  dataset: number,
+  { records, counts }: Omit<CachedPartition, 'bytes'>,
+): void {
+  const kept = new CachedPartition(records, counts);
+  const prefix = `${job}/${dataset}/`;
+  const held = [...memory].flatMap(([name, entry]) =>
+    entry instanceof CachedPartition ? { name, bytes: entry.bytes } : [],
+  );
+  let excess = held.reduce((sum, { bytes }) => sum + bytes, kept.bytes - CAPACITY_BYTES);
+  const evicted: string[] = [];
+  for (const { name, bytes } of held) {
+    if (excess <= 0 || name.startsWith(prefix)) continue;
+    evicted.push(name);
+    excess -= bytes;
+  }
+  if (excess > 0) return;
+  for (const name of evicted) memory.delete(name);
+  memory.set(`${prefix}${partition}`, kept);
+}
+
+function sizeOf(value: unknown, depth: number): number {
+  const { sample, slotBytes, headerBytes } = ESTIMATE;
+  if (typeof value === 'string') return headerBytes + value.length;
+  if (typeof value !== 'object' || value === null || depth === 0) return slotBytes;
+  const parts: unknown[] = value instanceof Map || value instanceof Set ? [...value] : Object.values(value);
+  const sizes = sampleOf(parts, sample).map((part) => sizeOf(part, depth - 1));
+  return 2 * headerBytes + sizes.reduce((sum, size) => sum + (size * parts.length) / sizes.length, 0);
+}

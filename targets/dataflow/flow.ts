@@ -1,0 +1,42 @@
+/** The driver programs of the dataflow engine. A program gets the input as a dataset, and returns the output as one. */
+import { received, type Json } from '../../harness/json.ts';
+import type { Engine, JobContext } from '../batch/driver.ts';
+import { asJson } from '../batch/records.ts';
+import { splitsOf } from '../batch/splits.ts';
+import { synchronous, WrongRecord } from '../batch/user-code.ts';
+import type { Round } from '../mapreduce/rounds.ts';
+import { Dataset } from './dataset.ts';
+import { textOf } from './lineage.ts';
+
+export interface Flow extends JobContext {
+  /** The lines of the job's input. */
+  readonly input: Dataset<string>;
+  /**
+   * A read-only copy of the value as it is now. No task carries it. Each worker builds it in its replay of the driver,
+   * once for all its tasks of an action.
+   */
+  readonly broadcast: <T extends Json>(value: T) => { readonly value: T };
+}
+
+export type DataflowJob = Round | { dataflow(flow: Flow): Dataset<string> };
+
+export const dataflow: Engine = (exported, driver) => {
+  const job = exported as DataflowJob;
+  const input = new Dataset<string>(
+    { driver, datasets: 0 },
+    textOf(splitsOf(driver.job.input, driver.job.splitBytes)),
+  );
+  const output =
+    'dataflow' in job ? job.dataflow({ ...driver.context, input, broadcast }) : input.mapReduce(job);
+  if (!(synchronous(output) instanceof Dataset)) throw new WrongRecord(output, 'a dataset of lines');
+  return Dataset.save(output);
+};
+
+function broadcast<T extends Json>(value: T): { readonly value: T } {
+  return frozen({ value: received(asJson(value)) as T });
+}
+
+function frozen<T>(value: T): T {
+  if (typeof value === 'object' && value !== null) Object.values(value).forEach(frozen);
+  return Object.freeze(value);
+}

@@ -1,0 +1,26 @@
+/** The dataflow engine as a target, with its broken variants. */
+import { moduleBeside } from '../../harness/module-url.ts';
+import { defineTarget } from '../../harness/run/target.ts';
+import { engineTarget } from '../batch/engine-target.ts';
+import { variantsBeside } from '../claims.ts';
+
+const variant = variantsBeside(import.meta.url);
+
+export default defineTarget({
+  ...engineTarget,
+  name: 'dataflow',
+  summary: "Spark's core: lazy datasets with lineage, stages, caching, broadcast variables and accumulators.",
+  nodeModule: moduleBeside(import.meta.url, './node'),
+  variants: {
+    'ignored-stage-attempt': variant(
+      'ignored-stage-attempt',
+      'The commit of a task ignores the stage attempt.',
+      'batch-result',
+    ),
+    'counts-per-attempt': variant(
+      'counts-per-attempt',
+      'Accumulators are counted once for each attempt.',
+      'batch-result',
+    ),
+  },
+});

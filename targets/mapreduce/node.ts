@@ -1,0 +1,11 @@
+/** A node of the MapReduce engine, for the example jobs or for those of a user's module. */
+import type { NodeProgram } from '../../harness/node/program.ts';
+import { examples } from '../batch/jobs/index.ts';
+import { batchNode, type JobModule, type Replacements } from '../batch/node.ts';
+import { mapReduce } from './rounds.ts';
+
+export function mapReduceNode(jobs: JobModule, replaced?: Replacements): NodeProgram {
+  return batchNode('mapreduce', mapReduce, jobs, replaced);
+}
+
+export const node: NodeProgram = mapReduceNode(examples);

@@ -1,0 +1,22 @@
+/** MapReduce as a target, with its broken variants. */
+import { moduleBeside } from '../../harness/module-url.ts';
+import { defineTarget } from '../../harness/run/target.ts';
+import { engineTarget } from '../batch/engine-target.ts';
+import { variantsBeside } from '../claims.ts';
+
+const variant = variantsBeside(import.meta.url);
+
+export default defineTarget({
+  ...engineTarget,
+  name: 'mapreduce',
+  summary: 'MapReduce on the distributed file system, with re-execution, backup tasks and atomic output.',
+  nodeModule: moduleBeside(import.meta.url, './node'),
+  variants: {
+    'both-commit': variant('both-commit', 'Both attempts of a task commit.', 'batch-result'),
+    'durable-map-output': variant(
+      'durable-map-output',
+      'Map output is thought to be durable.',
+      'batch-result',
+    ),
+  },
+});
