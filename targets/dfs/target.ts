@@ -17,13 +17,14 @@ export default defineTarget({
   // The master is needed for every operation.
   mayMiss: () => 0,
   // Appends fill several chunks even in a short test. Whole files keep their large chunks.
-  options: { fullBytes: 1024 },
+  options: { fullBytes: 2048 },
   client,
   workloads: [records],
   checkers: [progress],
   claims: [
-    safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
+    // A corrupt record is also a lost one. The first broken claim names a failure, so the cause comes first.
     safe('corruption is never returned', 'record-integrity'),
+    safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
     noNodeFails,
     progressOf('cluster'),
   ],

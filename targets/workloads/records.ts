@@ -8,7 +8,8 @@ import type { Workload } from '../../harness/run/target.ts';
 import { onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const APPEND_SHARE = 0.8;
-const FILLING_MAX = 120;
+/** Records must be a fair share of a disk, or a flipped bit rarely hits one. */
+const FILLING_MAX = 400;
 /** Few, because each read puts the whole file into the history. */
 const OPERATIONS_PER_KEY = 60;
 
@@ -37,5 +38,5 @@ export const records: Workload = {
     ),
   progressGenerator: () => updateAndRead(fromFunction((index) => append('progress', index))),
   finalGenerator: ({ keys }) => readEveryKey(keys),
-  checkers: [recordAppend, recordIntegrity],
+  checkers: [recordIntegrity, recordAppend],
 };

@@ -11,4 +11,10 @@ describe('crc32', () => {
     assert.equal(crc32(new TextEncoder().encode('123456789')), 0xcbf43926);
     fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.equal(crc32(bytes), reference(bytes))));
   });
+
+  it('should continue the checksum of earlier bytes', () => {
+    const bytes = fc.uint8Array({ size: 'medium' });
+    const continues = (a, b) => crc32(b, crc32(a)) === reference(Buffer.concat([a, b]));
+    fc.assert(fc.property(bytes, bytes, continues), { seed: 1 });
+  });
 });
