@@ -35,6 +35,7 @@ export class FunctionRunner {
   }
 
   run(call: FunctionCall): FunctionOutcome {
+    if (call.deadlineMs === Infinity) return this.#try(call);
     for (let limitMs = Math.max(1, FIRST_LIMIT * call.deadlineMs); ; limitMs *= 2) {
       const before = processorMs();
       const outcome = within(limitMs, () => this.#try(call));

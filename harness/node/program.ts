@@ -126,7 +126,7 @@ export type FunctionOutcome =
 export interface NodeFunctions {
   /**
    * Never rejects. The deadline counts processor time, so that a paused node or a busy machine does not make a
-   * function miss it.
+   * function miss it. A call without a deadline (`Infinity`) is cheaper, because no thread has to watch it.
    */
   run(name: string, input: FunctionData, deadlineMs: number): Promise<FunctionOutcome>;
 }

@@ -86,7 +86,7 @@ export class Attempt {
     const given = this.#inputs.map(({ input, blocks }) => ({ input, blocks: blocks.length }));
     const value: TaskCall = { job, action, stage, task, given, ...more };
     const blocks = this.#inputs.flatMap((input) => input.blocks);
-    const limitMs = more.stopped === undefined ? deadlineMs : 2 * deadlineMs;
+    const limitMs = (deadlineMs ?? Infinity) * (more.stopped === undefined ? 1 : 2);
     const outcome = await this.#place.functions.run('task', { value, blocks }, limitMs);
     if (outcome.kind === 'returned') return [outcome.value as TaskStep | Failure, outcome.blocks ?? []];
     const { steps, error } = outcome;
@@ -115,7 +115,7 @@ export class Attempt {
   }
 
   async #fetchFrom(source: Location): Promise<Uint8Array> {
-    const block = await fetchBlock(this.#place.calls, source, this.#assignment.task, (length) => {
+    const block = await fetchBlock(this.#place.calls, source, this.#assignment, (length) => {
       this.#fetchedBytes += length;
       if (this.#fetchedBytes <= FETCHED_BYTES_MAX) return new Uint8Array(length);
       throw new JobError(`the partition has more than ${FETCHED_BYTES_MAX / MIB} MiB: use more partitions`);

@@ -23,6 +23,8 @@ import { Stages, type Slot } from './stages.ts';
 import type { Work } from './workers.ts';
 
 const RENAME_AGAIN_MS = 200;
+/** Each stage attempt waits twice as long for map output, so that a slow link cannot fail them all. */
+const FETCH_MS_MAX = 6000;
 
 export type JobChange = CommitChange | { readonly result: ActionResult };
 
@@ -53,7 +55,12 @@ export class Job {
     this.#host = host;
     this.#commits = new host.Commits((change) => this.#record(change));
     const now = (): number => host.context.clock.monotonic();
-    this.#stages = new Stages({ commits: this.#commits, now, announce: host.announce });
+    this.#stages = new Stages({
+      commits: this.#commits,
+      backups: spec.backups,
+      now,
+      announce: host.announce,
+    });
   }
 
   recover(change: JobChange): void {
@@ -87,10 +94,11 @@ export class Job {
     const started = this.#stages.start(slot);
     if (started === undefined) return undefined;
     const { id, sources } = started;
-    const { serial, deadlineMs } = this.spec;
+    const { serial, deadlineMs, fetchMs: firstMs } = this.spec;
+    const fetchMs = Math.max(firstMs, Math.min(FETCH_MS_MAX, firstMs * 2 ** (id.stageAttempt - 1)));
     const address = { job: serial, action: this.#results.length, stage: id.stage, task: id.task };
     return {
-      assignment: { ...address, attempt: slot.name, life: slot.life, deadlineMs, sources },
+      assignment: { ...address, attempt: slot.name, life: slot.life, deadlineMs, fetchMs, sources },
       report: (report) => this.#stages.report(id, report),
     };
   }
@@ -111,7 +119,7 @@ export class Job {
       return {
         failed: `the driver of ${name} got more than ${RESULTS_BYTES_MAX / MIB} MiB: reduce the data first`,
       };
-    const outcome = await this.#host.functions.run('drive', { value }, deadlineMs);
+    const outcome = await this.#host.functions.run('drive', { value }, deadlineMs ?? Infinity);
     if (outcome.kind === 'returned') return outcome.value as DriverStep | Failure;
     return { failed: `the driver of ${name} ${outcome.error}` };
   }

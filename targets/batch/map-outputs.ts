@@ -6,12 +6,11 @@
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { WithBytes, type Calls } from '../calls.ts';
 import { crc32 } from '../storage/checksum.ts';
-import { MIB, type Location, type WorkerRequest } from './protocol.ts';
+import { MIB, type Assignment, type Location, type WorkerRequest } from './protocol.ts';
 
 /** A disk cannot list its files. So files have numbers, and this one has a byte for each number that was used. */
 const NUMBERS = 'map-outputs';
 const PIECE_BYTES = MIB;
-const FETCH_MS = 1500;
 
 type Block = { readonly start: number; readonly length: number; readonly checksum: number };
 
@@ -87,14 +86,14 @@ export class MapOutputs {
 export async function fetchBlock(
   calls: Calls,
   { worker, attempt }: Location,
-  partition: number,
+  { task: partition, fetchMs }: Pick<Assignment, 'task' | 'fetchMs'>,
   allocate: (length: number) => Uint8Array,
 ): Promise<Uint8Array | undefined> {
   let bytes: Uint8Array | undefined;
   for (let offset = 0; ; offset += PIECE_BYTES) {
     const request: WorkerRequest = { kind: 'fetch', attempt, partition, offset };
     const answerBytes = offset === 0 ? 0 : PIECE_BYTES;
-    const piece = await calls.transfer(worker, request, { timeoutMs: FETCH_MS, answerBytes });
+    const piece = await calls.transfer(worker, request, { timeoutMs: fetchMs, answerBytes });
     if (piece === undefined || 'lost' in piece.body) return undefined;
     const { length, checksum } = piece.body as Block;
     (bytes ??= allocate(length)).set(piece.bytes, offset);

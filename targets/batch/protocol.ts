@@ -22,6 +22,9 @@ export type Split = {
   readonly hosts: readonly NodeId[];
 };
 
+/** Which of the last running tasks of a stage get a second attempt. */
+export type Backups = 'none' | 'stragglers' | 'all';
+
 /** A job as the master accepted it. */
 export type JobSpec = {
   readonly id: string;
@@ -33,7 +36,11 @@ export type JobSpec = {
   readonly parameters: JsonObject;
   readonly partitions: number;
   readonly splitBytes: number;
-  readonly deadlineMs: number;
+  /** Processor time for one task or one run of the driver; null for no limit. */
+  readonly deadlineMs: number | null;
+  /** How long a task waits for map output before it reports the output as lost. */
+  readonly fetchMs: number;
+  readonly backups: Backups;
 };
 
 /** Sums of accumulators by name. */
@@ -102,7 +109,8 @@ export type Location = { readonly attempt: string; readonly worker: NodeId };
 export type Assignment = TaskAddress & {
   readonly attempt: string;
   readonly life: string;
-  readonly deadlineMs: number;
+  readonly deadlineMs: number | null;
+  readonly fetchMs: number;
   /** By the number of each parent stage. */
   readonly sources: Readonly<Record<number, readonly Location[]>>;
 };

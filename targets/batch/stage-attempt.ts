@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import type { AttemptId } from './commits.ts';
+import type { Backups } from './protocol.ts';
 
 /** How long a task waits for the worker that has its partition in memory (delay scheduling). */
 const CACHE_WAIT_MS = 3000;
@@ -12,7 +13,8 @@ const LOOK_AHEAD = 64;
 /** A straggler has run for this long, and for this multiple of the time that its siblings took on average. */
 const STRAGGLER = { ms: 300, factor: 2 };
 
-export interface Locality {
+export interface Placement {
+  readonly backups: Backups;
   /** The worker that has a cached partition for this task. */
   cachedAt(task: number): NodeId | undefined;
   /** The nodes that have this task's split on their disks. */
@@ -21,7 +23,7 @@ export interface Locality {
 
 export class StageAttempt {
   readonly #id: Pick<AttemptId, 'stage' | 'stageAttempt'>;
-  readonly #locality: Locality;
+  readonly #placement: Placement;
   readonly #waiting: Set<number>;
   /** The attempts of tasks that are not committed, each with the time of its start. */
   readonly #running = new Map<AttemptId, number>();
@@ -33,17 +35,13 @@ export class StageAttempt {
   constructor(
     id: Pick<AttemptId, 'stage' | 'stageAttempt'>,
     tasks: readonly number[],
-    locality: Locality,
+    placement: Placement,
     now: number,
   ) {
     this.#id = id;
     this.#waiting = new Set(tasks);
-    this.#locality = locality;
+    this.#placement = placement;
     this.#lastStart = now;
-  }
-
-  get number(): number {
-    return this.#id.stageAttempt;
   }
 
   start(worker: NodeId, now: number): { readonly id: AttemptId; readonly isBackup: boolean } | undefined {
@@ -78,8 +76,8 @@ export class StageAttempt {
     let far: number | undefined;
     let seen = 0;
     for (const task of this.#waiting) {
-      const holder = this.#locality.cachedAt(task);
-      if (holder === undefined ? this.#locality.storedAt(task).includes(worker) : holder === worker)
+      const holder = this.#placement.cachedAt(task);
+      if (holder === undefined ? this.#placement.storedAt(task).includes(worker) : holder === worker)
         return task;
       if (holder === undefined || !isPatient) far ??= task;
       if (++seen === LOOK_AHEAD) break;
@@ -89,8 +87,9 @@ export class StageAttempt {
 
   #straggler(worker: NodeId, now: number): number | undefined {
     const { tasks, ms } = this.#done;
-    if (this.#waiting.size > 0 || tasks === 0) return undefined;
-    const usualMs = Math.max(STRAGGLER.ms, (STRAGGLER.factor * ms) / tasks);
+    const { backups } = this.#placement;
+    if (backups === 'none' || this.#waiting.size > 0 || tasks === 0) return undefined;
+    const usualMs = backups === 'all' ? 0 : Math.max(STRAGGLER.ms, (STRAGGLER.factor * ms) / tasks);
     for (const [id, started] of this.#running) {
       if (now - started > usualMs && id.worker !== worker && this.#attemptsOf(id.task).length === 1)
         return id.task;

@@ -3,13 +3,13 @@
  * missing tasks of the stages whose parents are complete. Recovery needs nothing more: lost output makes its task
  * missing again, and the task runs only if a later stage still needs it.
  *
- * A task that cannot fetch its input ends its stage attempt. Its siblings go on and can still commit, while the next
- * stage attempt runs the same tasks.
+ * A stage attempt ends when a part of its input is lost. Its tasks go on, and those that had fetched their input can
+ * still commit. The next stage attempt does not wait for them, and runs the same tasks.
  */
 import type { JsonObject } from '../../harness/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { AttemptId, Commit, Commits } from './commits.ts';
-import type { ActionResult, Assignment, Failure, Location, Report, StagePlan } from './protocol.ts';
+import type { ActionResult, Assignment, Backups, Failure, Location, Report, StagePlan } from './protocol.ts';
 import { StageAttempt } from './stage-attempt.ts';
 
 /** A job fails when its functions have failed this often in one task. Lost attempts do not count. */
@@ -24,12 +24,14 @@ export interface Slot {
 
 export interface StagesPlan {
   readonly commits: Commits;
+  readonly backups: Backups;
   readonly now: () => number;
   readonly announce: (event: 'stage' | 'attempt', fields: JsonObject) => void;
 }
 
 export class Stages {
   readonly #commits: Commits;
+  readonly #backups: Backups;
   readonly #now: StagesPlan['now'];
   readonly #announce: StagesPlan['announce'];
   #plan: readonly StagePlan[] = [];
@@ -42,8 +44,9 @@ export class Stages {
   /** By `dataset/partition`. Only a hint: a task that finds no cache computes the partition. */
   readonly #cachedAt = new Map<string, NodeId>();
 
-  constructor({ commits, now, announce }: StagesPlan) {
+  constructor({ commits, backups, now, announce }: StagesPlan) {
     this.#commits = commits;
+    this.#backups = backups;
     this.#now = now;
     this.#announce = announce;
   }
@@ -103,10 +106,14 @@ export class Stages {
     if (this.#settle === undefined) return;
     const needed = new Set([this.#plan.length - 1]);
     for (const stage of needed) {
-      const missing = this.#plan[stage].parents.filter((parent) => !this.#isComplete(parent));
+      const missing = this.#missingParents(stage);
       if (missing.length === 0) yield stage;
       for (const parent of missing) needed.add(parent);
     }
+  }
+
+  #missingParents(stage: number): number[] {
+    return this.#plan[stage].parents.filter((parent) => !this.#isComplete(parent));
   }
 
   #isComplete(stage: number): boolean {
@@ -122,12 +129,13 @@ export class Stages {
     const id = { stage, stageAttempt: this.#commits.begin(stage) };
     const committed = this.#commits.tasksOf(stage);
     const missing = Array.from({ length: tasks }, (_, task) => task).filter((task) => !committed.has(task));
-    const locality = {
+    const placement = {
+      backups: this.#backups,
       cachedAt: (task: number) =>
         caches.flatMap((dataset) => this.#cachedAt.get(`${dataset}/${task}`) ?? []).at(0),
       storedAt: (task: number) => hosts?.[task] ?? [],
     };
-    const attempt = new StageAttempt(id, missing, locality, this.#now());
+    const attempt = new StageAttempt(id, missing, placement, this.#now());
     this.#current.set(stage, attempt);
     this.#announce('stage', { ...id, name, tasks, parents });
     return attempt;
@@ -157,9 +165,8 @@ export class Stages {
     this.#end({ failed: `${why} (stage ${stage}${again}, task ${task}, attempt ${attempt} on ${worker})` });
   }
 
-  /** A late report must neither end a later stage attempt nor revoke output that was made since. */
-  #fetchFailed({ stage, stageAttempt, worker }: AttemptId, source: Location): void {
-    if (this.#current.get(stage)?.number === stageAttempt) this.#current.delete(stage);
+  /** A late report must not revoke output that was made since. */
+  #fetchFailed({ stage, worker }: AttemptId, source: Location): void {
     const sources = this.#plan[stage].parents.flatMap((parent) => this.#locations(parent));
     if (!sources.some(({ attempt }) => attempt === source.attempt)) return;
     // The worker's other output is probably out of reach too. Finding that out would take a stage attempt for each.
@@ -168,6 +175,8 @@ export class Stages {
 
   #revoke(isLost: (commit: Commit) => boolean, why: string): void {
     for (const { by } of this.#commits.revoke(isLost)) this.#retry(by, 'lost', why);
+    for (const stage of this.#current.keys())
+      if (this.#missingParents(stage).length > 0) this.#current.delete(stage);
   }
 
   #endIfComplete(): void {

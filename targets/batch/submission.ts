@@ -5,9 +5,21 @@ import { Refusal } from '../../harness/node/program.ts';
 import type { FileSystem } from '../dfs/file-system.ts';
 import { MIB, SCRATCH, type JobSpec } from './protocol.ts';
 
-const FIELDS = ['id', 'name', 'input', 'output', 'parameters', 'partitions', 'splitBytes', 'deadlineMs'];
+const FIELDS = [
+  'id',
+  'name',
+  'input',
+  'output',
+  'parameters',
+  'partitions',
+  'splitBytes',
+  'deadlineMs',
+  'fetchMs',
+  'backups',
+];
 const SPLIT_BYTES = { usual: 2 * MIB, most: 16 * MIB };
 const DEADLINE_MS = { usual: 10_000, most: 3_600_000 };
+const FETCH_MS = { usual: 1500, most: 600_000 };
 const PARTITIONS_MAX = 10_000;
 /** By default, a shuffle has a partition for this much of the input, and at least one for each worker. */
 const PARTITION_BYTES = 4 * MIB;
@@ -34,7 +46,9 @@ export async function specOf(
     throw new Refusal(
       `name: no job '${name}'${didYouMean(name, names)}; this engine has ${names.join(', ') || 'none'}`,
     );
-  const { parameters = {} } = body;
+  const { parameters = {}, backups = 'stragglers' } = body;
+  if (backups !== 'none' && backups !== 'stragglers' && backups !== 'all')
+    throw new Refusal('backups: expected none, stragglers or all');
   if (!isJsonObject(parameters)) throw new Refusal('parameters: expected an object');
   if (output.endsWith('/')) throw new Refusal('output: expected a path without / at its end');
   if (overlap(output, SCRATCH))
@@ -52,7 +66,9 @@ export async function specOf(
     parameters,
     partitions: countIn(body, 'partitions', { usual, most: PARTITIONS_MAX }),
     splitBytes: countIn(body, 'splitBytes', SPLIT_BYTES),
-    deadlineMs: countIn(body, 'deadlineMs', DEADLINE_MS),
+    deadlineMs: body.deadlineMs === null ? null : countIn(body, 'deadlineMs', DEADLINE_MS),
+    fetchMs: countIn(body, 'fetchMs', FETCH_MS),
+    backups,
   };
 }
 

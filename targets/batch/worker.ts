@@ -9,7 +9,6 @@ import { Attempt, type Workplace } from './attempt.ts';
 import type { Assignment, Replay, Report, WorkerRequest } from './protocol.ts';
 
 const REPLAY_MS = 3000;
-const FORGET_MS = 1000;
 
 interface JobHere {
   readonly reports: Map<string, Promise<Report>>;
@@ -90,6 +89,6 @@ export class Worker {
       this.#parts.outputs.remove([...reports.keys()]);
     }
     if (ended.length > 0)
-      void this.#parts.functions.run('forget', { value: ended.map(([job]) => job) }, FORGET_MS);
+      void this.#parts.functions.run('forget', { value: ended.map(([job]) => job) }, Infinity);
   }
 }

@@ -21,7 +21,8 @@ import type { Workload } from '../../harness/run/target.ts';
 import { readEveryKey } from '../workloads/keys.ts';
 import { examples } from './jobs/index.ts';
 
-const MOST = { lines: 12, splits: 4, partitions: 4, iterations: 3 };
+const MOST = { lines: 12, splits: 4, partitions: 6, iterations: 3 };
+const FETCH_MS = [25, 100, 1500];
 /** Time between two operations of all clients. A job costs as much as hundreds of reads and writes of a store. */
 const GAP_MS = 80;
 
@@ -36,6 +37,11 @@ function submission(random: Random, name = random.pick(Object.keys(examples))): 
     parameters: { iterations: upTo(MOST.iterations) },
     partitions: upTo(MOST.partitions),
     splitBytes: Math.ceil((1 + lines.join('\n').length) / upTo(MOST.splits)),
+    // Impatient jobs make attempts and stage attempts race, which no result may show.
+    backups: random.pick(['stragglers', 'all']),
+    fetchMs: random.pick(FETCH_MS),
+    // The examples always end, and watching a deadline would take longer than their tiny tasks.
+    deadlineMs: null,
   };
 }
 
@@ -48,8 +54,7 @@ export const batch: Workload = {
   name: 'batch',
   summary: 'run word count, inverted index, sort, PageRank, a join and k-means on small inputs',
   operations: {
-    submit:
-      '{ key, value: { name, lines, parameters, partitions, splitBytes } } stores the lines, and starts the job',
+    submit: '{ key, value: { name, lines, parameters, … } } stores the lines, and starts the job',
     result: '{ key } waits for the end of the job; returns { state, parts, counters } or { state, error }',
     drain: 'succeeds if no job is running',
   },

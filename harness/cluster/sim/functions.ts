@@ -21,7 +21,8 @@ export function simulatedFunctions(
     run(name, given, deadlineMs) {
       const input = copyOf(given);
       const call = (settle: (outcome: FunctionOutcome) => void): void => {
-        const outcome = runUnwatched(() => runner.run({ name, input, deadlineMs }));
+        const run = (): FunctionOutcome => runner.run({ name, input, deadlineMs });
+        const outcome = deadlineMs === Infinity ? run() : runUnwatched(run);
         const cpuMs = outcome.kind === 'timed-out' ? deadlineMs : COST_MS.call + COST_MS.step * steps[0];
         spend(cpuMs, () => settle(outcome));
       };
