@@ -85,12 +85,18 @@ interface Rule {
   /** What the rule is about, in the plural, and how many of them the history has. */
   readonly subjects: string;
   readonly count: (evidence: Evidence) => number;
+  /** True: a run without such subjects leaves this claim untested, and keeps its verdict on the others. */
+  readonly isOptional?: boolean;
   readonly flaws: (evidence: Evidence) => Iterable<Flaw>;
 }
 
-export function queueChecker({ name, subjects, count, flaws }: Rule): Checker {
+export function queueChecker({ name, subjects, count, isOptional = false, flaws }: Rule): Checker {
   return {
     name,
+    applies(history) {
+      const evidence = isOptional ? evidenceOf(history) : undefined;
+      return evidence === undefined || count(evidence) > 0;
+    },
     check(history) {
       const evidence = evidenceOf(history);
       if (evidence === undefined)

@@ -9,6 +9,7 @@ import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
   subjects: 'dependencies',
+  isOptional: true,
   count: ({ jobs }) => jobs.reduce((total, { spec }) => total + spec.after.length, 0),
   *flaws(evidence) {
     const { jobs, byId, horizon } = evidence;

@@ -63,13 +63,14 @@ describe('checkers of task queues', () => {
   let recorded: History;
   before(async () => void (recorded = await record()));
 
-  for (const { name } of jobs.checkers) {
+  for (const { name, applies } of jobs.checkers) {
     it(`should accept the true history, but not without its audit or its jobs: ${name}`, () => {
       assert.equal(check(name, recorded).valid, true);
       assert.equal(check(name, recorded.slice(0, -1)).valid, 'unknown');
       const onlyAudit = structuredClone(recorded.slice(-2));
       onlyAudit[1].value.jobs = [];
       assert.equal(check(name, onlyAudit).valid, 'unknown');
+      assert.deepEqual([applies(recorded), applies(onlyAudit)], [true, name !== 'job-dependencies']);
     });
   }
 
