@@ -8,10 +8,8 @@ import type { Chunk, ChunkId, Handlers, ServerProtocol } from './messages.ts';
 import type { Peers } from './peers.ts';
 import { Primary } from './primary.ts';
 import type { Replica, Replicas } from './replicas.ts';
-import { HEARTBEAT_MS, settingsOf } from './settings.ts';
+import { COMPLETE_EVERY, HEARTBEAT_MS, settingsOf } from './settings.ts';
 
-/** One in this many heartbeats lists all replicas. */
-const COMPLETE_EVERY = 60;
 /** The scrubber checks one replica in this time. */
 const SCRUB_MS = 1000;
 

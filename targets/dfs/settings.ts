@@ -7,6 +7,8 @@ export const MIB = 1024 * 1024;
 export const REPLICAS = 3;
 export const RECORD_BYTES_MAX = MIB / 4;
 export const HEARTBEAT_MS = 500;
+/** One in this many heartbeats lists all replicas. */
+export const COMPLETE_EVERY = 60;
 
 export interface Settings {
   readonly master: NodeId;
