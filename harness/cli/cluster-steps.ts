@@ -34,11 +34,12 @@ const SAME_INTERRUPT_MS = 500;
 
 /**
  * Does the work with a signal that aborts at the first SIGINT or SIGTERM, so that a run ends in order. A second one
- * ends the process at once.
+ * ends the process at once. `consequence` tells the user what the first one does.
  */
 export async function interruptibly<T>(
   say: (line: string) => void,
   work: (signal: AbortSignal) => Promise<T>,
+  consequence = 'stopping the cluster (once more to stop at once; the next start cleans up)',
 ): Promise<T> {
   const controller = new AbortController();
   let endsAtOnce = false;
@@ -50,7 +51,7 @@ export async function interruptibly<T>(
     // A busy process may receive the copy of a signal long after it was sent. `setImmediate` lets Node deliver the
     // signals that are already waiting, so that such a copy does not count as a second Ctrl-C.
     setTimeout(() => setImmediate(() => (endsAtOnce = true)), SAME_INTERRUPT_MS).unref();
-    say('interrupted: stopping the cluster (once more to stop at once; the next start cleans up)');
+    say(`interrupted: ${consequence}`);
     controller.abort();
   };
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt);

@@ -4,14 +4,17 @@ import { EXIT, HarnessError, UsageError, messageOf } from '../errors.ts';
 import { capCommand } from './cap.ts';
 import { checkCommand } from './check/command.ts';
 import { demoCommand } from './demo.ts';
+import { dfsCommand } from './dfs.ts';
 import { doctorCommand } from './doctor.ts';
 import { exploreCommand } from './explore.ts';
 import { faultsCommand } from './faults.ts';
+import { jobCommand } from './job/command.ts';
 import { listCommand } from './list.ts';
 import { replayCommand } from './replay.ts';
 import { reportCommand } from './report.ts';
 import { shrinkCommand } from './shrink.ts';
 import { testCommand } from './test.ts';
+import { upCommand } from './up.ts';
 import { version } from '../version.ts';
 
 const EXAMPLES = `
@@ -22,6 +25,8 @@ Examples:
   splitbrain cap raft                                   whom it serves under each fault, and what it keeps
   splitbrain replay store/latest --trace                repeat a simulated run, with every message in its report
   splitbrain check history.edn --model cas-register     check a history that another tool recorded
+  splitbrain up dfs                                     a cluster to try by hand, until Ctrl-C
+  splitbrain job run word-count book.txt                a batch job on a cluster of its own
   splitbrain faults                                     which runtime can do which fault, and how
   splitbrain doctor                                     what is missing on this machine, and what to do
 
@@ -34,8 +39,7 @@ function program(): Command {
   const root = new Command('splitbrain')
     .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
     .version(version())
-    .addHelpText('after', EXAMPLES)
-    .showHelpAfterError('(see splitbrain --help)');
+    .addHelpText('after', EXAMPLES);
   const commands = [
     testCommand(),
     exploreCommand(),
@@ -44,17 +48,23 @@ function program(): Command {
     replayCommand(),
     shrinkCommand(),
     reportCommand(),
+    upCommand(),
+    dfsCommand(),
+    jobCommand(),
     listCommand(),
     faultsCommand(),
     doctorCommand(),
     demoCommand(),
   ];
-  for (const command of commands) {
-    command.showHelpAfterError(`(see splitbrain ${command.name()} --help)`);
-    root.addCommand(command);
-  }
-  for (const command of [root, ...commands]) command.exitOverride();
+  for (const command of commands) root.addCommand(command);
+  throwOnMistakes(root, root.name());
   return root;
+}
+
+/** Commander would exit with 1 after a mistake. Added commands do not inherit their parent's settings. */
+function throwOnMistakes(command: Command, path: string): void {
+  command.exitOverride().showHelpAfterError(`(see ${path} --help)`);
+  for (const child of command.commands) throwOnMistakes(child, `${path} ${child.name()}`);
 }
 
 /** Runs the command line and sets the exit code. A user's mistake never shows a stack trace. */

@@ -1,0 +1,74 @@
+/**
+ * `splitbrain job`: runs a batch job (run.ts), or follows the jobs of a running cluster (watch.ts). Both are loaded
+ * only when they are called, because they bring the engines with them.
+ */
+import { Command, Option } from 'commander';
+import { clusterOptions } from '../up.ts';
+import type { JobOptions } from './plan.ts';
+
+const RUN_EXAMPLES = `
+Examples:
+  splitbrain job run word-count book.txt                        in containers; the result goes to standard output
+  splitbrain job run sort a.txt b.txt --output sorted.txt --runtime process
+  splitbrain job run page-rank links.txt --engine dataflow --set iterations=10
+  splitbrain job run lengths book.txt --module ./jobs.ts        the job that jobs.ts exports as "lengths"
+
+Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted, 254 bad usage or input, 255 the cluster failed.`;
+
+const WATCH_EXAMPLES = `
+The master is n1: the first address that splitbrain up or splitbrain test prints. The command ends with Ctrl-C, or when
+the master has been gone for 30 s.`;
+
+export function jobCommand(): Command {
+  return new Command('job')
+    .description('run a batch job on mapreduce or dataflow, or follow the jobs of a cluster')
+    .addCommand(runCommand())
+    .addCommand(watchCommand());
+}
+
+function runCommand(): Command {
+  const command = new Command('run')
+    .description('upload text files, run a job over their lines, and write its result')
+    .argument(
+      '<name>',
+      'word-count, inverted-index, sort, page-rank, join, k-means, or an export of --module',
+    )
+    .argument('<input...>', 'text files, in UTF-8 or UTF-16')
+    .addOption(
+      new Option('--engine <name>', 'what runs the job')
+        .choices(['mapreduce', 'dataflow'])
+        .default('mapreduce'),
+    )
+    .option('--module <file>', 'a module whose exports are jobs')
+    .option('--output <file>', 'file for the result (default: standard output)')
+    .option(
+      '--set <name=value>',
+      'a parameter of the job, as JSON or text; can be repeated',
+      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
+    )
+    .option('--partitions <number>', "number of tasks after a shuffle (default: the engine's own)")
+    .option(
+      '--deadline <duration>',
+      "processor time for the job's functions in one task (default: the engine's own)",
+    )
+    .option('--workers <number>', 'number of workers', '4');
+  const at = new Option('--at <address>', 'use the running cluster whose master has this address');
+  return clusterOptions(command)
+    .addOption(at.conflicts(['engine', 'module', 'runtime', 'workers', 'memory']))
+    .addHelpText('after', RUN_EXAMPLES)
+    .action(async (name: string, inputs: string[], options: JobOptions) => {
+      const { runJob } = await import('./run.ts');
+      process.exitCode = await runJob(name, inputs, options);
+    });
+}
+
+function watchCommand(): Command {
+  return new Command('watch')
+    .description('follow the jobs of a running cluster: stages, tasks, attempts, and which worker committed')
+    .requiredOption('--at <address>', "the master's address")
+    .addHelpText('after', WATCH_EXAMPLES)
+    .action(async ({ at }: { readonly at: string }) => {
+      const { watchJobs } = await import('./watch.ts');
+      await watchJobs(at);
+    });
+}

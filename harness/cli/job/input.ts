@@ -1,0 +1,51 @@
+/**
+ * Reads an input file of a job as the engines expect it: lines in UTF-8 that end with a newline. The reader of
+ * histories also removes invisible characters. Here they are the user's data, and stay.
+ */
+import { accessSync, constants, createReadStream, statSync } from 'node:fs';
+import { printable } from '../../../reports/job-words.ts';
+import { messageOf, UsageError } from '../../errors.ts';
+import { encodingFault, Utf8Converter } from '../../history/encoding.ts';
+import { withNewlines } from '../../history/plain-text.ts';
+
+const NEWLINE = 0x0a;
+
+/** Finds a wrong path before a cluster is started. */
+export function requireInput(path: string): void {
+  try {
+    accessSync(path, constants.R_OK);
+  } catch (error) {
+    throw new UsageError(`cannot read the input ${path}: ${messageOf(error)}`, { cause: error });
+  }
+  if (statSync(path).isDirectory())
+    throw new UsageError(`the input ${path} is a directory; name the files in it`);
+}
+
+/** The file in blocks of whole lines. Throws a UsageError that names the first line that is not text. */
+export async function* readInput(path: string): AsyncGenerator<Buffer> {
+  let linesBefore = 0;
+  for await (const block of blocksOf(path)) {
+    const lines = withNewlines(block, linesBefore === 0 && block.at(-1) !== NEWLINE);
+    const fault = encodingFault(lines, false);
+    if (fault !== undefined)
+      throw new UsageError(printable(`${path}:${linesBefore + fault.line}: ${fault.message}`));
+    for (let at = 0; (at = lines.indexOf(NEWLINE, at) + 1) > 0;) linesBefore++;
+    if (lines.length > 0) yield lines.at(-1) === NEWLINE ? lines : Buffer.concat([lines, Buffer.of(NEWLINE)]);
+  }
+}
+
+/** UTF-8 in blocks that end with a newline, and then the rest. */
+async function* blocksOf(path: string): AsyncGenerator<Buffer> {
+  const converter = new Utf8Converter(path);
+  let held: Buffer[] = [];
+  for await (const piece of createReadStream(path)) {
+    const text = converter.take(piece as Buffer);
+    const end = text.lastIndexOf(NEWLINE) + 1;
+    if (end > 0) {
+      yield Buffer.concat([...held, text.subarray(0, end)]);
+      held = [];
+    }
+    held.push(text.subarray(end));
+  }
+  yield Buffer.concat([...held, converter.rest()]);
+}

@@ -1,0 +1,108 @@
+/**
+ * A client of a batch engine's master. The master can be killed and restarted at any time, and all its requests are
+ * idempotent. So the client repeats a request until the master has been silent for too long.
+ */
+import { z } from 'zod';
+import { printable } from '../../../reports/job-words.ts';
+import { JobBook, type Job, type JobChange } from '../../../reports/jobs.ts';
+import { RemoteFiles } from '../../../targets/dfs/remote.ts';
+import { callNode } from '../../cluster/call.ts';
+import type { Reply } from '../../cluster/cluster.ts';
+import { HarnessError, UsageError } from '../../errors.ts';
+import type { LogEntry } from '../../history/checker.ts';
+import type { Json, JsonObject } from '../../json.ts';
+import { sleep } from '../../time.ts';
+
+export const POLL_MS = 200;
+const PATIENCE_MS = 30_000;
+const REMEDY = 'give the address of n1 in a cluster of mapreduce or dataflow, as splitbrain up prints it';
+
+const entryShape = z
+  .object({ time: z.number(), level: z.enum(['debug', 'info', 'warn', 'error']), event: z.string() })
+  .catchall(z.json());
+const eventsShape = z.object({ events: z.array(entryShape), cursor: z.json() });
+const statusShape = z.object({ state: z.enum(['running', 'succeeded', 'failed']) }).catchall(z.json());
+
+/** The master has been silent for too long. */
+export class MasterGone extends HarnessError {}
+
+/** The body of `POST /submit`. */
+type Submission = JsonObject & Readonly<Record<'id' | 'name' | 'input' | 'output', string>>;
+
+export class Master {
+  readonly files = new RemoteFiles((path, body) => this.#call(path, body));
+  readonly #address: string;
+  readonly #signal: AbortSignal | undefined;
+  #cursor: { readonly after?: Json } = {};
+
+  /** After the signal, every request rejects. */
+  constructor(address: string, signal?: AbortSignal) {
+    this.#address = address;
+    this.#signal = signal;
+  }
+
+  /** The master at the address that `--at` gives. Throws a UsageError if there is none. */
+  static async at(text: string, signal: AbortSignal): Promise<Master> {
+    const url = URL.parse(text.includes('://') ? text : `http://${text}`);
+    if (url?.protocol !== 'http:' || url.port === '')
+      throw new UsageError(`--at: expected an address such as http://127.0.0.1:41001, got "${text}"`);
+    const master = new Master(url.origin, signal);
+    const reply = await master.#call('events', {});
+    if (reply.kind === 'answer' && eventsShape.safeParse(reply.body).success) return master;
+    const why = reply.kind === 'answer' ? 'its answer has no events' : printable(reply.error);
+    throw new UsageError(`--at: no master answers at ${url.origin} (${why}); ${REMEDY}`);
+  }
+
+  /** The events of all jobs since the last call. */
+  async events(): Promise<LogEntry[]> {
+    const { events, cursor } = eventsShape.parse(await this.#ask('events', this.#cursor));
+    this.#cursor = { after: cursor };
+    return events;
+  }
+
+  /** Submits the job and follows it to its end. Throws a UsageError if the master refuses it. */
+  async run(submission: Submission, onChange?: (change: JobChange) => void): Promise<Job> {
+    const { id, name } = submission;
+    const book = new JobBook();
+    const take = (entry: LogEntry): void => {
+      const change = entry['job'] === id ? book.take(entry) : undefined;
+      if (change !== undefined) onChange?.(change);
+    };
+    await this.#ask('submit', submission);
+    for (;;) {
+      const status = statusShape.parse(await this.#ask('job', { id, waitMs: POLL_MS }));
+      (await this.events()).forEach(take);
+      const job = book.jobs.get(id);
+      if (status.state === 'running') continue;
+      if (job?.state === status.state) return job;
+      // The master keeps only its latest events, and loses them in a restart. The job's state is durable.
+      take({ ...status, time: job?.to ?? Date.now(), level: 'info', event: 'job', job: id, name });
+    }
+  }
+
+  /** The result of a job: the files of its output folder, one after another. */
+  async *result(folder: string): AsyncGenerator<Uint8Array> {
+    for (const { path } of await this.files.list(folder)) yield* this.files.get(path);
+  }
+
+  async #ask(path: string, body: JsonObject): Promise<Json> {
+    const deadline = performance.now() + PATIENCE_MS;
+    for (;;) {
+      const reply = await this.#call(path, body);
+      if (reply.kind === 'answer') return reply.body;
+      const error = printable(reply.error);
+      if (reply.kind === 'refused' && reply.unreachable !== true && !error.endsWith('does not serve yet'))
+        throw new UsageError(`the master refused the request "${path}": ${error}`);
+      if (performance.now() > deadline)
+        throw new MasterGone(
+          `the master at ${this.#address} has not answered for ${PATIENCE_MS / 1000} s: ${error}`,
+        );
+      await sleep(POLL_MS, this.#signal);
+    }
+  }
+
+  async #call(path: string, body: JsonObject): Promise<Reply> {
+    this.#signal?.throwIfAborted();
+    return callNode(this.#address, path, body, PATIENCE_MS);
+  }
+}

@@ -1,0 +1,124 @@
+/** Checks the options of `splitbrain job run` before anything starts, and prepares the job's directory and cluster. */
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { examples } from '../../../targets/batch/jobs/index.ts';
+import { importUserModule, whyNotLoaded } from '../../entry-points.ts';
+import { didYouMean, messageOf, UsageError } from '../../errors.ts';
+import type { Json, JsonObject } from '../../json.ts';
+import { moduleBeside } from '../../module-url.ts';
+import { loadTarget } from '../../run/load-target.ts';
+import { createRunDirectory, writeRunFile } from '../../store/directory.ts';
+import { hostOf, type OwnCluster } from '../own-cluster.ts';
+import { duration, outDirectory, wholeNumber } from '../plan.ts';
+import { targets } from '../registry.ts';
+import type { ClusterOptions } from '../up.ts';
+import { requireInput } from './input.ts';
+
+/** For each engine, the export of its node.ts that makes a node program from jobs. */
+const PROGRAM_MAKERS = { mapreduce: 'mapReduceNode', dataflow: 'dataflowNode' };
+const PROGRAM_FILE = 'program.mjs';
+
+/** The options of `splitbrain job run` as typed. */
+export interface JobOptions extends ClusterOptions {
+  readonly engine: keyof typeof PROGRAM_MAKERS;
+  readonly module?: string;
+  readonly output?: string;
+  readonly set?: readonly string[];
+  readonly partitions?: string;
+  readonly deadline?: string;
+  readonly workers: string;
+  readonly at?: string;
+}
+
+export interface JobPlan {
+  /** The fields of the submission that the user chooses. */
+  readonly request: JsonObject & { readonly name: string };
+  readonly inputs: readonly string[];
+  /** Undefined for standard output. */
+  readonly output: string | undefined;
+  /** For the job's page and the nodes' logs. */
+  readonly directory: string;
+  /** The cluster to start, or the address of a running one. */
+  readonly cluster: OwnCluster | string;
+}
+
+/** Throws a UsageError that names the option. */
+export async function planJob(
+  name: string,
+  inputs: readonly string[],
+  options: JobOptions,
+): Promise<JobPlan> {
+  const { engine, module, output, set = [], partitions, deadline, at } = options;
+  const request = {
+    name,
+    parameters: Object.fromEntries(set.map(parameterOf)),
+    ...(partitions === undefined ? {} : { partitions: wholeNumber('--partitions', partitions, 1) }),
+    ...(deadline === undefined ? {} : { deadlineMs: Math.ceil(duration('--deadline', deadline)) }),
+  };
+  inputs.forEach(requireInput);
+  if (output !== undefined) requireOutput(output);
+  const newDirectory = (): string => createRunDirectory(outDirectory(options.out), 'jobs', new Date(), name);
+  if (at !== undefined) return { request, inputs, output, directory: newDirectory(), cluster: at };
+
+  const host = hostOf(options);
+  const target = await loadTarget(targets[engine]);
+  const nodes = 1 + wholeNumber('--workers', options.workers, (target.nodesMin ?? 2) - 1);
+  await requireJob(name, module);
+  const directory = newDirectory();
+  const nodeModule = module === undefined ? target.nodeModule : writeProgram(directory, engine, module);
+  const cluster = { ...host, target: { ...target, nodeModule }, nodes, directory };
+  return { request, inputs, output, directory, cluster };
+}
+
+function parameterOf(text: string): [name: string, value: Json] {
+  const equals = text.indexOf('=');
+  if (equals < 1) throw new UsageError(`--set: expected name=value, such as iterations=10, got "${text}"`);
+  const [name, value] = [text.slice(0, equals), text.slice(equals + 1)];
+  try {
+    return [name, JSON.parse(value) as Json];
+  } catch {
+    return [name, value];
+  }
+}
+
+function requireOutput(path: string): void {
+  try {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (found?.isDirectory() === true) throw new Error('it is a directory; name a file');
+    accessSync(found === undefined ? dirname(path) : path, constants.W_OK);
+  } catch (error) {
+    throw new UsageError(`--output: cannot write ${path}: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+async function requireJob(name: string, module: string | undefined): Promise<void> {
+  const names = Object.keys(module === undefined ? examples : await loadJobs(module));
+  if (names.includes(name)) return;
+  const known =
+    module === undefined
+      ? `there are ${names.join(', ')}, or give your own with --module`
+      : `${module} exports ${names.join(', ') || 'nothing'}`;
+  throw new UsageError(`there is no job "${name}"${didYouMean(name, names)}; ${known}`);
+}
+
+async function loadJobs(module: string): Promise<object> {
+  if (!existsSync(module)) throw new UsageError(`--module: there is no file ${resolve(module)}`);
+  try {
+    return await importUserModule(pathToFileURL(module).href);
+  } catch (error) {
+    throw new UsageError(`--module: cannot load ${module}: ${whyNotLoaded(error)}`, { cause: error });
+  }
+}
+
+/** Functions cannot be sent to a node, so the user's jobs become a part of its program. Returns the program's URL. */
+function writeProgram(directory: string, engine: JobOptions['engine'], module: string): string {
+  const engineModule = fileURLToPath(moduleBeside(targets[engine], './node'));
+  const lines = [
+    `import { ${PROGRAM_MAKERS[engine]} } from ${JSON.stringify(engineModule)};`,
+    `import * as jobs from ${JSON.stringify(resolve(module))};`,
+    `export const node = ${PROGRAM_MAKERS[engine]}(jobs);`,
+  ];
+  writeRunFile(directory, PROGRAM_FILE, `${lines.join('\n')}\n`);
+  return pathToFileURL(join(directory, PROGRAM_FILE)).href;
+}

@@ -1,0 +1,139 @@
+/**
+ * `splitbrain job run`: uploads the input, follows the job, and writes its result and its page. Input and result are
+ * streamed, so their size is not limited by this process's memory.
+ */
+import { randomUUID } from 'node:crypto';
+import { createWriteStream } from 'node:fs';
+import { basename, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { jobPage } from '../../../reports/html/jobs-section.ts';
+import { newsOf, printable, progressLine } from '../../../reports/job-words.ts';
+import type { Job } from '../../../reports/jobs.ts';
+import { cut } from '../../../reports/terminal.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import { EXIT, HarnessError, messageOf, UsageError } from '../../errors.ts';
+import { fromHere } from '../../shell.ts';
+import { writeRunFile } from '../../store/directory.ts';
+import { sleep } from '../../time.ts';
+import { interruptibly, type Watch } from '../cluster-steps.ts';
+import { untilAborted, withOwnCluster } from '../own-cluster.ts';
+import { terminalObserver } from '../terminal.ts';
+import { readInput } from './input.ts';
+import { Master } from './master.ts';
+import { planJob, type JobOptions, type JobPlan } from './plan.ts';
+
+const PAGE_FILE = 'job.html';
+const SUPERVISE_MS = 2000;
+const RESTARTS_MAX = 5;
+
+/** Returns the exit code. */
+export async function runJob(name: string, inputs: readonly string[], options: JobOptions): Promise<number> {
+  const plan = await planJob(name, inputs, options);
+  const { cluster } = plan;
+  const observer = terminalObserver(false);
+  const run = async (signal: AbortSignal): Promise<Job | undefined> => {
+    const watch = { observer, signal };
+    if (typeof cluster === 'string') return runOn(await Master.at(cluster, signal), plan, watch);
+    return withOwnCluster(cluster, watch, (own) => runSupervised(own, plan, watch));
+  };
+  const stopping = typeof cluster === 'string' ? 'the job and its files stay in the cluster' : undefined;
+  const job = await interruptibly((line) => observer.phase(line), run, stopping);
+  if (job === undefined) return EXIT.unknown;
+  if (job.state === 'succeeded') return EXIT.valid;
+  process.stderr.write(
+    `splitbrain: ${name} failed: ${printable(job.error ?? 'the master gave no reason')}\n`,
+  );
+  return EXIT.invalid;
+}
+
+/** The engines wait for dead nodes to come back. So this command restarts its nodes, unless they keep dying. */
+async function runSupervised(cluster: Cluster, plan: JobPlan, watch: Watch): Promise<Job | undefined> {
+  const over = new AbortController();
+  const signal = AbortSignal.any([watch.signal, over.signal]);
+  const supervise = async (): Promise<void> => {
+    let restarts = 0;
+    while (!signal.aborted) {
+      for (const node of cluster.nodes) {
+        if ((await cluster.state(node)) !== 'down') continue;
+        if (++restarts > RESTARTS_MAX)
+          throw new HarnessError(
+            `nodes died ${restarts} times, last ${node}; if they ran out of memory, raise --memory or --partitions; ` +
+              `their logs are in ${fromHere(plan.directory)}`,
+          );
+        watch.observer.phase(`${node} died, and is restarted`);
+        await cluster.restart(node);
+      }
+      await sleep(SUPERVISE_MS, signal);
+    }
+  };
+  const stop = (): void => over.abort();
+  const running = runOn(new Master(cluster.endpoint('n1'), signal), plan, { ...watch, signal });
+  const [job] = await Promise.all([running.finally(stop), supervise().finally(stop)]);
+  return job;
+}
+
+/** Undefined if the signal came first. A job that has begun gets its page in any case. */
+async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch): Promise<Job | undefined> {
+  const id = `job-${randomUUID().slice(0, 8)}`;
+  const [input, output] = [`/${id}/input`, `/${id}/output`];
+  const say = (line: string): void => observer.phase(printable(line));
+  let seen: Job | undefined;
+  const work = async (): Promise<Job> => {
+    await upload(master, plan.inputs, input, say);
+    const job = await master.run({ ...plan.request, id, input, output }, (change) => {
+      seen = change.job;
+      const news = signal.aborted ? [] : newsOf(change);
+      news.forEach(say);
+      if (news.length > 0 && change.job.state === 'running')
+        observer.watch((columns) => cut(printable(progressLine(change.job)), columns));
+    });
+    if (job.state === 'succeeded') await download(master.result(output), plan.output);
+    return job;
+  };
+  try {
+    return await Promise.race([untilAborted(signal), work()]);
+  } finally {
+    observer.end();
+    if (seen !== undefined) {
+      writeRunFile(plan.directory, PAGE_FILE, jobPage(seen, new Date().toISOString()));
+      say(`stages, tasks and attempts: ${fromHere(join(plan.directory, PAGE_FILE))}`);
+    }
+    if (typeof plan.cluster === 'string' && seen?.state !== 'running')
+      await master.files.remove(`/${id}`).catch(() => say(`the folder /${id} stays in the cluster`));
+  }
+}
+
+/** A file's number keeps the order of the files. Its name stays, because a job's error names the file. */
+async function upload(
+  master: Master,
+  files: readonly string[],
+  folder: string,
+  say: (line: string) => void,
+): Promise<void> {
+  for (const [index, file] of files.entries()) {
+    const number = String(index + 1).padStart(String(files.length).length, '0');
+    const name = basename(file)
+      .replaceAll(/[^\w.-]/g, '_')
+      .slice(0, 60);
+    say(`uploading ${file}`);
+    try {
+      await master.files.put(`${folder}/${number}-${name}`, readInput(file));
+    } catch (error) {
+      if (error instanceof UsageError) throw error;
+      throw new HarnessError(`cannot upload ${file}: ${messageOf(error)}`, { cause: error });
+    }
+  }
+}
+
+async function download(result: AsyncIterable<Uint8Array>, file: string | undefined): Promise<void> {
+  try {
+    if (file === undefined) await pipeline(result, process.stdout, { end: false });
+    else await pipeline(result, createWriteStream(file));
+  } catch (error) {
+    // The reader has seen enough, as with `| head`.
+    if ((error as NodeJS.ErrnoException).code === 'EPIPE') return;
+    throw new HarnessError(`the result in ${file ?? 'standard output'} is incomplete: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+}

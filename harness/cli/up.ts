@@ -1,0 +1,71 @@
+/** `splitbrain up`: starts a target's cluster without clients or faults, so that a person can try it by hand. */
+import { Command } from 'commander';
+import { fromHere } from '../shell.ts';
+import { createRunDirectory } from '../store/directory.ts';
+import { sleep } from '../time.ts';
+import { outDirectory, requireVariant, wholeNumber } from './plan.ts';
+import { terminalObserver } from './terminal.ts';
+
+const EXAMPLES = `
+Examples:
+  splitbrain up raft --runtime process     five local processes; curl <address> lists a node's requests
+  splitbrain up dfs                        then: splitbrain dfs --help
+  splitbrain up dataflow --memory 256MB    then: splitbrain job run word-count book.txt --at <address of n1>
+
+Standard output has a line for each node: its name and its address. Ctrl-C removes the cluster with its data.`;
+
+/** The options of `clusterOptions` as typed. */
+export interface ClusterOptions {
+  readonly runtime: string;
+  readonly memory?: string;
+  readonly out: string;
+}
+
+interface UpOptions extends ClusterOptions {
+  readonly nodes?: string;
+  readonly variant?: string;
+}
+
+/** Adds the options of every command that starts a cluster outside a test. */
+export function clusterOptions(command: Command): Command {
+  return command
+    .option('--runtime <name>', 'docker or process', 'docker')
+    .option('--memory <size>', 'memory limit of each container, such as 256MB (default: 512MB)')
+    .option('--out <directory>', 'store for logs and pages', 'store');
+}
+
+export function upCommand(): Command {
+  return clusterOptions(new Command('up'))
+    .description("start a target's cluster and print its addresses; it runs until Ctrl-C")
+    .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
+    .option('--nodes <number>', "number of nodes (default: the target's own)")
+    .option('--variant <name>', 'a broken version of the target')
+    .addHelpText('after', EXAMPLES)
+    .action(up);
+}
+
+async function up(reference: string, options: UpOptions): Promise<void> {
+  const { loadTarget, targetModuleOf } = await import('../run/load-target.ts');
+  const { interruptibly } = await import('./cluster-steps.ts');
+  const { hostOf, withOwnCluster } = await import('./own-cluster.ts');
+  const { targets } = await import('./registry.ts');
+  const host = hostOf(options);
+  const target = await loadTarget(targetModuleOf(reference, targets));
+  requireVariant(target, options.variant);
+  const nodes = wholeNumber('--nodes', options.nodes ?? String(target.nodes), target.nodesMin ?? 1);
+  const directory = createRunDirectory(outDirectory(options.out), target.name, new Date(), 'up');
+  const observer = terminalObserver(false);
+  const say = (line: string): void => observer.phase(line);
+  await interruptibly(say, (signal) =>
+    withOwnCluster(
+      { ...options, ...host, target, nodes, directory },
+      { observer, signal },
+      async (cluster) => {
+        process.stdout.write(cluster.nodes.map((node) => `${node} ${cluster.endpoint(node)}\n`).join(''));
+        say(`${target.name} is up until Ctrl-C; curl ${cluster.endpoint('n1')} lists the requests of n1`);
+        await sleep(Infinity, signal);
+      },
+    ),
+  );
+  say(`the cluster is removed; its logs are in ${fromHere(directory)}`);
+}
