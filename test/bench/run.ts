@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { plainPage } from '../../reports/html/plain-page.ts';
 import { aim } from './aim.ts';
+import { batch } from './batch.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';
 import { exploration } from './exploration.ts';
 import { fastPaxos } from './fast-paxos.ts';
@@ -36,6 +37,7 @@ const benchmarks = [
   aim,
   reportPage,
   hashRing,
+  ...batch,
 ];
 
 function row({ name, operations, ms, ...about }: Measurement): string {
