@@ -98,14 +98,15 @@ export class Replicas {
    */
   advance({ id, version, length, lease }: Chunk): Promise<number | null> {
     return this.#inTurn(id, async (replica = empty(id, 0)) => {
-      if (replica.version === version + 1) return replica.length;
+      const kept = lease === undefined ? length : replica.length;
+      if (replica.version === version + 1 && replica.length === kept) return kept;
       if (replica.version !== version || (this.#tombstones.get(id) ?? 0) > version) return null;
-      const bytes = await this.#checked(replica, { offset: 0, length: lease ? replica.length : length });
+      const bytes = await this.#checked(replica, { offset: 0, length: kept });
       if (bytes === null) return null;
       // A file that was appended to keeps its descriptor until it is replaced.
       if (lease !== undefined) await this.#context.disk.replace(fileOf(id), bytes);
       await this.#log(extended(empty(id, version + 1), bytes));
-      return bytes.length;
+      return kept;
     });
   }
 
