@@ -175,7 +175,7 @@ function taskOf({ number: stage, tasks }: Stage, number: number): Task {
 /** Applies the attempt's new state to its task and its stage. */
 function settle(stage: Stage, task: Task, attempt: Attempt): void {
   const winner = stage.winners.get(task.number);
-  // A restarted master that runs a task again has forgotten the earlier output, which is a loss without an event.
+  // A master can die before it logs a loss. So an attempt after a restart means that the earlier output is gone.
   if (winner === attempt || (winner !== undefined && winner.restarts < attempt.restarts))
     stage.winners.delete(task.number);
   if (attempt.state === 'committed') {

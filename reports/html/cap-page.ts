@@ -20,7 +20,7 @@ import {
 } from '../cap.ts';
 import { verdictWords } from '../words.ts';
 import { markup, numberCells, tableHead, type Markup } from './markup.ts';
-import { plainPage } from './plain-page.ts';
+import { framedPage } from './frame.ts';
 
 const OWN_STYLE = `
 .kept { color: var(--good); } .broken { color: var(--bad); } .unknown, .not-tested { color: var(--doubt); }
@@ -38,7 +38,7 @@ dl.guide dt { font-weight: 600; } dl.guide dd { margin: 0 0 8px; max-width: 88ch
 /** A complete page, for a file of its own. */
 export function capPage(report: CapReport): string {
   const { targets, started, version } = report;
-  return plainPage({
+  return framedPage({
     title: `Consistency against availability: ${targets.map(({ name }) => name).join(', ')}`,
     about: started,
     banner: banner(report),

@@ -11,13 +11,13 @@ import { markup, type Markup } from './markup.ts';
 const ROW_PX = 22;
 const BAR_PX = 16;
 /** In percent of the chart's width: the narrowest bar, and a letter of a label on wide screens and on phones. */
-const PERCENT = { barMin: 0.3, letter: 0.8, letterOnPhones: 3 };
+const PERCENT = { barMin: 0.7, letter: 0.8, letterOnPhones: 3 };
 const WORDS_MAX = 300;
 
 const LOOKS = {
   committed: 'committed',
   discarded: 'discarded: not needed',
-  lost: 'lost: its worker or its input was gone',
+  lost: 'lost: a node or its input was gone',
   'lost output': 'committed, then lost',
   failed: "failed: the job's function",
   running: 'still running',

@@ -20,13 +20,15 @@ import { formatCount, plural, problemsOf } from '../words.ts';
 import { chartLegend, jobChart } from './job-chart.ts';
 import { markup, numberCells, tableHead, type Markup } from './markup.ts';
 import { operationsOf } from './places.ts';
-import { plainPage } from './plain-page.ts';
+import { framedPage } from './frame.ts';
 
 const JOBS_MAX = 20;
+/** Undisturbed jobs only serve for comparison. */
+const UNDISTURBED_MAX = 3;
 const STAGES_MAX = 50;
 /** The jobs of a page share this number equally. */
 const ATTEMPTS_MAX = 3000;
-const ALERTS_MAX = 5;
+const ALERTS_MAX = 2;
 const LETTERS_MAX = { attempt: 300, job: 2000 };
 
 /** The most important kind first. */
@@ -40,7 +42,7 @@ const KINDS = [
 
 const STYLES = { succeeded: 'is-pass', failed: 'is-fail', running: 'is-aside' };
 
-/** The title of the first problem that names a job, by the job's id. */
+/** The title of the first problem that names a job, by the job's id, in the order of the problems. */
 type Blame = ReadonlyMap<string, string>;
 
 /** A problem names a job through an operation whose key is the job's id. */
@@ -60,13 +62,17 @@ export function jobPage(job: Job, about: string): string {
       <span class="word">${stateWord(job)}</span><h1>${jobName(job)}</h1><p>${effortWords(job)}</p>
     </div>`;
   const title = `${stateWord(job)}: ${jobName(job)}`;
-  return plainPage({ title, about, banner, main: jobsSection([job], new Map()) });
+  return framedPage({ title, about, banner, main: jobsSection([job], new Map()) });
 }
 
 export function jobsSection(jobs: readonly Job[], blame: Blame): Markup {
   const byKind = Map.groupBy(jobs, (job) => kindOf(job, blame));
+  const places = new Map([...blame.keys()].map((id, place) => [id, place]));
+  byKind.get('named by a problem')?.sort((a, b) => Number(places.get(a.id)) - Number(places.get(b.id)));
   const ordered = KINDS.flatMap((kind) => byKind.get(kind) ?? []);
-  const [shown, rest] = [ordered.slice(0, JOBS_MAX), ordered.slice(JOBS_MAX)];
+  const troubled = jobs.length - (byKind.get('undisturbed')?.length ?? 0);
+  const shown = ordered.slice(0, Math.min(JOBS_MAX, troubled + UNDISTURBED_MAX));
+  const rest = ordered.slice(shown.length);
   const tally = (own: readonly Job[]): string => {
     const kinds = [...Map.groupBy(own, (job) => kindOf(job, blame))];
     const counts = kinds.map(([kind, { length }]) => `${formatCount(length)} ${kind}`);

@@ -13,9 +13,10 @@ import { decisionsIn } from '../decisions.ts';
 import { jobsIn } from '../jobs.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
+import { framedPage } from './frame.ts';
 import { blameIn, jobsSection } from './jobs-section.ts';
 import { logsSection, timelineSection } from './live-sections.ts';
-import { hashOf, markup, trusted } from './markup.ts';
+import { markup, trusted } from './markup.ts';
 import { PAYLOAD_ID } from './page/data.ts';
 import { encodePayload, logLines } from './payload.ts';
 import { problemsSection } from './problems.ts';
@@ -28,7 +29,6 @@ import {
   testedSection,
   verdictBanner,
 } from './sections.ts';
-import { STYLE } from './style.ts';
 import { traceSection } from './trace-section.ts';
 import { tracePart } from './trace-part.ts';
 
@@ -59,7 +59,6 @@ const SECTIONS: readonly (readonly [id: string, title: string])[] = [
 function renderPage(record: RunRecord, code: string): string {
   const { plan, results } = record;
   const { lines, omitted } = logLines(record);
-  const policy = `default-src 'none'; script-src ${hashOf(code)}; style-src ${hashOf(STYLE)}`;
   const trace = tracePart(record);
   const decisions = decisionsIn(record.logs);
   const jobs = jobsIn(record.logs);
@@ -70,23 +69,7 @@ function renderPage(record: RunRecord, code: string): string {
   ]);
   const sections = SECTIONS.filter(([id]) => !missing.has(id));
   const links = sections.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
-  const theme = markup`<button type="button" id="theme">Dark colours</button>`;
-  return markup`<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="${policy}">
-<title>${verdictWords(results.valid).word}: ${plan.targetName}, ${plan.workload}, seed ${plan.seed}</title>
-<style>${trusted(STYLE)}</style>
-</head>
-<body>
-<header>
-  <div class="top"><span><span class="brand">splitbrain</span> · run ${plan.runId}</span>${theme}</div>
-  ${verdictBanner(record)}
-  <nav aria-label="On this page"><ul>${links}</ul></nav>
-</header>
-<main>
+  const main = markup`
   <section aria-label="Guide">${guide()}</section>
   <div class="columns">${testedSection(record)}${claimsSection(record)}</div>
   ${problemsSection(record)}
@@ -97,14 +80,20 @@ function renderPage(record: RunRecord, code: string): string {
   ${trace === undefined ? '' : traceSection(trace)}
   ${faultsSection(record)}
   ${logsSection(lines.length, omitted)}
-  ${planSection(record)}
-</main>
-<footer>Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.</footer>
-<script type="application/octet-stream" id="${PAYLOAD_ID}">${trusted(encodePayload(record, lines, trace))}</script>
-<script>${trusted(code)}</script>
-</body>
-</html>
-`.html;
+  ${planSection(record)}`;
+  const payload = trusted(encodePayload(record, lines, trace));
+  return framedPage({
+    title: `${verdictWords(results.valid).word}: ${plan.targetName}, ${plan.workload}, seed ${plan.seed}`,
+    about: `run ${plan.runId}`,
+    controls: markup`<button type="button" id="theme">Dark colours</button>`,
+    banner: markup`${verdictBanner(record)}<nav aria-label="On this page"><ul>${links}</ul></nav>`,
+    main,
+    footer: `Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.`,
+    script: {
+      code,
+      data: markup`<script type="application/octet-stream" id="${PAYLOAD_ID}">${payload}</script>`,
+    },
+  });
 }
 
 /**

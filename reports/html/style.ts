@@ -117,15 +117,16 @@ canvas { display: block; width: 100%; margin: 6px 0; border-radius: 4px; touch-a
     color: var(--muted); } .lanes > * { border-top: 1px solid var(--line); } .lanes > span { padding-right: 8px; }
 .lanes svg { width: 100%; overflow: visible; }
 .ticks { grid-column: 2; display: flex; justify-content: space-between; }
-.span rect { fill: var(--panel); stroke: var(--panel); rx: 2px; }
+.span rect { fill: var(--panel); stroke: var(--panel); paint-order: stroke; rx: 2px; stroke-width: 2; }
 .span text { fill: var(--text); font-size: 11px; text-anchor: middle; dominant-baseline: central; }
 .span.stage rect { fill: var(--line); } .span.committed rect { fill: var(--ok); }
 .span.discarded rect { stroke: var(--fail); } .span.running rect { stroke: var(--ok); stroke-dasharray: 1 2; }
-.span.lost rect { stroke: var(--info); stroke-width: 2; stroke-dasharray: 4 2; }
-.span.output rect { fill: var(--ok); fill-opacity: .3; } .span.failed rect { stroke: var(--bad); stroke-width: 3; }
-.span.twice rect { fill: var(--bad); stroke: var(--focus); stroke-width: 2; }
+.span.lost rect { stroke: var(--info); stroke-width: 3; stroke-dasharray: 4 2; }
+.span.output rect { fill: var(--ok); fill-opacity: .3; } .span.failed rect { stroke: var(--bad); stroke-width: 5; }
+.span.twice rect { fill: var(--bad); stroke: var(--focus); stroke-width: 3; }
 .span.committed text, .span.twice text { fill: var(--label); }
-@media (max-width: 1000px) { .span .tight { display: none; } }
+@media (max-width: 1000px) { .span .tight { display: none; } .job .hint { display: block; }
+    #jobs, .job { padding-inline: 8px; } }
 #readout { min-height: 24px; font-size: 14px; color: var(--muted); }
 pre { overflow: auto; background: var(--page); border: 1px solid var(--line); border-radius: 6px;
     padding: 10px 12px; margin: 6px 0; white-space: pre-wrap; overflow-wrap: anywhere; }

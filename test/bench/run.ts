@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { plainPage } from '../../reports/html/plain-page.ts';
+import { framedPage } from '../../reports/html/frame.ts';
 import { aim } from './aim.ts';
 import { batch } from './batch.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';
@@ -87,6 +87,6 @@ for (const benchmark of benchmarks.filter(isChosen)) {
 if (values.html !== undefined) {
   const pictures = benchmarks.filter(isChosen).flatMap((each) => each.draw?.(results[each.name]) ?? []);
   const main = pictures.length === 0 ? 'None of these benchmarks has a picture.' : pictures;
-  writeFileSync(values.html, plainPage({ title: 'splitbrain benchmarks', about: 'benchmarks', main }));
+  writeFileSync(values.html, framedPage({ title: 'splitbrain benchmarks', about: 'benchmarks', main }));
 }
 if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`);

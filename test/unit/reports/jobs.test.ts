@@ -96,8 +96,13 @@ describe('jobs on the page', () => {
     const page = await html.render({ ...record, history, logs: { n1 } });
     const ids = [...page.matchAll(/<strong>sort (\w+)</g)].map(([, id]) => id);
     assert.deepEqual(ids.slice(0, 5), ['named', 'twice', 'failed', 'disturbed', 'calm0']);
-    assert.match(page, /leaves out 284 jobs: 284 undisturbed/);
+    assert.match(page, /leaves out 297 jobs: 297 undisturbed/);
     assert.equal(page.match(/Committed twice: task 0\.0/g)?.length, 1);
+  });
+
+  it('should bound the jobs with trouble as well', () => {
+    const jobs = Array.from({ length: 25 }, () => jobOf(['stage 0 1', 'failed']));
+    assert.match(jobsSection(jobs, new Map()).html, /leaves out 5 jobs: 5 failed/);
   });
 
   it('should bound a large job, and keep its disturbed tasks', () => {

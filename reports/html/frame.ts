@@ -1,0 +1,44 @@
+/** The frame of every page: the style sheet, the top line, and a policy that allows only its own style and script. */
+import { hashOf, markup, trusted, type Child } from './markup.ts';
+import { STYLE } from './style.ts';
+
+interface PageParts {
+  readonly title: string;
+  /** Follows the product's name in the top line. */
+  readonly about: string;
+  /** Ends the top line. */
+  readonly controls?: Child;
+  readonly banner?: Child;
+  readonly main: Child;
+  readonly footer?: string;
+  /** Rules that are added to the report's style sheet. */
+  readonly style?: string;
+  /** The page's code, and the element with the data that it reads. */
+  readonly script?: { readonly code: string; readonly data: Child };
+}
+
+export function framedPage(parts: PageParts): string {
+  const { title, about, controls, banner, main, footer, style = '', script } = parts;
+  const scripts = script === undefined ? '' : `script-src ${hashOf(script.code)}; `;
+  const policy = `default-src 'none'; ${scripts}style-src ${hashOf(STYLE + style)}`;
+  return markup`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="${policy}">
+<title>${title}</title>
+<style>${trusted(STYLE + style)}</style>
+</head>
+<body>
+<header>
+  <div class="top"><span><span class="brand">splitbrain</span> · ${about}</span>${controls}</div>
+  ${banner}
+</header>
+<main>${main}</main>
+<footer>${footer}</footer>
+${script === undefined ? '' : markup`${script.data}\n<script>${trusted(script.code)}</script>`}
+</body>
+</html>
+`.html;
+}
