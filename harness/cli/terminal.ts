@@ -4,6 +4,7 @@
  * output holds only results.
  */
 import { liveLine } from '../../reports/index.ts';
+import { printable } from '../../reports/job-words.ts';
 import type { LiveCounts, RunObserver } from '../run/drive.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
@@ -19,6 +20,14 @@ export function useColour(): boolean {
 /** Columns of the terminal; 100 for other outputs. */
 export function terminalWidth(): number {
   return process.stdout.isTTY ? process.stdout.columns : 100;
+}
+
+/** Keeps the control characters of a file away from the terminal. */
+export async function* asText(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder();
+  for await (const piece of pieces)
+    yield decoder.decode(piece, { stream: true }).replaceAll(/[^\n\t]+/g, printable);
+  yield decoder.decode();
 }
 
 export interface TerminalObserver extends RunObserver {

@@ -15,6 +15,8 @@ import { sleep } from '../../time.ts';
 
 export const POLL_MS = 200;
 const PATIENCE_MS = 30_000;
+/** Short enough to show a wrong address soon, and long enough for a master that a test has just killed. */
+const FIRST_PATIENCE_MS = 8000;
 const REMEDY = 'give the address of n1 in a cluster of mapreduce or dataflow, as splitbrain up prints it';
 
 const entryShape = z
@@ -47,7 +49,7 @@ export class Master {
     if (url?.protocol !== 'http:' || url.port === '')
       throw new UsageError(`--at: expected an address such as http://127.0.0.1:41001, got "${text}"`);
     const master = new Master(url.origin, signal);
-    const reply = await master.#call('events', {});
+    const reply = await master.#repeat('events', {}, FIRST_PATIENCE_MS);
     if (reply.kind === 'answer' && eventsShape.safeParse(reply.body).success) return master;
     const why = reply.kind === 'answer' ? 'its answer has no events' : printable(reply.error);
     throw new UsageError(`--at: no master answers at ${url.origin} (${why}); ${REMEDY}`);
@@ -86,17 +88,20 @@ export class Master {
   }
 
   async #ask(path: string, body: JsonObject): Promise<Json> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const reply = await this.#repeat(path, body, PATIENCE_MS);
+    if (reply.kind === 'answer') return reply.body;
+    const error = printable(reply.error);
+    if (isFinal(reply)) throw new UsageError(`the master refused the request "${path}": ${error}`);
+    throw new MasterGone(
+      `the master at ${this.#address} has not answered for ${PATIENCE_MS / 1000} s: ${error}`,
+    );
+  }
+
+  async #repeat(path: string, body: JsonObject, patienceMs: number): Promise<Reply> {
+    const deadline = performance.now() + patienceMs;
     for (;;) {
       const reply = await this.#call(path, body);
-      if (reply.kind === 'answer') return reply.body;
-      const error = printable(reply.error);
-      if (reply.kind === 'refused' && reply.unreachable !== true && !error.endsWith('does not serve yet'))
-        throw new UsageError(`the master refused the request "${path}": ${error}`);
-      if (performance.now() > deadline)
-        throw new MasterGone(
-          `the master at ${this.#address} has not answered for ${PATIENCE_MS / 1000} s: ${error}`,
-        );
+      if (isFinal(reply) || performance.now() > deadline) return reply;
       await sleep(POLL_MS, this.#signal);
     }
   }
@@ -105,4 +110,10 @@ export class Master {
     this.#signal?.throwIfAborted();
     return callNode(this.#address, path, body, PATIENCE_MS);
   }
+}
+
+/** Whether the master itself has replied. A node that is down or still starting refuses every request. */
+function isFinal(reply: Reply): boolean {
+  if (reply.kind !== 'refused') return reply.kind === 'answer';
+  return reply.unreachable !== true && !reply.error.endsWith('does not serve yet');
 }

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { jobPage } from '../../../reports/html/jobs-section.ts';
 import { newsOf, printable, progressLine } from '../../../reports/job-words.ts';
@@ -17,7 +17,7 @@ import { writeRunFile } from '../../store/directory.ts';
 import { sleep } from '../../time.ts';
 import { interruptibly, type Watch } from '../cluster-steps.ts';
 import { untilAborted, withOwnCluster } from '../own-cluster.ts';
-import { terminalObserver } from '../terminal.ts';
+import { asText, terminalObserver } from '../terminal.ts';
 import { readInput } from './input.ts';
 import { Master } from './master.ts';
 import { planJob, type JobOptions, type JobPlan } from './plan.ts';
@@ -33,8 +33,10 @@ export async function runJob(name: string, inputs: readonly string[], options: J
   const observer = terminalObserver(false);
   const run = async (signal: AbortSignal): Promise<Job | undefined> => {
     const watch = { observer, signal };
-    if (typeof cluster === 'string') return runOn(await Master.at(cluster, signal), plan, watch);
-    return withOwnCluster(cluster, watch, (own) => runSupervised(own, plan, watch));
+    if (typeof cluster !== 'string')
+      return withOwnCluster(cluster, watch, (own) => runSupervised(own, plan, watch));
+    const master = await Promise.race([untilAborted(signal), Master.at(cluster, signal)]);
+    return master === undefined ? undefined : runOn(master, plan, watch);
   };
   const stopping = typeof cluster === 'string' ? 'the job and its files stay in the cluster' : undefined;
   const job = await interruptibly((line) => observer.phase(line), run, stopping);
@@ -103,7 +105,7 @@ async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch)
   }
 }
 
-/** A file's number keeps the order of the files. Its name stays, because a job's error names the file. */
+/** The files get numbers as their names, which keep their order and cannot collide. */
 async function upload(
   master: Master,
   files: readonly string[],
@@ -112,12 +114,9 @@ async function upload(
 ): Promise<void> {
   for (const [index, file] of files.entries()) {
     const number = String(index + 1).padStart(String(files.length).length, '0');
-    const name = basename(file)
-      .replaceAll(/[^\w.-]/g, '_')
-      .slice(0, 60);
     say(`uploading ${file}`);
     try {
-      await master.files.put(`${folder}/${number}-${name}`, readInput(file));
+      await master.files.put(`${folder}/${number}`, readInput(file));
     } catch (error) {
       if (error instanceof UsageError) throw error;
       throw new HarnessError(`cannot upload ${file}: ${messageOf(error)}`, { cause: error });
@@ -127,7 +126,8 @@ async function upload(
 
 async function download(result: AsyncIterable<Uint8Array>, file: string | undefined): Promise<void> {
   try {
-    if (file === undefined) await pipeline(result, process.stdout, { end: false });
+    if (file === undefined)
+      await pipeline(process.stdout.isTTY ? asText(result) : result, process.stdout, { end: false });
     else await pipeline(result, createWriteStream(file));
   } catch (error) {
     // The reader has seen enough, as with `| head`.
