@@ -2,6 +2,7 @@
  * The public interface of `splitbrain/checkers`, one line for each checker.
  */
 export { atomicCommitment } from './atomic-commitment.ts';
+export { batchResult } from './batch-result.ts';
 export { boundedStaleness } from './bounded-staleness.ts';
 export { consensus } from './consensus.ts';
 export { agreement } from './agreement.ts';
@@ -27,7 +28,11 @@ export { mutualExclusion } from './mutual-exclusion.ts';
 export { placement } from './placement.ts';
 export { progress } from './progress.ts';
 export { readerIsolation } from './reader-isolation.ts';
+export { recordAppend, recordIntegrity } from './records.ts';
 export { saga } from './saga/checker.ts';
+export { jobDependencies, jobPriority } from './scheduler/order.ts';
+export { jobEffects, jobsKept } from './scheduler/outcomes.ts';
+export { jobTiming, queueClock } from './scheduler/timing.ts';
 export { sequentialOrder } from './sequential-order.ts';
 export { sessions } from './sessions.ts';
 export { stats } from './stats.ts';
@@ -48,6 +53,7 @@ export { checkTwoAtomicity } from './weaker/two-atomicity.ts';
 export { models } from './models/index.ts';
 export { Choice, defineModel, oneOf } from './models/model.ts';
 
+export type { SequentialJob } from './batch-result.ts';
 export type { DurabilityOptions } from './durability/checker.ts';
 export type { StalenessBound } from './bounded-staleness.ts';
 export type { Hold, HoldFindings, Overlap } from './holds.ts';

@@ -20,6 +20,7 @@ if (!('registerHooks' in module))
 export const ENTRY_POINTS: Readonly<Record<string, string | undefined>> = {
   splitbrain: moduleBeside(import.meta.url, './index'),
   'splitbrain/checkers': moduleBeside(import.meta.url, '../checkers/index'),
+  'splitbrain/computation': moduleBeside(import.meta.url, '../targets/computation'),
   'splitbrain/explore': moduleBeside(import.meta.url, './explore/index'),
   'splitbrain/nemesis': moduleBeside(import.meta.url, '../nemesis/index'),
   'splitbrain/reports': moduleBeside(import.meta.url, '../reports/index'),

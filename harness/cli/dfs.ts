@@ -12,7 +12,7 @@ import { RemoteFiles } from '../../targets/dfs/remote.ts';
 import { callNode } from '../cluster/call.ts';
 import { HarnessError, messageOf, UsageError } from '../errors.ts';
 import { Refusal } from '../node/program.ts';
-import { terminalObserver } from './terminal.ts';
+import { asText, terminalObserver } from './terminal.ts';
 
 const TIMEOUT_MS = 30_000;
 const REMEDY = 'give the address of a node, as "splitbrain up dfs" prints it';
@@ -177,12 +177,4 @@ async function* withProgress(
   } finally {
     observer.end();
   }
-}
-
-/** Keeps the control characters of a file away from the terminal. */
-async function* asText(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  const decoder = new TextDecoder();
-  for await (const piece of pieces)
-    yield decoder.decode(piece, { stream: true }).replaceAll(/[^\n\t]+/g, printable);
-  yield decoder.decode();
 }

@@ -14,8 +14,8 @@ const HEAP_MIB_MAX = 1024;
 const YOUNG_MIB = 12;
 
 export class FunctionThread implements NodeFunctions {
-  /** In shared memory, so that the count outlives the thread. */
-  readonly #steps = new Uint32Array(new SharedArrayBuffer(Uint32Array.BYTES_PER_ELEMENT));
+  /** The steps of the latest call, and whether the thread has begun it. Shared memory outlives the thread. */
+  readonly #progress = new Uint32Array(new SharedArrayBuffer(2 * Uint32Array.BYTES_PER_ELEMENT));
   #thread: Thread<FunctionCall> | undefined;
   #settle: (outcome: FunctionOutcome) => void = () => undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -24,7 +24,7 @@ export class FunctionThread implements NodeFunctions {
     const input = copyOf(given);
     const call = (settle: (outcome: FunctionOutcome) => void): void => {
       this.#settle = settle;
-      this.#steps.fill(0);
+      this.#progress.fill(0);
       this.#thread ??= this.#start();
       this.#thread.post({ name, input, deadlineMs }, buffersOf(input));
     };
@@ -37,13 +37,15 @@ export class FunctionThread implements NodeFunctions {
     const limitMib = (process.constrainedMemory() || Infinity) / 2 ** 20;
     const heapMib = Math.min(HEAP_MIB_MAX, Math.floor(HEAP_SHARE * limitMib));
     return startThread<FunctionCall, FunctionOutcome>(import.meta.url, {
-      data: this.#steps,
+      data: this.#progress,
       heapMib,
       youngMib: YOUNG_MIB,
       onMessage: (outcome) => this.#settle(outcome),
       onEnded: (why) => {
         this.#thread = undefined;
-        const [steps] = this.#steps;
+        const [steps, begun] = this.#progress;
+        // A lack of descriptors, for example, is a failure of the node and not of the function.
+        if (begun === 0) throw new Error(`the thread for functions does not work: ${why}`);
         this.#settle(
           why.includes('out of memory')
             ? { kind: 'out-of-memory', error: `needed more than ${heapMib} MiB of memory`, steps }
@@ -57,8 +59,9 @@ export class FunctionThread implements NodeFunctions {
 /** The work of the thread. */
 export function serveFunctions({ functions = {} }: NodeProgram): void {
   const { data, listen, post } = insideThread<Uint32Array, FunctionCall, FunctionOutcome>();
-  const runner = new FunctionRunner(functions, data);
+  const runner = new FunctionRunner(functions, data.subarray(0, 1));
   listen((call) => {
+    data[1] = 1;
     const outcome = runner.run(call);
     post(outcome, outcome.kind === 'returned' ? buffersOf(outcome) : []);
   });

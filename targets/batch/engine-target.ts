@@ -2,8 +2,8 @@
 import { progress } from '../../checkers/index.ts';
 import type { Target } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe } from '../claims.ts';
+import { batch } from '../workloads/batch.ts';
 import { client } from './client.ts';
-import { batch } from './workload.ts';
 
 export const engineTarget: Omit<Target, 'name' | 'summary' | 'nodeModule'> = {
   nodes: 5,

@@ -10,7 +10,7 @@ import { Events } from './events.ts';
 import { Job, type JobChange, type JobHost } from './job.ts';
 import { SCRATCH, type JobSpec, type JobStatus } from './protocol.ts';
 import type { Slot } from './stages.ts';
-import { idIn, overlap, specOf } from './submission.ts';
+import { idIn, overlap, specOf, type Capabilities } from './submission.ts';
 import { Workers, type Work } from './workers.ts';
 
 const WAIT_MS_MAX = 60_000;
@@ -22,7 +22,7 @@ type Entry =
   | { readonly id: string; readonly change: JobChange }
   | { readonly id: string; readonly ended: JobStatus };
 
-type Parts = Pick<JobHost, 'functions' | 'files' | 'Commits'> & { readonly names: readonly string[] };
+type Parts = Pick<JobHost, 'functions' | 'files' | 'Commits'> & Pick<Capabilities, 'jobs'>;
 
 export class Master {
   readonly #context: NodeContext;

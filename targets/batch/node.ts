@@ -44,7 +44,7 @@ export function batchNode(
       const context = services.contextOf('batch');
       const parts = { functions, files: fileSystem.files, Commits, MapOutputs, ...replaced };
       let role: Master | Worker;
-      if (id === master) role = await new Master(context, { ...parts, names: Object.keys(jobs) }).start();
+      if (id === master) role = await new Master(context, { ...parts, jobs }).start();
       else {
         const outputs = new parts.MapOutputs(context.disk);
         await outputs.recover();

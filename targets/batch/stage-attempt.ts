@@ -1,6 +1,6 @@
 /**
  * One try to run the missing tasks of a stage. It chooses the task for a free worker: near its data if possible, and a
- * backup of a straggler when nothing else is left (MapReduce, sections 3.4 and 3.6).
+ * backup of a straggler when nothing else is left.
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import type { AttemptId } from './commits.ts';

@@ -25,7 +25,8 @@ const PARTITIONS_MAX = 10_000;
 const PARTITION_BYTES = 4 * MIB;
 
 export interface Capabilities {
-  readonly names: readonly string[];
+  /** A job that lists its parameters takes no others. */
+  readonly jobs: Readonly<Record<string, { readonly parameters?: unknown }>>;
   readonly workers: number;
   readonly files: FileSystem;
 }
@@ -37,19 +38,20 @@ export function idIn({ id }: JsonObject): string {
 
 export async function specOf(
   body: JsonObject,
-  { names, workers, files }: Capabilities,
+  { jobs, workers, files }: Capabilities,
 ): Promise<Omit<JobSpec, 'serial'>> {
   const unknown = Object.keys(body).find((field) => !FIELDS.includes(field));
   if (unknown !== undefined) throw new Refusal(`${unknown}: no such field${didYouMean(unknown, FIELDS)}`);
   const [name, from, output] = ['name', 'input', 'output'].map((field) => textIn(body, field));
+  const names = Object.keys(jobs);
   if (!names.includes(name))
     throw new Refusal(
       `name: no job '${name}'${didYouMean(name, names)}; this engine has ${names.join(', ') || 'none'}`,
     );
-  const { parameters = {}, backups = 'stragglers' } = body;
+  const { backups = 'stragglers' } = body;
   if (backups !== 'none' && backups !== 'stragglers' && backups !== 'all')
     throw new Refusal('backups: expected none, stragglers or all');
-  if (!isJsonObject(parameters)) throw new Refusal('parameters: expected an object');
+  const parameters = parametersIn(body, jobs[name].parameters);
   if (output.endsWith('/')) throw new Refusal('output: expected a path without / at its end');
   if (overlap(output, SCRATCH))
     throw new Refusal(`output: ${SCRATCH} belongs to the engine; choose another folder`);
@@ -75,6 +77,14 @@ export async function specOf(
 /** Whether one folder is, or lies in, the other. */
 export function overlap(a: string, b: string): boolean {
   return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
+}
+
+function parametersIn({ parameters = {} }: JsonObject, known: unknown): JsonObject {
+  if (!isJsonObject(parameters)) throw new Refusal('parameters: expected an object');
+  if (!Array.isArray(known)) return parameters;
+  const unknown = Object.keys(parameters).find((name) => !known.includes(name));
+  if (unknown === undefined) return parameters;
+  throw new Refusal(`parameters: the job has no '${unknown}'; it has ${known.join(', ') || 'none'}`);
 }
 
 function textIn(body: JsonObject, field: string): string {

@@ -1,7 +1,7 @@
 /**
  * Cached partitions in a worker's memory, as objects. The least recently used ones make room for new ones, but not for
- * a partition of their own dataset: a scan would otherwise evict each partition just before it is needed (Zaharia et
- * al., section 5.3). A partition that is not here is computed again from its lineage.
+ * a partition of their own dataset: a scan would otherwise evict each partition just before it is needed. A
+ * partition that is not here is computed again from its lineage.
  */
 import type { Task } from '../batch/driver.ts';
 import { MIB, type Count } from '../batch/protocol.ts';

@@ -1,6 +1,6 @@
 /**
  * The lineage of a dataset: how each of its partitions is computed from others (Zaharia et al., "Resilient Distributed
- * Datasets", NSDI 2012, section 4). With a narrow dependency, a partition needs one partition of its parent, and
+ * Datasets", NSDI 2012). With a narrow dependency, a partition needs one partition of its parent, and
  * records flow through both in one task. With a wide dependency it needs all of them, so the stage is cut there.
  */
 import type { Driver, Task } from '../batch/driver.ts';

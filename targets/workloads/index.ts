@@ -5,16 +5,19 @@
 import type { Workload } from '../../harness/run/target.ts';
 import { append } from './append.ts';
 import { bank } from './bank.ts';
+import { batch } from './batch.ts';
 import { cached } from './cached.ts';
 import { consensus } from './consensus.ts';
 import { counter } from './counter.ts';
 import { election } from './election.ts';
 import { hotKeys } from './hot-keys.ts';
+import { jobs } from './jobs.ts';
 import { kv } from './kv.ts';
 import { lock, optimistic } from './lock.ts';
 import { logWorkloads } from './log.ts';
 import { readWriteLock } from './read-write-lock.ts';
 import { readWrite } from './read-write.ts';
+import { records } from './records.ts';
 import { register } from './register.ts';
 import { sessions } from './sessions.ts';
 import { set } from './set.ts';
@@ -29,11 +32,13 @@ import { znodes } from './znodes.ts';
 export {
   append,
   bank,
+  batch,
   cached,
   consensus,
   counter,
   election,
   hotKeys,
+  jobs,
   kv,
   listAppend,
   lock,
@@ -41,6 +46,7 @@ export {
   optimistic,
   readWrite,
   readWriteLock,
+  records,
   register,
   rwRegister,
   sessions,
@@ -77,4 +83,7 @@ export const workloads: readonly Workload[] = [
   siblings,
   cached,
   hotKeys,
+  records,
+  batch,
+  jobs,
 ];

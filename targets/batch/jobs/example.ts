@@ -14,7 +14,7 @@ const SYLLABLES = 'ba de fi go ku la me ni po ru sa te vi wo zu an el ir'.split(
 export type Example = MapReduceJob &
   DataflowJob &
   SequentialJob & {
-    readonly summary: string;
+    readonly parameters: readonly string[];
     /** Makes this many lines of input. */
     generate(random: Random, lines: number): Iterable<string>;
   };

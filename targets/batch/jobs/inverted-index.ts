@@ -2,7 +2,7 @@
 import { sentence, wordsOf, type Example } from './example.ts';
 
 export const invertedIndex: Example = {
-  summary: 'the documents that have each word; a line is the name of a document and its text',
+  parameters: [],
   map(line) {
     const [document, ...words] = wordsOf(line);
     return [...new Set(words)].map((word) => [word, document]);

@@ -21,7 +21,7 @@ function joinLines(lines: readonly string[]): string[] {
 }
 
 export const join: Example = {
-  summary: 'joins lines "left <key> <text>" with lines "right <key> <text>"',
+  parameters: [],
   mapreduce: ({ input, run }) =>
     run<string, string>(input, {
       map: (line) => [[wordsOf(line).at(1) ?? '', line]],

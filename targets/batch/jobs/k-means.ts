@@ -45,7 +45,7 @@ function lineOf([cluster, centre]: Centre): string {
 }
 
 export const kMeans: Example = {
-  summary: 'the centres of up to k clusters after some iterations; a line is a point of whole numbers',
+  parameters: ['k', 'iterations'],
   mapreduce({ input, parameters, accumulator, run, read }) {
     const { k, iterations } = settingsIn(parameters);
     const lines = accumulator('lines');

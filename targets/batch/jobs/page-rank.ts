@@ -48,7 +48,7 @@ function merge(a: Mail, b: Mail): Mail {
 }
 
 export const pageRank: Example = {
-  summary: 'the rank of each page after some iterations; a line is a page and the pages that it links to',
+  parameters: ['iterations'],
   mapreduce({ input, parameters, accumulator, run }) {
     const lines = accumulator('lines');
     const first = (line: string): Pair<string, Mail>[] => {

@@ -5,7 +5,7 @@ import { sentence, type Example } from './example.ts';
 const SAMPLE_PER_PARTITION = 50;
 
 export const sort: Example = {
-  summary: 'all lines in ascending order',
+  parameters: [],
   mapreduce: ({ input, partitions, read, run }) =>
     run(input, {
       map: (line) => [[line, 0]],

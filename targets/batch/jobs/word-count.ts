@@ -12,7 +12,7 @@ function occurrences({ accumulator }: JobContext): (line: string) => Pair<string
 }
 
 export const wordCount: Example = {
-  summary: 'how often each word occurs',
+  parameters: [],
   mapreduce: (rounds) =>
     rounds.run(rounds.input, {
       map: occurrences(rounds),

@@ -25,7 +25,7 @@ async function up(target, variant) {
 function submit(name, settings = {}) {
   const { lines = [...examples[name].generate(createRandom(name), 24)], id = name } = settings;
   const usual = {
-    parameters: { iterations: 3 },
+    parameters: examples[name]?.parameters.length > 0 ? { iterations: 3 } : {},
     splitBytes: Math.ceil((lines.join().length + 1) / 8),
     deadlineMs: null,
   };
@@ -207,6 +207,7 @@ describe('batch engines', () => {
         { output: '/_attempts/9' },
         { partitions: 0 },
         { parameters: [] },
+        { parameters: { misspelt: 1 } },
         { backups: true },
         { partition: 2 },
       ];

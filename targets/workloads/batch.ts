@@ -18,10 +18,10 @@ import {
 import type { JsonObject } from '../../harness/json.ts';
 import { createRandom, type Random } from '../../harness/random.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { readEveryKey } from '../workloads/keys.ts';
-import { examples } from './jobs/index.ts';
+import { readEveryKey } from './keys.ts';
+import { examples } from '../batch/jobs/index.ts';
 
-const MOST = { lines: 12, splits: 4, partitions: 6, iterations: 3 };
+const MOST = { lines: 12, splits: 4, partitions: 6, parameter: 3 };
 const FETCH_MS = [25, 100, 1500];
 /** Time between two operations of all clients. A job costs as much as hundreds of reads and writes of a store. */
 const GAP_MS = 80;
@@ -34,7 +34,7 @@ function submission(random: Random, name = random.pick(Object.keys(examples))): 
   return {
     name,
     lines,
-    parameters: { iterations: upTo(MOST.iterations) },
+    parameters: Object.fromEntries(examples[name].parameters.map((each) => [each, upTo(MOST.parameter)])),
     partitions: upTo(MOST.partitions),
     splitBytes: Math.ceil((1 + lines.join('\n').length) / upTo(MOST.splits)),
     // Impatient jobs make attempts and stage attempts race, which no result may show.
