@@ -11,7 +11,7 @@ import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from '
 const HEAP_SHARE = 5 / 16;
 const HEAP_MIB_MAX = 1024;
 /** V8's default for new objects would take most of a small container. */
-const YOUNG_MIB = 12;
+const YOUNG_MIB = 24;
 
 export class FunctionThread implements NodeFunctions {
   /** The steps of the latest call, and whether the thread has begun it. Shared memory outlives the thread. */

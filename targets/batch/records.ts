@@ -9,8 +9,8 @@ import { WrongRecord, type Sink } from './user-code.ts';
 export type Key = string | number;
 export type Pair<K extends Key = Key, V = Json> = readonly [key: K, value: V];
 
-/** A key with its values. */
-export type Group = [Key, ...Json[]];
+/** The order of keys: ascending, or as they first came. */
+export type KeyOrder = 'sorted' | 'unsorted';
 
 /** Merges two values of a key. */
 export type Combiner = (a: Json, b: Json) => Json;
@@ -96,9 +96,15 @@ export class TextFile {
   }
 }
 
-/** Collects values by key, on both sides of a shuffle. With a combiner, it keeps one value for each key. */
+/**
+ * Collects values by key, on both sides of a shuffle. A block is one flat JSON list of keys, each followed by the
+ * number of its values and by the values. A list for each key would keep the garbage collector busier than the job.
+ */
 export class Groups {
-  readonly #groups = new Map<Key, Group>();
+  /** The place of each key in `#held`, so that a record costs one lookup. */
+  readonly #places = new Map<Key, number>();
+  /** The one value of each key if there is a combiner, and else the list of its values. */
+  readonly #held: Json[] = [];
   readonly #combine: Combiner | undefined;
 
   constructor(combine?: Combiner) {
@@ -110,40 +116,40 @@ export class Groups {
     this.#add(pair[0], asJson(pair[1]));
   };
 
-  /** Adds blocks that `partitioned` made. */
   read(blocks: readonly Uint8Array[]): this {
     for (const block of blocks) {
-      for (const group of JSON.parse(decoder.decode(block) || '[]') as Group[])
-        for (let at = 1; at < group.length; at++) this.#add(group[0], group[at]);
+      const items = JSON.parse(decoder.decode(block) || '[]') as Json[];
+      for (let at = 0; at < items.length;) {
+        const key = items[at++] as Key;
+        for (let left = items[at++] as number; left > 0; left--) this.#add(key, items[at++]);
+      }
     }
     return this;
   }
 
-  #add(key: Key, value: Json): void {
-    const group = this.#groups.get(key);
-    if (group === undefined) this.#groups.set(key, [key, value]);
-    else if (this.#combine === undefined) group.push(value);
-    else group[1] = this.#combine(group[1], value);
-  }
-
-  /** In the order in which their keys first came. */
-  unsorted(): Iterable<Group> {
-    return this.#groups.values();
-  }
-
   /** Blocks that were sorted are only merged, because the language's sort finds their runs. */
-  sorted(): Group[] {
-    return [...this.#groups.values()].sort((a, b) => compareKeys(a[0], b[0]));
+  each(order: KeyOrder, take: (key: Key, values: Json[]) => void): void {
+    const visit = (place: number, key: Key): void =>
+      take(key, this.#combine ? [this.#held[place]] : (this.#held[place] as Json[]));
+    if (order === 'unsorted') this.#places.forEach(visit);
+    else for (const key of [...this.#places.keys()].sort(compareKeys)) visit(this.#places.get(key) ?? 0, key);
   }
-}
 
-/** One block for each partition. An empty partition has no bytes. */
-export function partitioned(
-  groups: Iterable<Group>,
-  partitions: number,
-  partitionOf: (key: Key, partitions: number) => number,
-): Uint8Array[] {
-  const parts = Array.from({ length: partitions }, (): Group[] => []);
-  for (const group of groups) parts[partitionOf(group[0], partitions)].push(group);
-  return parts.map((part) => encoder.encode(part.length === 0 ? '' : JSON.stringify(part)));
+  /** One block for each partition. An empty partition has no bytes. */
+  blocks(order: KeyOrder, partitions: number, partitionOf: typeof hashPartition): Uint8Array[] {
+    const parts = Array.from({ length: partitions }, (): Json[] => []);
+    this.each(order, (key, values) => {
+      const part = parts[partitionOf(key, partitions)];
+      part.push(key, values.length);
+      for (const value of values) part.push(value);
+    });
+    return parts.map((part) => encoder.encode(part.length === 0 ? '' : JSON.stringify(part)));
+  }
+
+  #add(key: Key, value: Json): void {
+    const place = this.#places.get(key);
+    if (place === undefined) this.#places.set(key, this.#held.push(this.#combine ? value : [value]) - 1);
+    else if (this.#combine) this.#held[place] = this.#combine(this.#held[place], value);
+    else (this.#held[place] as Json[]).push(value);
+  }
 }

@@ -12,7 +12,6 @@ import {
   rangePartitioner,
   sampleOf,
   TextFile,
-  type Group,
   type Key,
   type Pair,
 } from '../batch/records.ts';
@@ -90,11 +89,7 @@ export class Dataset<out T> {
   }
 
   groupByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V[]> {
-    return this.#wide({
-      operation: 'groupByKey',
-      partitions,
-      emit: (groups, sink) => emitLists(groups.unsorted(), sink),
-    });
+    return this.#wide({ operation: 'groupByKey', partitions, isGrouped: true });
   }
 
   /** Sorts within and across partitions. It begins with an action, which takes a sample of the keys. */
@@ -109,7 +104,7 @@ export class Dataset<out T> {
       operation: 'sortByKey',
       partitions,
       partition: rangePartitioner(samples.flat(), partitions),
-      emit: (groups, sink) => emitPairs(groups.sorted(), sink),
+      order: 'sorted',
     });
   }
 
@@ -124,9 +119,8 @@ export class Dataset<out T> {
   /** A round of MapReduce, with the same output as on that engine. */
   mapReduce<K extends Key, V extends Json>(this: Dataset<string>, round: Round<K, V>): Dataset<string> {
     const { map, combine, partition, reduce, partitions = this.#usualPartitions } = round;
-    const emit: Shuffle['emit'] = (groups, sink) => emitLists(groups.sorted(), sink);
     return this.#narrow('map', false, (user, label, sink) => user.many(label, map, sink))
-      .#wide({ operation: 'combine', partitions, combine, partition, emit })
+      .#wide({ operation: 'combine', partitions, combine, partition, order: 'sorted', isGrouped: true })
       .#narrow('reduce', false, (user, label, sink) => {
         const call = user.many(label, reduce, sink);
         return (record) => call(...asPair(record));
@@ -182,12 +176,8 @@ export class Dataset<out T> {
     });
   }
 
-  #wide<U>(own: Partial<Shuffle> & Pick<Shuffle, 'operation' | 'partitions'>): Dataset<U> {
-    const shuffle: Shuffle = {
-      label: this.#label(own.operation),
-      emit: (groups, sink) => emitPairs(groups.unsorted(), sink),
-      ...own,
-    };
+  #wide<U>(own: Omit<Shuffle, 'label'>): Dataset<U> {
+    const shuffle = { ...own, label: this.#label(own.operation) };
     return new Dataset(this.#graph, shuffled(this.#graph.driver, this.#lineage, shuffle));
   }
 
@@ -206,14 +196,6 @@ export class Dataset<out T> {
       };
     }) as readonly Summary[];
   }
-}
-
-function emitPairs(groups: Iterable<Group>, sink: Sink): void {
-  for (const group of groups) for (let at = 1; at < group.length; at++) sink([group[0], group[at]]);
-}
-
-function emitLists(groups: Iterable<Group>, sink: Sink): void {
-  for (const group of groups) sink([group[0], group.slice(1)]);
 }
 
 function defined(result: unknown): unknown {

@@ -5,7 +5,7 @@
  */
 import type { Driver, Task } from '../batch/driver.ts';
 import type { Split, StagePlan } from '../batch/protocol.ts';
-import { asJson, asPartition, Groups, hashPartition, partitioned, type Key } from '../batch/records.ts';
+import { asJson, asPartition, Groups, hashPartition, type Key, type KeyOrder } from '../batch/records.ts';
 import type { Sink, UserFunction } from '../batch/user-code.ts';
 import { findPartition, keepPartition } from './cache.ts';
 
@@ -93,12 +93,13 @@ export interface Shuffle {
   readonly partition?: UserFunction | undefined;
   /** Merges the values of a key, on both sides. */
   readonly combine?: UserFunction | undefined;
-  /** Makes the records of a partition. */
-  readonly emit: (groups: Groups, sink: Sink) => void;
+  readonly order?: KeyOrder;
+  /** Whether a record is a key with the list of its values, and not with one value. */
+  readonly isGrouped?: boolean;
 }
 
 export function shuffled(driver: Driver, parent: Lineage, shuffle: Shuffle): Lineage {
-  const { operation, label, partitions, partition, combine, emit } = shuffle;
+  const { operation, label, partitions, partition, combine, order = 'unsorted', isGrouped = false } = shuffle;
   const groupsIn = ({ user }: Task, side: string): Groups =>
     new Groups(combine && user.one(`${label} ${side} the shuffle`, combine, asJson));
   // The stage is defined once, so that later actions find its output.
@@ -112,7 +113,7 @@ export function shuffled(driver: Driver, parent: Lineage, shuffle: Shuffle): Lin
         const partitionOf = partition
           ? task.user.one(`partition in ${label}`, partition, asPartition(partitions))
           : hashPartition;
-        return { shuffle: partitioned(groups.unsorted(), partitions, partitionOf) };
+        return { shuffle: groups.blocks('unsorted', partitions, partitionOf) };
       };
     }));
   return {
@@ -122,7 +123,11 @@ export function shuffled(driver: Driver, parent: Lineage, shuffle: Shuffle): Lin
     wide,
     open(task, sink) {
       const [blocks, groups] = [task.shuffled(wide()), groupsIn(task, 'after')];
-      return () => emit(groups.read(blocks()), sink);
+      return () =>
+        groups.read(blocks()).each(order, (key, values) => {
+          if (isGrouped) sink([key, values]);
+          else for (const value of values) sink([key, value]);
+        });
     },
   };
 }

@@ -11,7 +11,6 @@ import {
   asPartition,
   Groups,
   hashPartition,
-  partitioned,
   sampleOf,
   TextFile,
   type Key,
@@ -86,7 +85,7 @@ function mapTask(
       const partitionOf = partition
         ? task.user.one(`partition ${of}`, partition, asPartition(partitions))
         : hashPartition;
-      return { shuffle: partitioned(groups.sorted(), partitions, partitionOf) };
+      return { shuffle: groups.blocks('sorted', partitions, partitionOf) };
     };
   };
 }
@@ -97,7 +96,7 @@ function reduceTask(maps: number, round: Round, of: string): OpenTask {
     return () => {
       const file = new TextFile();
       const reduce = task.user.many(`reduce ${of}`, round.reduce, file.sink);
-      for (const group of new Groups().read(blocks()).sorted()) reduce(group[0], group.slice(1));
+      new Groups().read(blocks()).each('sorted', reduce);
       return { file: file.bytes() };
     };
   };
