@@ -33,6 +33,7 @@ export default tseslint.config(
         { considerDefaultExhaustiveForUnions: true },
       ],
       '@typescript-eslint/no-import-type-side-effects': 'error',
+      '@typescript-eslint/no-invalid-void-type': ['error', { allowAsThisParameter: true }],
       'no-console': 'error',
       eqeqeq: 'error',
       'max-len': ['error', { code: 120, ignoreUrls: true, ignorePattern: '^import ' }],

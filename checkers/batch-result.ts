@@ -152,7 +152,8 @@ function flawOf(
   const { parts, counters = {} } = result as Success;
   for (const [partition, own] of Map.groupBy(parts, (part) => part.partition)) {
     if (own.length === 1) continue;
-    const explanation = `Partition ${partition} of the output has the files ${own.map(({ file }) => file).join(' and ')}.`;
+    const files = own.map(({ file }) => file).join(' and ');
+    const explanation = `Partition ${partition} of the output has the files ${files}.`;
     return { kind: 'committed twice', explanation };
   }
   const difference = differenceOf(
@@ -163,7 +164,8 @@ function flawOf(
   if (difference !== undefined)
     return { kind: 'wrong', explanation: `Compared with a sequential ${name}, the output ${difference}.` };
   if (equal(counters, expected.counters)) return undefined;
-  const explanation = `A sequential ${name} counts ${canonical(expected.counters)}, but the job counted ${canonical(counters)}.`;
+  const [right, wrong] = [expected.counters, counters].map(canonical);
+  const explanation = `A sequential ${name} counts ${right}, but the job counted ${wrong}.`;
   return { kind: 'miscounted', explanation };
 }
 

@@ -52,7 +52,9 @@ export class FunctionRunner {
     try {
       if (!Object.hasOwn(this.#functions, name)) throw new Error(`the program has no function '${name}'`);
       const result: unknown = this.#functions[name](input, {
-        step: () => void steps[0]++,
+        step: () => {
+          steps[0]++;
+        },
         memory: this.#memory,
       });
       // A promise that rejects later would end the node.

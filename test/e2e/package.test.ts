@@ -26,6 +26,7 @@ const EXPORTS = `
 import { checkLinearizable, models } from 'splitbrain/checkers';
 import { defineTarget, limit, op } from 'splitbrain';
 import { register } from 'splitbrain/workloads';
+import { mapReduceNode } from 'splitbrain/computation';
 import { faults } from 'splitbrain/nemesis';
 import { clusterProperty } from 'splitbrain/explore';
 const f = (index) => (index < 2 ? 'write' : 'read');
@@ -33,7 +34,7 @@ const entry = (index, type, value) => ({ index, time: index, process: 0, type, f
 const history = (seen) => [entry(0, 'invoke', 1), entry(1, 'ok', 1), entry(2, 'invoke', null), entry(3, 'ok', seen)];
 const good = await checkLinearizable(history(1), { model: models.register });
 const bad = await checkLinearizable(history(2), { model: models.register });
-const types = [defineTarget, limit, op, clusterProperty].map((value) => typeof value);
+const types = [defineTarget, limit, op, clusterProperty, mapReduceNode].map((value) => typeof value);
 console.log(JSON.stringify([good.valid, bad.valid, ...types, register.name, faults.length > 0]));
 `;
 
@@ -128,7 +129,10 @@ describe('the package', function () {
 
     it('should export checkers, contracts, workloads and faults', async () => {
       const stdout = await succeed(project, process.execPath, 'uses.mjs');
-      assert.equal(stdout.trim(), '[true,false,"function","function","function","function","register",true]');
+      assert.equal(
+        stdout.trim(),
+        '[true,false,"function","function","function","function","function","register",true]',
+      );
     });
 
     it('should compile and run programs that were written for the first release', async () => {
