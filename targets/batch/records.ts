@@ -1,9 +1,9 @@
 /**
- * Records where they leave a task: pairs in a shuffle, lines in a file, values for the driver. They are checked here,
- * because JSON would silently turn a wrong value, such as NaN or a Map, into another one.
+ * Records where they leave a task: pairs in a shuffle, lines in a file, values for the driver.
  */
 import { fnv1a } from '../../harness/fnv.ts';
 import type { Json } from '../../harness/json.ts';
+import { foreignPart } from '../user-values.ts';
 import { WrongRecord, type Sink } from './user-code.ts';
 
 export type Key = string | number;
@@ -14,9 +14,6 @@ export type KeyOrder = 'sorted' | 'unsorted';
 
 /** Merges two values of a key. */
 export type Combiner = (a: Json, b: Json) => Json;
-
-/** Deeper values are taken to be circular. */
-const DEPTH_MAX = 100;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -54,7 +51,7 @@ export function sampleOf<T>(items: readonly T[], count: number): T[] {
 }
 
 export function asJson(record: unknown): Json {
-  if (!isJson(record, DEPTH_MAX)) throw new WrongRecord(record, 'a JSON value');
+  if (foreignPart(record) !== undefined) throw new WrongRecord(record, 'a JSON value');
   return record as Json;
 }
 
@@ -71,15 +68,6 @@ export function asPartition(partitions: number): (result: unknown) => number {
       return result;
     throw new WrongRecord(result, `a whole number from 0 to ${partitions - 1}`);
   };
-}
-
-function isJson(value: unknown, depth: number): boolean {
-  if (typeof value !== 'object')
-    return Number.isFinite(value) || typeof value === 'string' || typeof value === 'boolean';
-  if (value === null) return true;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  const isPlain = Array.isArray(value) || prototype === Object.prototype || prototype === null;
-  return isPlain && depth > 0 && Object.values(value).every((part) => isJson(part, depth - 1));
 }
 
 /** Collects the lines of a task's output. */

@@ -5,6 +5,7 @@
  * deterministic. So the worker runs the task again, and this class stops at that step, just before the call.
  */
 import { messageOf } from '../../harness/errors.ts';
+import { shortened } from '../user-values.ts';
 import { JobError, type Count, type TaskCall } from './protocol.ts';
 
 const SHOWN_MAX = 200;
@@ -95,7 +96,8 @@ export class UserCode {
 /** Completes "The function …". */
 export function mishapOf(error: unknown): string {
   if (error instanceof WrongRecord) return `returned ${error.message}`;
-  return `threw ${error instanceof Error ? shortened(`${error.name}: ${messageOf(error)}`) : shown(error)}`;
+  if (!(error instanceof Error)) return `threw ${shown(error)}`;
+  return `threw ${error.name}: ${shortened(messageOf(error), SHOWN_MAX)}`;
 }
 
 /** Throws a WrongRecord for a promise. */
@@ -120,7 +122,13 @@ function listOf(result: unknown): readonly unknown[] {
 /** A value in messages: JSON, with names for what JSON would hide. */
 function shown(value: unknown): string {
   try {
-    return oddName(value) ?? shortened(JSON.stringify(value, (_, part: unknown) => oddName(part) ?? part));
+    return (
+      oddName(value) ??
+      shortened(
+        JSON.stringify(value, (_, part: unknown) => oddName(part) ?? part),
+        SHOWN_MAX,
+      )
+    );
   } catch {
     return '<circular object>';
   }
@@ -131,8 +139,4 @@ function oddName(value: unknown): string | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? undefined : `<${value}>`;
   if (typeof value !== 'object') return `<${typeof value}>`;
   return Symbol.toStringTag in value ? `<${String(value[Symbol.toStringTag])}>` : undefined;
-}
-
-function shortened(text: string): string {
-  return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
 }

@@ -5,7 +5,8 @@
 import type { Json, JsonObject } from '../../harness/json.ts';
 import type { NodeFunction, NodeFunctions } from '../../harness/node/program.ts';
 import type { Assignment } from './machine.ts';
-import { flawOf, shortened } from './values.ts';
+import { shortened } from '../user-values.ts';
+import { flawOf } from './values.ts';
 
 /** Characters of the input, and of the reason, in an error. */
 const QUOTED_MAX = 300;

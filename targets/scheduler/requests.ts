@@ -8,7 +8,8 @@ import { Refusal } from '../../harness/node/program.ts';
 import { count, flag, natural, type Setting } from '../replicated-log/options.ts';
 import { nextOccurrence } from './cron.ts';
 import type { QueueCommand, QueueQuery } from './machine.ts';
-import { flawOf, shortened } from './values.ts';
+import { shortened } from '../user-values.ts';
+import { flawOf } from './values.ts';
 
 const NAME_LENGTH_MAX = 200;
 const ERROR_LENGTH_MAX = 1000;

@@ -1,0 +1,30 @@
+/**
+ * Values that come from a user's functions. They are checked before they travel, because JSON would silently turn a
+ * wrong value, such as NaN or a Map, into another one.
+ */
+
+/** Comparing and copying values is recursive. This limit also finds cycles. */
+const DEPTH_MAX = 64;
+
+/** The first part of a value that is not JSON, such as "a bigint"; undefined if there is none. */
+export function foreignPart(value: unknown, depth = 0): string | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value);
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
+  if (typeof value !== 'object') return value === undefined ? 'undefined' : `a ${typeof value}`;
+  if (depth === DEPTH_MAX) return `more than ${DEPTH_MAX} levels`;
+  const isPlain =
+    Array.isArray(value) || (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype;
+  if (!isPlain) return `an instance of ${value.constructor.name}`;
+  // Every shuffled record passes through here, so names are looked up only for a flaw.
+  const parts = Object.values(value);
+  for (let at = 0; at < parts.length; at++) {
+    const flaw = foreignPart(parts[at], depth + 1);
+    if (flaw !== undefined)
+      return depth === 0 ? `${flaw} in ${JSON.stringify(Object.keys(value)[at])}` : flaw;
+  }
+  return undefined;
+}
+
+export function shortened(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length)}…` : text;
+}
