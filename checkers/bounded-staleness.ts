@@ -10,7 +10,7 @@ import assert from 'node:assert/strict';
 import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
 import type { History } from '../harness/history/operation.ts';
 import type { Json } from '../harness/json.ts';
-import { show } from './models/model.ts';
+import { show } from '../harness/history/words.ts';
 import { freshness, inUnits, measureStaleness, type KeyStaleness } from './weaker/staleness.ts';
 import { undecided } from './workloads/findings.ts';
 

@@ -12,7 +12,7 @@ import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
 import { isClient, type Call } from '../harness/history/operation.ts';
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../harness/json.ts';
 import { entriesOf } from './holds.ts';
-import { show } from './models/model.ts';
+import { show } from '../harness/history/words.ts';
 import { count } from './weaker/client-calls.ts';
 import { finding, undecided, verdictOn } from './workloads/findings.ts';
 import { perKey } from './workloads/per-key.ts';

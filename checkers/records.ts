@@ -10,7 +10,7 @@ import type { Checker, Problem } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type Operation } from '../harness/history/operation.ts';
 import { isJsonObject } from '../harness/json.ts';
 import { byKey, entriesOf, nameOf } from './holds.ts';
-import { show } from './models/model.ts';
+import { show } from '../harness/history/words.ts';
 import { count } from './weaker/client-calls.ts';
 import {
   answered,

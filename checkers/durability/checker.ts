@@ -16,7 +16,7 @@ import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts
 import { isClient, pairCalls, type Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { byKey, entriesOf } from '../holds.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { Elements, elementsIn, unexpected } from '../workloads/elements.ts';
 import { finding, undecided, verdictOn } from '../workloads/findings.ts';

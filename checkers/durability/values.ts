@@ -6,7 +6,7 @@
 import type { Problem } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { Element, returnOf } from '../workloads/elements.ts';
 
 /** A read that succeeded. It can show that there is no value. */

@@ -1,6 +1,6 @@
 /** Says why one transaction comes before another, and what each one did. */
 import { equal, type Json } from '../../harness/json.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import type { Dependency } from './graph/cycles.ts';
 import type { Footprints } from './graph/footprints.ts';
 import { isOrder, RW, WR, WW, WW_UNSURE } from './graph/graph.ts';

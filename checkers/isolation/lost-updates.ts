@@ -1,5 +1,5 @@
 /** Lost updates: two transactions read the same version of a key, and both replaced it. */
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import type { Footprints } from './graph/footprints.ts';
 import type { Level } from './levels.ts';
 import { nameOfKey } from './versions/read-findings.ts';

@@ -5,7 +5,7 @@
 import { UsageError } from '../../harness/errors.ts';
 import { isClient, type Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { Lists } from './versions/lists.ts';
 import { isInit, needsPredicates, Predicates } from './versions/predicates.ts';
 import { Registers } from './versions/registers.ts';

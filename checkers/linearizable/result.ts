@@ -5,7 +5,8 @@
 import type { Json } from '../../harness/json.ts';
 import type { Problem, Validity } from '../../harness/history/checker.ts';
 import { guarded } from '../models/guard.ts';
-import { describeOperation, show, type Model } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
+import { describeOperation, type Model } from '../models/model.ts';
 import type { Calls } from './calls.ts';
 import type { PartOutcome } from './part-search.ts';
 import type { Algorithm } from './search.ts';

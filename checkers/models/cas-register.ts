@@ -8,7 +8,8 @@
 import { equal, type Json } from '../../harness/json.ts';
 import { registerMonitor } from '../linearizable/monitors/register/monitor.ts';
 import { casAccess, changesNothing, missed, readAccess, writeAccess } from './cells.ts';
-import { defineModel, pairOf, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel, pairOf } from './model.ts';
 
 /** The model of a register with compare-and-set. It starts with `init`, or nil. */
 export const casRegister = defineModel<Json>({

@@ -4,7 +4,8 @@
 import { UsageError } from '../../harness/errors.ts';
 import type { Json } from '../../harness/json.ts';
 import { counterMonitor } from '../linearizable/monitors/counter.ts';
-import { defineModel, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel } from './model.ts';
 
 function number(value: Json): number {
   if (typeof value === 'number') return value;

@@ -4,7 +4,7 @@
  */
 import { UsageError } from '../../harness/errors.ts';
 import { equal, type Json } from '../../harness/json.ts';
-import { show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
 import type { ModelOperation } from './operation.ts';
 
 /** The initial elements: those of the list `init`, or none. */

@@ -10,7 +10,8 @@ import { textMonitor } from '../linearizable/monitors/register/texts.ts';
 import { registerMonitor } from '../linearizable/monitors/register/monitor.ts';
 import { casAccess, changesNothing, missed, readAccess, writeAccess } from './cells.ts';
 import { foreseeGrowth } from './growing.ts';
-import { defineModel, pairOf, show, type Foresight, type Model } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel, pairOf, type Foresight, type Model } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
 interface Store {

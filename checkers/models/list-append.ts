@@ -6,7 +6,8 @@ import { UsageError } from '../../harness/errors.ts';
 import { equal, type Json } from '../../harness/json.ts';
 import { foreseeGrowth } from './growing.ts';
 import { listMonitor } from '../linearizable/monitors/list/monitor.ts';
-import { defineModel, show, type Foresight } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel, type Foresight } from './model.ts';
 
 /**
  * The model of an append-only list. It starts with the list `init`, or empty. A read of the empty list returns []

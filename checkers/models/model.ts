@@ -20,7 +20,8 @@
  * function: it gives the same answer for the same state and operation, and does not change the state.
  */
 import { UsageError } from '../../harness/errors.ts';
-import { canonical, isJsonObject, setElements, type Json } from '../../harness/json.ts';
+import { operationWords, show } from '../../harness/history/words.ts';
+import { canonical, type Json } from '../../harness/json.ts';
 import type { Monitor } from '../linearizable/monitors/monitor.ts';
 import type { ModelOperation } from './operation.ts';
 
@@ -147,46 +148,12 @@ export function stateKey(model: Model, state: unknown): string | number {
 /** The operation in words, by the model's own function if it has one. */
 export function describeOperation(model: Model, operation: ModelOperation): string {
   if (model.describe !== undefined) return model.describe(operation);
-  const { f, argument, result } = operation;
-  const asked = argument === null ? f : `${f} ${show(argument)}`;
-  if (result === undefined) return `${asked} → ?`;
-  return result === null || canonical(result) === canonical(argument) ? asked : `${asked} → ${show(result)}`;
+  return operationWords(operation.f, operation.argument, operation.result);
 }
 
 /** The state in words, by the model's own function if it has one. */
 export function describeState(model: Model, state: unknown): string {
   return model.describeState === undefined ? show(state as Json) : model.describeState(state);
-}
-
-/** Number of items or characters shown at both ends of a long value. Mistakes usually show at the end. */
-const LIST_ENDS = { first: 2, last: 8 } as const;
-const TEXT_ENDS = { first: 8, last: 40 } as const;
-
-/**
- * A value as people write it: `nil` for null, `#{1,2}` for a set, otherwise JSON. The middle of a long value is
- * left out.
- */
-export function show(value: Json | undefined): string {
-  if (value === undefined) return '?';
-  if (value === null) return 'nil';
-  if (typeof value === 'string') return JSON.stringify(withoutMiddle(value, TEXT_ENDS));
-  if (Array.isArray(value)) return `[${showItems(value as readonly Json[])}]`;
-  const elements = isJsonObject(value) ? setElements(value) : undefined;
-  return elements === undefined ? JSON.stringify(value) : `#{${showItems(elements)}}`;
-}
-
-function showItems(items: readonly Json[]): string {
-  const texts = items.map((item) => JSON.stringify(item));
-  const left = texts.length - LIST_ENDS.first - LIST_ENDS.last;
-  if (left <= 1) return texts.join(',');
-  const [first, last] = [texts.slice(0, LIST_ENDS.first), texts.slice(-LIST_ENDS.last)];
-  return `${first.join(',')}, … ${left} more …, ${last.join(',')}`;
-}
-
-function withoutMiddle(text: string, { first, last }: { first: number; last: number }): string {
-  const left = text.length - first - last;
-  if (left <= 20) return text;
-  return `${text.slice(0, first)} … ${left} characters … ${text.slice(-last)}`;
 }
 
 /** The argument of `cas`. Throws a UsageError if it is not a pair. */

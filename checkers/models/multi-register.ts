@@ -7,7 +7,8 @@
 import { UsageError } from '../../harness/errors.ts';
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/json.ts';
 import { unwrittenMonitor, type RegisterStep } from '../linearizable/monitors/unwritten.ts';
-import { defineModel, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
 function microOperation(item: Json): RegisterStep {

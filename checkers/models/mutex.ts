@@ -4,7 +4,8 @@
  */
 import { UsageError } from '../../harness/errors.ts';
 import { lockMonitor } from '../linearizable/monitors/lock/monitor.ts';
-import { defineModel, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel } from './model.ts';
 
 type Lock = 'unlocked' | 'locked';
 

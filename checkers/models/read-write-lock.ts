@@ -3,7 +3,8 @@
  */
 import { UsageError } from '../../harness/errors.ts';
 import { readWriteLockMonitor } from '../linearizable/monitors/lock/read-write.ts';
-import { defineModel, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel } from './model.ts';
 
 /** The state while a writer holds the lock. Otherwise the state is the number of readers. */
 const WRITER = -1;

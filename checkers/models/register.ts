@@ -4,7 +4,8 @@
 import { equal, type Json } from '../../harness/json.ts';
 import { registerMonitor } from '../linearizable/monitors/register/monitor.ts';
 import { readAccess, writeAccess } from './cells.ts';
-import { defineModel, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel } from './model.ts';
 
 /** The model of a register. It starts with `init`, or nil. */
 export const register = defineModel<Json>({

@@ -8,7 +8,8 @@ import { ABSENT, Calls } from '../linearizable/calls.ts';
 import type { Monitor } from '../linearizable/monitors/monitor.ts';
 import { growOnlySetMonitor } from '../linearizable/monitors/set/grow-only.ts';
 import { setMonitor } from '../linearizable/monitors/set/monitor.ts';
-import { defineModel, show } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel } from './model.ts';
 
 /** Canonical elements in order, without duplicates. */
 type Elements = readonly string[];

@@ -12,7 +12,8 @@
  */
 import { UsageError } from '../../harness/errors.ts';
 import { canonical, equal, isJsonObject, type Json } from '../../harness/json.ts';
-import { defineModel, show, type Foresight } from './model.ts';
+import { show } from '../../harness/history/words.ts';
+import { defineModel, type Foresight } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
 /** Number of digits at the end of a numbered node's name. */

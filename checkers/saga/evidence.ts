@@ -5,7 +5,7 @@
 import { UsageError } from '../../harness/errors.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/json.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { isPlan, type Plan } from './plan.ts';
 
 /** A change of an amount by a saga, as the service has recorded it. */

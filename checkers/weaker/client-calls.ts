@@ -9,7 +9,7 @@
 import { canonical, type Json } from '../../harness/json.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import type { ModelOperation } from '../models/operation.ts';
 
 /** An operation that happened, or may have happened. */

@@ -27,7 +27,7 @@ import { worst, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { bySession, count, evidenceOf, type ClientCall } from './client-calls.ts';
 import { ConstraintGraph, type Constraint } from './constraint-graph.ts';
 import { versionedKeys, type Version, type VersionedKey } from './versions.ts';

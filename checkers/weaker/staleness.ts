@@ -19,7 +19,7 @@ import { worst, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count, evidenceOf } from './client-calls.ts';
 import { versionedKeys, type VersionedKey } from './versions.ts';
 import { zoneEvidence, zonesOf, type Zone, type ZoneEvidence } from './zones.ts';

@@ -9,7 +9,8 @@
  */
 import { canonical, type Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
-import { pairOf, show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
+import { pairOf } from '../models/model.ts';
 import { byKey, clientCalls, type ClientCall } from './client-calls.ts';
 
 /** A value that a key had, or may have had. */

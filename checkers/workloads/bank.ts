@@ -10,7 +10,7 @@ import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts
 import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { answered, type Answered } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';

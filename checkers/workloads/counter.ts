@@ -20,7 +20,7 @@ import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { hasAnswer, moments, type Answered } from './elements.ts';
 import { finding, verdictOn } from './findings.ts';

@@ -10,7 +10,7 @@ import type { Call, Operation } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { Values } from '../linearizable/values.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 
 /** One element, with the attempts to put it into the object. */
 export class Element {

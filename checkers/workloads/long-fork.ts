@@ -15,7 +15,7 @@ import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { Values } from '../linearizable/values.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { ConstraintGraph } from '../weaker/constraint-graph.ts';
 import { Element, hasAnswer, unexpected, type Answered } from './elements.ts';

@@ -10,7 +10,7 @@ import { worst, type Checker, type Problem, type Verdict } from '../../harness/h
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { byKey } from '../holds.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 
 /** Number of problems in a verdict on several keys, and of keys whose details it has. */

@@ -16,7 +16,7 @@ import assert from 'node:assert/strict';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import {
   answered,

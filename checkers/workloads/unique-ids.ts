@@ -7,7 +7,7 @@ import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { Values } from '../linearizable/values.ts';
-import { show } from '../models/model.ts';
+import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { answered } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';

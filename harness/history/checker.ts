@@ -3,6 +3,7 @@
  * their time and memory. The contract lives beside the history because checkers depend on nothing else.
  */
 import type { Json, JsonObject } from '../json.ts';
+import type { Figure, Linearization } from './figure.ts';
 import type { History, Operation } from './operation.ts';
 
 /**
@@ -11,7 +12,10 @@ import type { History, Operation } from './operation.ts';
  */
 export type Validity = true | false | 'unknown';
 
-/** A violation or another finding, explained so that a person can act on it. */
+/**
+ * A violation or another finding, explained so that a person can act on it. A title and an explanation are enough. Each
+ * further field makes the first screen of a report sharper.
+ */
 export interface Problem {
   /** A few words, such as "Stale read of key 7". */
   readonly title: string;
@@ -21,6 +25,23 @@ export interface Problem {
   readonly operations?: readonly number[];
   /** Start and end, in nanoseconds since the start of the test. */
   readonly window?: readonly [number, number];
+  /** One plain sentence: "Read on n5 missed write 5, which had finished 6 ms earlier." Default: the title. */
+  readonly sentence?: string;
+  /** Equal for equal problems, which reports group: `stale read`. Default: the title without numbers and values. */
+  readonly kind?: string;
+  /** The object that is concerned. Default: the key that all of `operations` have. */
+  readonly key?: Json;
+  /** The impossible step: the index of its invocation or completion. */
+  readonly culprit?: number;
+  /** What the impossible step should have given, and what it gave, in a few words each. */
+  readonly mismatch?: { readonly expected: string; readonly got: string };
+  /** The nodes that acted wrongly. Reports name the faults that struck them. Default: the node of the culprit. */
+  readonly nodes?: readonly string[];
+  /** Pictures of the evidence, the most telling one first. Default: up to five of `operations` on lanes. */
+  readonly figures?: readonly Figure[];
+  readonly linearization?: Linearization;
+  /** The verdict of another algorithm on the same operations. */
+  readonly secondOpinion?: { readonly algorithm: string; readonly valid: Validity };
 }
 
 /** The result of a check. */

@@ -3,6 +3,23 @@ import type { LogEntry } from '../history/checker.ts';
 import type { History } from '../history/operation.ts';
 import type { RunResults, TestPlan, TraceEntry } from './results.ts';
 
+/** The `repro.json` of a failing run. */
+export interface RunRepro {
+  /** The file's content. It works when it is saved in the directory in which the run's command ran. */
+  readonly text: string;
+  /** The command that repeats it from there. */
+  readonly command: string;
+  /** What shrinking left. Absent if the run was not shrunk. */
+  readonly shrunk?: {
+    readonly operations: number;
+    readonly nodes: number;
+    /** In words, such as `partition: n1 | n2 n3`. The nodes are those of the shrunk run. */
+    readonly faults: readonly string[];
+    /** Whether shrinking came to its end: without any one of these faults, the failure was gone. */
+    readonly finished: boolean;
+  };
+}
+
 export interface RunRecord {
   readonly plan: TestPlan;
   readonly results: RunResults;
@@ -10,6 +27,7 @@ export interface RunRecord {
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
   /** Events between and inside nodes by time, if the run was traced. May be long: iterate once. */
   readonly trace?: Iterable<TraceEntry>;
+  readonly repro?: RunRepro;
 }
 
 export interface Reporter {

@@ -53,6 +53,8 @@ export interface TestPlan {
   /** Command that repeats this run. */
   readonly command: string;
   readonly versions: { readonly splitbrain: string; readonly node: string };
+  /** The commit of the project in which the command ran, and whether files differed from it. Absent without git. */
+  readonly checkout?: { readonly commit: string; readonly dirty: boolean };
 }
 
 export interface CheckResult extends Verdict {
@@ -144,6 +146,8 @@ export interface RunResults {
   readonly notes?: readonly string[];
   /** Failures outside the target: a cluster that did not heal, a container engine that went away. */
   readonly harnessProblems: readonly Problem[];
+  /** Present if a failing run was repeated: how often, and how many of those runs failed the same check. */
+  readonly replays?: { readonly runs: number; readonly same: number };
 }
 
 /**

@@ -6,7 +6,7 @@
  * The assumptions give pairs of versions, the earlier one first. If these contradict each other, that is an anomaly of
  * its own (`cyclic-versions`), and the pairs in question are left out.
  */
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 import { cyclicComponents } from './components.ts';
 import type { Footprints } from './footprints.ts';
 import { GraphBuilder, RW, WW } from './graph.ts';

@@ -9,7 +9,7 @@
 import { UsageError } from '../../../harness/errors.ts';
 import { equal, type Json } from '../../../harness/json.ts';
 import { Values } from '../../linearizable/values.ts';
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 import { listVersions, type List, type ReadList, type ReadLists } from './list-versions.ts';
 import { nameOfKey } from './read-findings.ts';
 import { READ, WRITE, type Contents, type Transactions } from './transactions.ts';

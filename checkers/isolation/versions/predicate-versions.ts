@@ -12,7 +12,7 @@
  */
 import { equal, type Json } from '../../../harness/json.ts';
 import { Values } from '../../linearizable/values.ts';
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 import { groupBy, type Groups } from '../columns.ts';
 import type { Predicate } from './predicate.ts';
 import { nameOfKey, ReadFindings } from './read-findings.ts';

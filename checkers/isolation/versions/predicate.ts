@@ -3,7 +3,7 @@
  * born yet, or was deleted, has no value. It holds nil, which matches no predicate.
  */
 import { equal, type Json } from '../../../harness/json.ts';
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 
 export interface Predicate {
   /** What it looks for, as in `all values = 0`. */

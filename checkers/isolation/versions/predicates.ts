@@ -9,7 +9,7 @@
 import { UsageError } from '../../../harness/errors.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { canonical, isJsonObject, type Json } from '../../../harness/json.ts';
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 import { readPredicate, type Predicate } from './predicate.ts';
 import { findPredicateVersions, type Search } from './predicate-versions.ts';
 import type { Registers } from './registers.ts';

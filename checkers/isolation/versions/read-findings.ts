@@ -1,6 +1,6 @@
 /** Reads that no order of the transactions explains, in words. Lists and registers have most of them in common. */
 import type { Json } from '../../../harness/json.ts';
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 import type { Transactions } from './transactions.ts';
 
 const NO_STEP = -1;

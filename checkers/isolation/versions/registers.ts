@@ -5,7 +5,7 @@
  */
 import type { Json } from '../../../harness/json.ts';
 import { Values } from '../../linearizable/values.ts';
-import { show } from '../../models/model.ts';
+import { show } from '../../../harness/history/words.ts';
 import { groupBy, Ints } from '../columns.ts';
 import { nameOfKey, ReadFindings } from './read-findings.ts';
 import {

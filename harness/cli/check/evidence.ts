@@ -15,7 +15,7 @@ import type {
   ZoneEvidence,
 } from '../../../checkers/index.ts';
 import { problemOf, summaryOf } from '../../../checkers/linearizable/index.ts';
-import { show } from '../../../checkers/models/model.ts';
+import { show } from '../../history/words.ts';
 import type { Validity, Verdict } from '../../history/checker.ts';
 import { formatDuration, NANOS_PER_MS } from '../../time.ts';
 

@@ -2,7 +2,7 @@
  * Mistakes in recording or reading a history that make a correct system look wrong. They are looked for only after a
  * violation, and only in the first entries, where each of them shows.
  */
-import { show } from '../../../checkers/models/model.ts';
+import { show } from '../../history/words.ts';
 import { isTransaction } from '../../history/entry-fields.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/read.ts';

@@ -7,7 +7,7 @@
  * element, and the rest is a linearization of the remaining calls. So if some elements contradict each other by
  * themselves, the whole history is not linearizable.
  */
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import { ABSENT } from '../../calls.ts';
 import type { Contents } from './contents.ts';
 import { pickContents } from './picking.ts';

@@ -8,7 +8,7 @@
  * the insert can be removed together with the crashed remove that took the element. Crashed peeks have no effect.
  */
 import type { Json } from '../../../../harness/json.ts';
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import { ABSENT, NEVER, type Calls } from '../../calls.ts';
 import { NIL } from '../../values.ts';
 import type { MonitorVerdict } from '../monitor.ts';

@@ -4,7 +4,7 @@
  * reads of others.
  */
 import { canonical, equal, type Json, type JsonObject } from '../../../../harness/json.ts';
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import type { MonitorVerdict } from '../monitor.ts';
 
 /** One step of a transaction. The value is undefined for a read of a crashed transaction. */

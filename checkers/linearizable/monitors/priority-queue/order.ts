@@ -7,7 +7,7 @@
  * Then calls may find the queue empty. Then the other elements arrive, the smallest first, so that calls can peek at
  * each before a greater one arrives.
  */
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import { ABSENT } from '../../calls.ts';
 import {
   type Contents,

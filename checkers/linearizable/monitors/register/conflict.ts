@@ -7,7 +7,7 @@
  * beginning: the remaining swaps depend on it, and it is not in doubt.
  */
 import assert from 'node:assert/strict';
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import { NEVER } from '../../calls.ts';
 import type { MonitorVerdict } from '../monitor.ts';
 import { type Blocks, NONE } from './periods.ts';

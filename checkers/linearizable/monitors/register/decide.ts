@@ -3,7 +3,7 @@
  * same value form a period (periods.ts), and periods connected by swaps form a block (linking.ts). This file sorts
  * the blocks and derives the order of the calls. Calls that did not match are placed last (misses.ts).
  */
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import type { MonitorVerdict } from '../monitor.ts';
 import { contradictBlocks } from './conflict.ts';
 import { findBlocks } from './linking.ts';

@@ -8,7 +8,7 @@
  * So it is treated as a put.
  */
 import type { Json } from '../../../../harness/json.ts';
-import { show } from '../../../models/model.ts';
+import { show } from '../../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../../calls.ts';
 import type { Monitor, MonitorVerdict } from '../monitor.ts';
 import { decideRegister } from './decide.ts';

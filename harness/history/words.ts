@@ -1,0 +1,78 @@
+/** Values, operations and times in words. Checkers and reports share them, so that both name a thing the same way. */
+import { canonical, isJsonObject, setElements, type Json } from '../json.ts';
+import type { Call } from './operation.ts';
+
+/** Number of items or characters shown at both ends of a long value. Mistakes usually show at the end. */
+const LIST_ENDS = { first: 2, last: 8 } as const;
+const TEXT_ENDS = { first: 8, last: 40 } as const;
+
+/**
+ * A value as people write it: `nil` for null, `#{1,2}` for a set, otherwise JSON. The middle of a long value is
+ * left out.
+ */
+export function show(value: Json | undefined): string {
+  if (value === undefined) return '?';
+  if (value === null) return 'nil';
+  if (typeof value === 'string') return JSON.stringify(withoutMiddle(value, TEXT_ENDS));
+  if (Array.isArray(value)) return `[${showItems(value as readonly Json[])}]`;
+  const elements = isJsonObject(value) ? setElements(value) : undefined;
+  return elements === undefined ? JSON.stringify(value) : `#{${showItems(elements)}}`;
+}
+
+function showItems(items: readonly Json[]): string {
+  const list = (part: readonly Json[]): string => part.map((item) => JSON.stringify(item)).join(',');
+  const left = items.length - LIST_ENDS.first - LIST_ENDS.last;
+  if (left <= 1) return list(items);
+  return `${list(items.slice(0, LIST_ENDS.first))}, … ${left} more …, ${list(items.slice(-LIST_ENDS.last))}`;
+}
+
+function withoutMiddle(text: string, { first, last }: { first: number; last: number }): string {
+  const left = text.length - first - last;
+  if (left <= 20) return text;
+  return `${text.slice(0, first)} … ${left} characters … ${text.slice(-last)}`;
+}
+
+/** `write 5`, `read → 3`, or `add 1 → ?` if the result is unknown. */
+export function operationWords(f: string, argument: Json, result: Json | undefined): string {
+  const asked = argument === null ? f : `${f} ${show(argument)}`;
+  if (result === undefined) return `${asked} → ?`;
+  return result === null || canonical(result) === canonical(argument) ? asked : `${asked} → ${show(result)}`;
+}
+
+/** Like `operationWords`. An empty read is `read → nil`, because that may be the error. */
+export function callWords({ invoke: { f, value }, completion }: Call): string {
+  if (completion?.type === 'fail') return `${operationWords(f, value, null)} (failed)`;
+  if (completion?.type !== 'ok') return operationWords(f, value, undefined);
+  if (f === 'read' && completion.value === null) return `${operationWords(f, value, null)} → nil`;
+  return operationWords(f, value, completion.value);
+}
+
+/** The node that answered, or else the node that was asked. */
+export function nodeOf({ invoke, completion }: Call): string | undefined {
+  return completion?.node ?? invoke.node;
+}
+
+/** The call as the subject of a sentence: `Read on n5`, or `Read by process 3` if the history names no nodes. */
+export function subjectOf(call: Call, words: string = call.invoke.f): string {
+  const node = nodeOf(call);
+  return `${capitalized(words)} ${node === undefined ? `by process ${call.invoke.process}` : `on ${node}`}`;
+}
+
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** A length of time, in a unit that never rounds it to 0: `40 µs`, `6.2 ms`, `310 ms`, `1.6 s`. */
+export function spanWords(nanos: number): string {
+  const [size, unit] =
+    nanos < 1e3 ? [1, 'ns'] : nanos < 1e6 ? [1e3, 'µs'] : nanos < 1e9 ? [1e6, 'ms'] : [1e9, 's'];
+  const amount = nanos / size;
+  return `${Number(amount.toFixed(amount < 10 ? 1 : 0))} ${unit}`;
+}
+
+/** `n1`, `n1 and n2`, `n1, n2 and n3`. */
+export function listWords(items: readonly string[]): string {
+  return items.length < 2
+    ? items.join('')
+    : `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`;
+}
