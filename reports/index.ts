@@ -5,6 +5,7 @@ import type { Reporter } from '../harness/run/reporter.ts';
 export { capPage } from './html/cap-page.ts';
 import { html } from './html/report.ts';
 import { junit } from './junit.ts';
+import { markdown } from './markdown.ts';
 
 export {
   explorationLine,
@@ -30,4 +31,5 @@ export { liveLine, terminalSummary, type LiveState, type TerminalOptions } from 
 export const reporters: readonly Reporter[] = [
   html,
   junit,
+  markdown,
 ];

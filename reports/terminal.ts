@@ -10,6 +10,7 @@ import { formatDuration } from '../harness/time.ts';
 import {
   claimsInOrder,
   claimWords,
+  cut,
   faultsByFamily,
   formatCount,
   outcomeWords,
@@ -215,7 +216,4 @@ function capped(lines: readonly string[], linesMax: number): string[] {
   return [...lines.slice(0, linesMax - 1), `… and ${lines.length - linesMax + 1} more`];
 }
 
-/** Cuts the text to `room` characters, the last of which is then an ellipsis. */
-export function cut(text: string, room: number): string {
-  return text.length <= room ? text : `${text.slice(0, Math.max(0, room - 1))}…`;
-}
+export { cut };

@@ -178,3 +178,15 @@ export function claimsInOrder({ claims }: Pick<RunResults, 'claims'>): ClaimResu
     (claimWords(claim).decides ? 0 : 3) + (claim.valid === false ? 0 : claim.valid === 'unknown' ? 1 : 2);
   return claims.toSorted((left, right) => rank(left) - rank(right));
 }
+
+/** `12.345 s`. */
+export function seconds(nanos: number): string {
+  return `${(nanos / 1e9).toFixed(3)} s`;
+}
+
+/** Shortens the text to `room` characters, after a whole word if one fits. An ellipsis marks the cut. */
+export function cut(text: string, room: number): string {
+  if (text.length <= room) return text;
+  const space = text.lastIndexOf(' ', room - 2);
+  return `${text.slice(0, space > room / 2 ? space + 1 : Math.max(0, room - 1))}…`;
+}

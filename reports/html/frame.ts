@@ -15,12 +15,15 @@ interface PageParts {
   readonly style?: string;
   /** The page's code, and the element with the data that it reads. */
   readonly script?: { readonly code: string; readonly data: Child };
+  /** Whether `splitbrain serve` sends the page. It may then talk to that server. */
+  readonly served?: boolean;
 }
 
 export function framedPage(parts: PageParts): string {
   const { title, about, controls, banner, main, footer, style = '', script } = parts;
   const scripts = script === undefined ? '' : `script-src ${hashOf(script.code)}; `;
-  const policy = `default-src 'none'; ${scripts}style-src ${hashOf(STYLE + style)}`;
+  const server = parts.served === true ? "connect-src 'self'; form-action 'self'; " : '';
+  const policy = `default-src 'none'; ${server}${scripts}style-src ${hashOf(STYLE + style)}`;
   return markup`<!doctype html>
 <html lang="en">
 <head>

@@ -48,6 +48,11 @@ export function numberCells(...values: readonly (string | number)[]): Markup {
   return markup`${values.map((value) => markup`<td class="number">${value}</td>`)}`;
 }
 
+/** Lets wide content scroll sideways, also by keyboard. `label` is for screen readers. */
+export function scrolling(label: string, content: Child): Markup {
+  return markup`<div class="scroll" tabindex="0" role="group" aria-label="${label}">${content}</div>`;
+}
+
 /** A canvas that the keyboard can reach. `label` is for screen readers; `help` is the id of a longer text for them. */
 export function canvas(id: string, role: 'application' | 'img', label: string, help?: string): Markup {
   const description = help === undefined ? '' : markup` aria-describedby="${help}"`;

@@ -1,8 +1,9 @@
 /**
- * The sections of the page that need no script: the verdict, what was tested, and the tables of claims, checks and
+ * The sections of the page that need no script: what was tested, and the tables of claims, checks and
  * faults. They address readers who have never seen such a page, and they are the text alternative to its pictures.
  */
 import type { Validity } from '../../harness/history/checker.ts';
+import type { JsonObject } from '../../harness/json.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import type { FaultRecord } from '../../harness/run/results.ts';
 import { formatDuration } from '../../harness/time.ts';
@@ -13,27 +14,16 @@ import {
   claimWords,
   isDecisive,
   outcomeWords,
+  seconds,
   sightWords,
   stoppedWords,
   targetWords,
   totalsOf,
   verdictWords,
 } from '../words.ts';
-import { markup, numberCells, tableHead, type Markup } from './markup.ts';
+import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
 
-export function verdictBanner({ plan, results }: RunRecord): Markup {
-  const { word, meaning, exitCode } = verdictWords(results.valid);
-  const wanted =
-    plan.variant !== undefined && results.valid === false
-      ? ` This variant is broken on purpose, so the test should fail. Its mistake: ${plan.mistake ?? 'not named'}`
-      : '';
-  return markup`
-    <div class="verdict ${verdictClass(results.valid)}" id="verdict" role="status" aria-live="polite">
-      <span class="word">${word}</span>
-      <h1>${results.summary}</h1>
-      <p>${meaning} Exit code ${exitCode}.${wanted}</p>
-    </div>`;
-}
+const DETAILS_MAX = 20_000;
 
 export function testedSection({ plan, results }: RunRecord): Markup {
   const totals = totalsOf(results.counts);
@@ -96,11 +86,13 @@ export function claimsSection({ plan, results }: RunRecord): Markup {
     const head = markup`<td>${badge(valid, decides, word)}</td><th scope="row">${property}</th>`;
     return markup`<tr>${head}<td>${checker}</td><td>${note}</td></tr>`;
   });
-  const table = markup`
-    <div class="scroll"><table>
+  const table = scrolling(
+    'Table of claims',
+    markup`<table>
       ${tableHead('Verdict', 'Claim', 'Checked by', 'Note')}
       <tbody>${rows}</tbody>
-    </table></div>`;
+    </table>`,
+  );
   return markup`
     <section id="claims" aria-labelledby="claims-title">
       <h2 id="claims-title">What ${plan.targetName} promises</h2>
@@ -116,7 +108,7 @@ export function checksSection({ results }: RunRecord): Markup {
     const details =
       check.details === undefined
         ? ''
-        : markup`<details><summary>Details</summary><pre>${JSON.stringify(check.details, null, 2)}</pre></details>`;
+        : markup`<details><summary>Details</summary><pre>${detailsText(check.details)}</pre></details>`;
     return markup`<tr>
       <td>${badge(check.valid, decisive)}</td><th scope="row">${check.checker}</th>
       <td class="wide">${check.summary}${aside}${details}</td>
@@ -125,22 +117,33 @@ export function checksSection({ results }: RunRecord): Markup {
   return markup`
     <section id="checks" aria-labelledby="checks-title">
       <h2 id="checks-title">Checks</h2>
-      <div class="scroll"><table>
+      ${scrolling(
+        'Table of checks',
+        markup`<table>
         <caption>Each check searches the recorded history, or the nodes' logs, for one kind of error.</caption>
         ${tableHead('Verdict', 'Check', 'Result', '#Took')}
         <tbody>${rows}</tbody>
-      </table></div>
+      </table>`,
+      )}
     </section>`;
 }
 
+/** The details of a long run can have megabytes. */
+function detailsText(details: JsonObject): string {
+  const text = JSON.stringify(details, null, 2);
+  return text.length <= DETAILS_MAX ? text : `${text.slice(0, DETAILS_MAX)}\n… results.json has the rest.`;
+}
+
 export function faultsSection({ results }: RunRecord): Markup {
-  const table = markup`
-    <div class="scroll"><table>
+  const table = scrolling(
+    'Table of faults',
+    markup`<table>
       <caption>A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that
         could have seen it. A fault that is neither seen nor masked leaves the run without a verdict.</caption>
       ${tableHead('Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', '')}
       <tbody>${results.faults.map((fault) => faultRow(fault, results.durationNs))}</tbody>
-    </table></div>`;
+    </table>`,
+  );
   return markup`
     <section id="faults" aria-labelledby="faults-title">
       <h2 id="faults-title">Faults</h2>
@@ -183,9 +186,7 @@ export function planSection({ plan }: RunRecord): Markup {
   const json = markup`<pre id="plan-json">${JSON.stringify(plan, null, 2)}</pre>`;
   return markup`
     <section id="plan" aria-labelledby="plan-title">
-      <h2 id="plan-title">Run it again</h2>
-      <pre id="command">${plan.command}</pre>
-      <button type="button" data-copy="command">Copy the command</button>
+      <h2 id="plan-title">Settings</h2>
       <p class="hint">${repeatWords(plan.runtime)}</p>
       <details><summary>The whole plan (test.json)</summary>${json}</details>
     </section>`;
@@ -226,7 +227,4 @@ export function verdictClass(valid: Validity): string {
   return valid === true ? 'is-pass' : valid === false ? 'is-fail' : 'is-unknown';
 }
 
-/** `12.345 s`. */
-export function seconds(nanos: number): string {
-  return `${(nanos / 1e9).toFixed(3)} s`;
-}
+export { seconds };

@@ -139,6 +139,8 @@ body > footer { color: var(--muted); font-size: 13px; padding-bottom: 30px; }
 .visually-hidden { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%);
     white-space: nowrap; }
 @media (max-width: 640px) { .verdict { grid-template-columns: 1fr; } .verdict .word { justify-self: start; }
-    h1 { font-size: 20px; } }
-@media print { button, nav, .controls { display: none; } section { break-inside: avoid; } }
+    h1 { font-size: 20px; } body > header, main, body > footer { padding-inline: 8px; }
+    section, .problem { padding-inline: 10px; } }
+@media print { button, nav, .controls { display: none; } tr, canvas { break-inside: avoid; }
+    .scroll { overflow: visible; } td.wide { min-width: 0; } }
 `.replaceAll('\n    ', ' ');

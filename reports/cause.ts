@@ -1,0 +1,120 @@
+/**
+ * The cause of a problem: the node that answered, and the faults that were in force. A fault at the same time is a
+ * suspect and no proof. Only shrinking shows that a fault is needed, so only its result is worded that way.
+ */
+import { capitalized, listWords, nodeOf } from '../harness/history/words.ts';
+import type { RunRecord, RunRepro } from '../harness/run/reporter.ts';
+import type { FaultRecord } from '../harness/run/results.ts';
+import type { Period, Scene } from './scene.ts';
+import { plural } from './words.ts';
+
+const SUSPECTS_MAX = 2;
+const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
+/** Descriptions of faults that stop a node. */
+const STOPS = /killed|paused|without power|out of memory|restarted|\bdies?\b/;
+/** Descriptions, without their nodes, that continue "n1 was …". */
+const STATES = /^(killed|paused|without power|out of memory|slow by|busy for)/;
+
+/** The faults to name, the likeliest first: those during the scene, or else the last ones before it. */
+export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunRecord): FaultRecord[] {
+  if (period === undefined) return [];
+  const begun = results.faults.filter(({ start, masked }) => start <= period[1] && masked !== true);
+  const isNeeded = ({ family }: FaultRecord): boolean =>
+    repro?.shrunk?.faults.some((words) => words.startsWith(family)) === true;
+  const weight = (fault: FaultRecord): number =>
+    8 * Number(isNeeded(fault)) +
+    4 * Number(fault.confirmed) +
+    2 * Number(stopsNodes(fault) || fault.sides !== undefined) +
+    Number(nodes.some((node) => strikes(fault, node)));
+  const during = begun.filter((fault) => isDuring(fault, period));
+  const before = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => endOf(b) - endOf(a));
+  // The sort is stable, so a fault that is over comes first only if it weighs more.
+  const ranked = [...during.toReversed(), ...before.slice(0, 1)].sort((a, b) => weight(b) - weight(a));
+  return ranked.filter((fault, place) => place === 0 || during.includes(fault)).slice(0, SUSPECTS_MAX);
+}
+
+/** A few short sentences. Empty if the problem has no time. */
+export function causeWords(scene: Scene, suspects: readonly FaultRecord[], { results }: RunRecord): string[] {
+  const { period, culprit, nodes } = scene;
+  if (period === undefined) return [];
+  const answering = culprit?.completion?.type === 'ok' ? nodeOf(culprit) : undefined;
+  const during = results.faults.filter((fault) => fault.masked !== true && isDuring(fault, period));
+  const more = during.filter((fault) => !suspects.includes(fault)).length;
+  return [
+    answering === undefined
+      ? `It happened ${nodes.length === 0 ? '' : `on ${listWords(nodes)} `}${periodWords(period)}.`
+      : `${answering} answered at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
+    ...(during.length > 0
+      ? []
+      : [suspects.length > 0 ? 'No fault was in force then.' : 'No fault had begun by then.']),
+    ...suspects.map((fault) => faultSentence(fault, nodes)),
+    ...(more === 0 ? [] : [`${plural(more, 'more fault')} ${more === 1 ? 'was' : 'were'} in force.`]),
+  ];
+}
+
+/** Which faults the failure needs. */
+export function shrunkWords({ faults, finished }: NonNullable<RunRepro['shrunk']>): string {
+  if (faults.length === 0) return 'Shrinking showed that the check fails without any fault.';
+  const list = faults.length > 3 ? `${faults.slice(0, 3).join('; ')}; …` : faults.join('; ');
+  const count = plural(faults.length, 'fault');
+  return finished
+    ? `Shrinking showed that it needs ${count} (${list}).`
+    : `Shrinking left ${count} (${list}), and fewer may do.`;
+}
+
+const endOf = ({ end }: FaultRecord): number => end ?? Number.MAX_SAFE_INTEGER;
+
+export function isDuring(fault: FaultRecord, [from, to]: Period): boolean {
+  return fault.start <= to && endOf(fault) >= from;
+}
+
+export function stopsNodes({ description }: FaultRecord): boolean {
+  return STOPS.test(description);
+}
+
+/** A partition names all nodes, but strikes those that are left without a majority. */
+function strikes({ nodes, sides }: FaultRecord, node: string): boolean {
+  if (sides === undefined) return nodes.includes(node);
+  return sides.some((side) => side.includes(node) && 2 * side.length <= sides.flat().length);
+}
+
+/** The fault as seen from these nodes: `n5 was cut off from the other four`. */
+export function faultClause(fault: FaultRecord, concerned: readonly string[]): string {
+  const { sides, nodes, description, family } = fault;
+  const were = (names: readonly string[]): string =>
+    `${listWords(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
+  if (sides !== undefined && sides.length > 1) {
+    const bySize = sides.toSorted((a, b) => a.length - b.length);
+    const side =
+      bySize.find((one) => one.some((node) => concerned.includes(node) && strikes(fault, node))) ?? bySize[0];
+    const others = sides.filter((one) => one !== side).flat();
+    const rest =
+      others.length === 1 ? others[0] : `the other ${NUMBERS.at(others.length - 2) ?? others.length}`;
+    return `${were(side)} cut off from ${rest}`;
+  }
+  const state = stateOf(fault);
+  return state === undefined ? `${capitalized(family)} fault (${description})` : `${were(nodes)} ${state}`;
+}
+
+/** What the fault did to each of its nodes, such as `killed`. Undefined if its description has another form. */
+export function stateOf({ nodes, description }: FaultRecord): string | undefined {
+  const names = `${nodes.join(' ')} `;
+  const rest = description.slice(names.length);
+  return description.startsWith(names) && STATES.test(rest) && !rest.includes(';') ? rest : undefined;
+}
+
+function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
+  const { start, end, confirmed } = fault;
+  const clause = faultClause(fault, concerned).replace(/ killed$/, ' killed and down');
+  const when = end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
+  return `${clause} ${when}${confirmed ? '' : ', but no probe confirmed that'}.`;
+}
+
+function periodWords(period: Period): string {
+  const [from, to] = period.map(secondsWords);
+  return from === to ? `at ${from}` : `from ${from} to ${to}`;
+}
+
+function secondsWords(nanos: number): string {
+  return `${Number((nanos / 1e9).toFixed(2))} s`;
+}

@@ -1,0 +1,67 @@
+/** Draws the figures of a problem (harness/history/figure.ts) with their captions. None of them needs a script. */
+import type { Cell, Figure, RingFigure, TableFigure } from '../../harness/history/figure.ts';
+import type { RunRecord } from '../../harness/run/reporter.ts';
+import { momentsIn, timeOf } from '../scene.ts';
+import type { Story } from '../story.ts';
+import { cut, formatCount, seconds } from '../words.ts';
+import { lanesPicture } from './lanes.ts';
+import { markup, scrolling, type Child, type Markup } from './markup.ts';
+
+/** A longer ring runs down the page, like every ring on a phone. */
+const RING_ACROSS_MAX = 4;
+const TEXT_MAX = 300;
+
+export function drawFigure(figure: Figure, story: Story, record: RunRecord): Markup {
+  const notes = [
+    ...(figure.shape === 'lanes' ? ['Time runs to the right, not to scale.'] : []),
+    ...(momentsIn(figure).some((moment) => typeof moment !== 'number') ? [clockWords(record)] : []),
+  ];
+  return markup`
+    <figure class="figure-${figure.shape}">
+      <figcaption>${figure.title} <span class="hint">${notes.join(' ')}</span></figcaption>
+      ${pictureOf(figure, story, record)}
+    </figure>`;
+}
+
+function clockWords({ results }: RunRecord): string {
+  const isSkewed = results.faults.some(({ family }) => family === 'clock');
+  return `Times from logs are by the nodes' own clocks${isSkewed ? ', which a fault may have set wrong' : ''}.`;
+}
+
+function pictureOf(figure: Figure, story: Story, record: RunRecord): Markup {
+  switch (figure.shape) {
+    case 'lanes':
+      return lanesPicture(figure, story, record);
+    case 'ring':
+      return ring(figure);
+    case 'table':
+      return table(figure, record);
+  }
+}
+
+/** The members in a row with arrows between them. The last arrow leads back to the first member. */
+function ring({ members }: RingFigure): Markup {
+  const parts = members.map(({ name, lines, arrow, reason }, place) => {
+    const next = (place + 1) % members.length;
+    return markup`
+      <div class="member"><b>${name}</b>${lines.map((line) => markup`<code>${cut(line, TEXT_MAX)}</code>`)}</div>
+      <div class="arrow ${next === 0 ? 'back' : 'on'}">
+        <b>${name} before ${members[next].name} (${arrow})</b>${cut(reason, TEXT_MAX)}</div>`;
+  });
+  return markup`<div class="ring ${members.length > RING_ACROSS_MAX ? 'down' : 'across'}">${parts}</div>`;
+}
+
+function table({ title, columns, rows }: TableFigure, record: RunRecord): Markup {
+  const content = (cell: Cell): Child => {
+    if (typeof cell !== 'object') return typeof cell === 'number' ? formatCount(cell) : cut(cell, TEXT_MAX);
+    return 'at' in cell
+      ? seconds(timeOf(cell.at, record))
+      : markup`<span class="mark wrong">✗ ${content(cell.wrong)}</span>`;
+  };
+  const head = columns.map((name) => (name === '' ? markup`<td></td>` : markup`<th>${name}</th>`));
+  const body = rows.map(
+    ([name = '', ...cells]) =>
+      markup`<tr><th scope="row">${content(name)}</th>${cells.map((cell) => markup`<td>${content(cell)}</td>`)}</tr>`,
+  );
+  return scrolling(title, markup`<table><thead><tr>${head}</tr></thead><tbody>${body}</tbody></table>`);
+}

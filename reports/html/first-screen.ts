@@ -1,0 +1,83 @@
+/**
+ * The first screen of the page, for a reader who did not write the test: the verdict, one sentence, its picture, the
+ * cause, why to believe it, and how to repeat it. The rest of the page proves it.
+ */
+import type { RunRecord, RunRepro } from '../../harness/run/reporter.ts';
+import { brokenWords, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from '../story.ts';
+import { cut, plural, setupWords, targetWords, verdictWords } from '../words.ts';
+import { drawFigure } from './figures.ts';
+import { markup, type Child, type Markup } from './markup.ts';
+import { alsoSeen, storyActions } from './problems.ts';
+import { verdictClass } from './sections.ts';
+
+const SENTENCE_MAX = 400;
+const EXPLANATION_MAX = 800;
+const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
+
+export function firstScreen(record: RunRecord): Markup {
+  const { plan, results } = record;
+  const { word, meaning, exitCode } = verdictWords(results.valid);
+  const story = storyOf(record);
+  const hasFailed = results.valid === false;
+  const headline = hasFailed && story !== undefined ? story.sentence : results.summary;
+  return markup`
+    <div class="first-screen ${verdictClass(results.valid)}">
+      <div class="verdict" id="verdict" role="status" aria-live="polite">
+        <span class="word">${word}</span>
+        <h1>${cut(headline, SENTENCE_MAX)}</h1>
+        <p><strong>${hasFailed ? `${brokenWords(results)}.` : meaning}</strong>
+          ${targetWords(plan)}: ${setupWords(plan)}. Exit code ${exitCode}.</p>
+      </div>
+      ${story === undefined ? '' : evidence(story, record)}
+      <div class="answers">${cause(story, record)}${belief(story, record)}${repeat(record)}</div>
+      ${story === undefined ? '' : elsewhere(story, record)}
+    </div>`;
+}
+
+function evidence(story: Story, record: RunRecord): Markup {
+  const figure = story.scene.figures.at(0);
+  const words = markup`<p>${cut(story.problem.explanation, EXPLANATION_MAX)}</p>`;
+  return markup`${figure === undefined ? words : drawFigure(figure, story, record)}${storyActions(story, 1)}`;
+}
+
+function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
+  const sentences = story?.cause ?? [];
+  const mistake = results.valid === false ? plan.mistake : undefined;
+  if (sentences.length === 0 && mistake === undefined) return '';
+  return markup`<div id="cause"><h2>Cause</h2><p>${sentences.join(' ')}</p>
+    ${mistake === undefined ? '' : markup`<p class="hint">This variant is broken on purpose: ${mistake}</p>`}</div>`;
+}
+
+function belief(story: Story | undefined, record: RunRecord): Child {
+  if (record.results.valid === 'unknown') return '';
+  const items = reasonsToBelieve(record, story).map(
+    ({ holds, words }) => markup`<li class="${holds === 'unknown' ? 'is-aside' : verdictClass(holds)}"
+      ><span aria-hidden="true">${SIGNS[`${holds}`]}</span>${words}</li>`,
+  );
+  return markup`<div id="belief"><h2>Why to believe it</h2><ul>${items}</ul></div>`;
+}
+
+function repeat(record: RunRecord): Markup {
+  const { command, caveats } = repeatOf(record);
+  return markup`<div id="repeat"><h2>Repeat it</h2>
+    <pre id="command">${command}</pre>
+    <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
+    ${record.repro === undefined ? '' : download(record.repro)}</div>`;
+}
+
+/** The file is inside the link, so the page alone is enough to repeat the failure. */
+function download({ text, command, shrunk }: RunRepro): Markup {
+  const size =
+    shrunk === undefined
+      ? 'not shrunk'
+      : `shrunk to ${plural(shrunk.operations, 'operation')} on ${plural(shrunk.nodes, 'node')}`;
+  const address = `data:application/json;base64,${Buffer.from(text).toString('base64')}`;
+  return markup`<p class="hint">Or <a download="repro.json" href="${address}">download repro.json</a> (${size}) and run
+    <code>${command}</code></p>`;
+}
+
+function elsewhere(story: Story, record: RunRecord): Markup {
+  const others = problemGroups(record.results).filter(({ decides }) => decides).length - 1;
+  const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
+  return markup`<div class="elsewhere">${alsoSeen(story, record)}<a href="#problems">The full evidence${more}</a></div>`;
+}

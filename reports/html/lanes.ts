@@ -1,0 +1,150 @@
+/**
+ * Draws lanes over time as a CSS grid, with a column from each moment to the next. So the order of moments is exact, a
+ * gap of seconds takes no more room than one of microseconds, and the browser widens each bar until its label fits. The
+ * picture is text: it needs no script, and it can be searched, printed and read aloud.
+ */
+import type { Lane, LanesFigure, Mark, Moment } from '../../harness/history/figure.ts';
+import { spanWords } from '../../harness/history/words.ts';
+import type { RunRecord } from '../../harness/run/reporter.ts';
+import type { FaultRecord } from '../../harness/run/results.ts';
+import { faultClause, isDuring, stateOf, stopsNodes } from '../cause.ts';
+import { momentsIn, periodOf, timeOf, type Period } from '../scene.ts';
+import type { Story } from '../story.ts';
+import { cut, plural, seconds } from '../words.ts';
+import { markup, scrolling, type Markup } from './markup.ts';
+
+const BARS_MAX = 48;
+/** The style sheet has a class for each line of the grid, because the page's policy forbids style attributes. */
+export const GRID_LINES_MAX = 2 * BARS_MAX + 8;
+const LABEL_MAX = 110;
+/** The axis gives the lengths of the longest gaps. */
+const GAPS_NAMED = 12;
+const CRASHES_A_LANE = 2;
+
+/** A mark with its times in nanoseconds. An end outside the picture is infinite. */
+interface Bar {
+  readonly from: number;
+  readonly to: number;
+  readonly label: string;
+  readonly look: NonNullable<Mark['look']> | 'done' | 'struck';
+}
+
+interface Row {
+  readonly name: string;
+  readonly bars: readonly Bar[];
+}
+
+export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecord): Markup {
+  const period = periodOf(momentsIn(figure).map((moment) => timeOf(moment, record)));
+  if (period === undefined) return markup``;
+  const rows = rowsOf(figure, period, story, record);
+  const all = rows.flatMap(({ bars }) => bars);
+  const drawn = new Set(
+    all.toSorted((a, b) => Number(a.look === 'wrong') - Number(b.look === 'wrong')).slice(-BARS_MAX),
+  );
+  const overlaps = figure.overlap === undefined ? [] : [barOf(figure.overlap, record)];
+  const axis = new Axis([...drawn, ...overlaps]);
+  const lanes = rows.map(({ name, bars }) => {
+    const own = bars.filter((bar) => drawn.has(bar)).sort((a, b) => a.from - b.from);
+    if (own.length === 0 && bars.length > 0) return '';
+    return markup`<div class="lane"><b>${cut(name, LABEL_MAX)}</b>${own.map((bar) => shape(bar, axis))}</div>`;
+  });
+  const bands = overlaps.map((bar) => {
+    const place = axis.place(bar);
+    return markup`<i class="band ${place}"></i><div class="lane"><span class="overlap ${place}">${bar.label}</span></div>`;
+  });
+  const left = all.length - drawn.size;
+  return markup`
+    ${scrolling(figure.title, markup`<div class="time-grid lines-${axis.lastLine}">${lanes}${bands}${axis.ruler()}</div>`)}
+    ${left === 0 ? '' : markup`<p class="hint">Left out: ${plural(left, 'bar')}. results.json has all.</p>`}`;
+}
+
+/** The figure's lanes with the crashes of their nodes, and a lane for the other faults that the story names. */
+function rowsOf(
+  { lanes }: LanesFigure,
+  period: Period,
+  { suspects, scene }: Story,
+  record: RunRecord,
+): Row[] {
+  const crashes = record.results.faults.filter(
+    (fault) => fault.confirmed && stopsNodes(fault) && isDuring(fault, period),
+  );
+  const crashesOf = ({ node }: Lane): FaultRecord[] =>
+    crashes.filter(({ nodes }) => node !== undefined && nodes.includes(node)).slice(0, CRASHES_A_LANE);
+  const rows = lanes.map((lane) => ({
+    name: lane.name,
+    bars: [
+      ...lane.marks.map((mark) => barOf(mark, record)),
+      ...crashesOf(lane).map((fault) =>
+        faultBar(fault, stateOf(fault) ?? `${fault.family}: ${fault.kind}`, period),
+      ),
+    ],
+  }));
+  const marked = new Set(lanes.flatMap(crashesOf));
+  const others = suspects.filter((fault) => !marked.has(fault) && fault.start <= period[1]);
+  const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period));
+  return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
+}
+
+function barOf({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
+  const time = (moment: Moment): number => timeOf(moment, record);
+  // A node's clock may have jumped back in between.
+  const end = to === 'open' ? Infinity : Math.max(time(from), time(to));
+  return { from: time(from), to: end, label, look: look ?? 'done' };
+}
+
+function faultBar({ start, end = Infinity }: FaultRecord, label: string, [from, to]: Period): Bar {
+  return {
+    from: start < from && end > from ? -Infinity : start,
+    to: end > to ? Infinity : end,
+    label,
+    look: 'struck',
+  };
+}
+
+function shape(bar: Bar, axis: Axis): Markup {
+  const { from, to, label, look } = bar;
+  const form = [from === to && 'event', from === -Infinity && 'begun', to === Infinity && 'open'].filter(
+    Boolean,
+  );
+  const ends = [
+    Number.isFinite(from) && `from ${seconds(from)}`,
+    Number.isFinite(to) && `until ${seconds(to)}`,
+  ];
+  const when = from === to ? `at ${seconds(from)}` : ends.filter(Boolean).join(' ');
+  return markup`<span class="${['mark', look, ...form].join(' ')} ${axis.place(bar)}" title="${when}"
+    >${look === 'wrong' ? '✗ ' : ''}${cut(label, LABEL_MAX)}<span class="visually-hidden"> ${when}</span></span>`;
+}
+
+/** The columns: one for the lanes' names, one between two moments, and one for each moment that has an event. */
+class Axis {
+  readonly lastLine: number;
+  readonly #times: readonly number[];
+  /** For each time, the lines of the grid before and after its events. */
+  readonly #lines: readonly (readonly [before: number, after: number])[];
+
+  constructor(bars: readonly Bar[]) {
+    const events = new Set(bars.filter(({ from, to }) => from === to).map(({ from }) => from));
+    this.#times = [...new Set(bars.flatMap(({ from, to }) => [from, to]))].sort((a, b) => a - b);
+    let line = 1;
+    this.#lines = this.#times.map((time) => [++line, events.has(time) ? ++line : line]);
+    this.lastLine = line;
+  }
+
+  /** The classes that put an element between these times. */
+  place({ from, to }: Pick<Bar, 'from' | 'to'>): string {
+    const [start, end] = [from, to].map((time) => this.#lines[this.#times.indexOf(time)]);
+    return from === to ? `from-${start[0]} to-${end[1]}` : `from-${start[1]} to-${end[0]}`;
+  }
+
+  ruler(): Markup {
+    const times = this.#times.filter(Number.isFinite);
+    const gaps = times.slice(1).map((to, place) => ({ from: times[place], to, length: to - times[place] }));
+    const named = gaps.toSorted((a, b) => b.length - a.length).slice(0, GAPS_NAMED);
+    const cells = gaps.map((gap) => {
+      const words = named.includes(gap) ? spanWords(gap.length) : '';
+      return markup`<span class="${this.place(gap)}${gap === named[0] ? ' longest' : ''}"><small>${words}</small></span>`;
+    });
+    return markup`<div class="lane ruler"><b>from ${seconds(times[0])}</b>${cells}</div>`;
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * The operations of a problem as a table. Function, key and result come first, because paper and phones have room for
+ * these three only.
+ */
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
+import { nodeOf } from '../../harness/history/words.ts';
+import type { Json } from '../../harness/json.ts';
+import type { Scene } from '../scene.ts';
+import { seconds } from '../words.ts';
+import { markup, numberCells, scrolling, tableHead, type Child, type Markup } from './markup.ts';
+
+/** Operations in the table that is open at once. A second, folded table has up to `ROWS_MAX`; results.json has all. */
+const ROWS_SHOWN = 12;
+const ROWS_MAX = 200;
+const REPEATED_MAX = 5;
+/** Characters at each end of a long value. The timeline shows all of it. */
+const VALUE_ENDS = 150;
+
+/** The calls that did not happen, by what the system answered. */
+export function failedCalls(history: History): Call[] {
+  return pairCalls(history).filter(({ completion }) => completion?.type === 'fail');
+}
+
+export function operationsTable(scene: Scene, failures: readonly Call[]): Child {
+  const { calls: named, culprit } = scene;
+  if (named.length === 0) return undefined;
+  const beside = failedMeanwhile(scene, failures);
+  const all = [...named, ...beside].sort((left, right) => left.invoke.index - right.invoke.index);
+  const failed = beside.length === 0 ? '' : ', and operations on the same key that failed meanwhile';
+  if (all.length <= ROWS_SHOWN)
+    return table(`The operations to look at${failed}, by start time`, all, culprit);
+  // The last operations matter most: they contradict the earlier ones.
+  const last = named.slice(-ROWS_SHOWN);
+  const part = last.length < named.length ? `last ${last.length} of the ${named.length} ` : '';
+  const first = all.length > ROWS_MAX ? `, the first ${ROWS_MAX}` : '';
+  return markup`
+    ${table(`The ${part}operations to look at, by start time`, last, culprit)}
+    <details>
+      <summary>All ${all.length} operations${failed}</summary>
+      ${table(`By start time${first}`, all.slice(0, ROWS_MAX), culprit)}
+    </details>`;
+}
+
+function table(caption: string, calls: readonly Call[], culprit: Call | undefined): Markup {
+  const content = markup`<table class="operations">
+    <caption><span>${caption}</span></caption>
+    ${tableHead('Function', 'Key', 'Result', 'Process', 'Node', '#Began', '#Ended')}
+    <tbody>${calls.map((call) => operationRow(call, call === culprit))}</tbody></table>`;
+  return scrolling('Table of operations', content);
+}
+
+/**
+ * Calls on the same keys that failed during the problem. The checker ignores them, because they did not happen. But a
+ * bug often is just that: an operation that the system reported as failed did take effect.
+ */
+function failedMeanwhile({ calls, period }: Scene, failures: readonly Call[]): Call[] {
+  if (period === undefined) return [];
+  const named = new Set(calls.map(({ invoke }) => invoke));
+  const keys = new Set(calls.map(({ invoke }) => JSON.stringify(invoke.key)));
+  return failures.filter(
+    ({ invoke, completion = invoke }) =>
+      invoke.time <= period[1] &&
+      completion.time >= period[0] &&
+      !named.has(invoke) &&
+      keys.has(JSON.stringify(invoke.key)),
+  );
+}
+
+/** The result, unless it repeats the argument. An empty read is shown as `nil`, because it may be the error. */
+function resultOf({ invoke, completion }: Call): Child {
+  if (completion?.type !== 'ok') return code(completion?.error);
+  if (completion.value === null) return invoke.value === null ? markup`<code>nil</code>` : '';
+  if (JSON.stringify(completion.value) === JSON.stringify(invoke.value)) return '';
+  return markup`${code(completion.value)}${repeated(completion.value)}`;
+}
+
+/** Names values that a list has twice: if each value is written once, they are the error, and hard to see. */
+function repeated(value: Json): Child {
+  if (!Array.isArray(value)) return undefined;
+  const items = (value as readonly Json[]).filter(
+    (item) => typeof item === 'number' || typeof item === 'string',
+  );
+  const again = [...Map.groupBy(items, (item) => item)].flatMap(([item, { length }]) =>
+    length > 1 ? [item] : [],
+  );
+  if (again.length === 0) return undefined;
+  const more = again.length > REPEATED_MAX ? ', …' : '';
+  return markup` <span class="hint">more than once: ${again.slice(0, REPEATED_MAX).join(', ')}${more}</span>`;
+}
+
+function operationRow(call: Call, isCulprit: boolean): Markup {
+  const { invoke, completion } = call;
+  return markup`<tr class="${isCulprit ? 'culprit' : ''}">
+    <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${code(invoke.key)}</td>
+    <td class="wide">${completion?.type ?? 'info'} ${resultOf(call)}</td>
+    <td>${invoke.process}</td><td>${nodeOf(call)}</td>
+    ${numberCells(seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time))}</tr>`;
+}
+
+function code(value: Json | undefined): Child {
+  if (value === undefined || value === null) return '';
+  const text = JSON.stringify(value);
+  const isLong = text.length > 3 * VALUE_ENDS;
+  return markup`<code>${isLong ? `${text.slice(0, VALUE_ENDS)} … ${text.slice(-VALUE_ENDS)}` : text}</code>`;
+}

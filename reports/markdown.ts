@@ -1,0 +1,97 @@
+/**
+ * summary.md: the first screen of the page as Markdown, for the page of a CI job. Text from a target is escaped, so it
+ * can make no link, image or heading there.
+ */
+import { callWords, nodeOf, show } from '../harness/history/words.ts';
+import type { Reporter, RunRecord } from '../harness/run/reporter.ts';
+import {
+  brokenWords,
+  problemGroups,
+  reasonsToBelieve,
+  repeatOf,
+  sentenceOf,
+  storyOf,
+  type Story,
+} from './story.ts';
+import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
+
+const ROWS_MAX = 8;
+/** CI servers refuse a summary of more than a megabyte. */
+const TEXT_MAX = 1000;
+
+export const markdown: Reporter = { name: 'markdown', file: 'summary.md', render };
+
+function render(record: RunRecord): string {
+  const { plan, results } = record;
+  const story = storyOf(record);
+  const { command, caveats } = repeatOf(record);
+  const claims = claimsInOrder(results).map((claim) => {
+    const { word, note } = claimWords(claim);
+    return [word, claim.property, note];
+  });
+  const others =
+    story === undefined
+      ? []
+      : problemGroups(results)
+          .filter(({ decides }) => decides)
+          .slice(1);
+  const blocks = [
+    `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
+    escaped(results.valid === false && story !== undefined ? brokenWords(results) : results.summary),
+    ...(story === undefined ? [] : storyBlocks(story)),
+    paragraph(
+      'Other problems',
+      others.slice(0, ROWS_MAX).map(({ problems }) => sentenceOf(problems[0])),
+    ),
+    paragraph(
+      'Evidence',
+      reasonsToBelieve(record, story).map(({ words }) => words),
+    ),
+    table(['Verdict', 'Claim', 'Note'], claims),
+    paragraph('Repeat it', [`${setupWords(plan)}.`, ...caveats]),
+    codeBlock(command),
+  ];
+  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
+}
+
+function storyBlocks({ sentence, mismatch, problem, scene, cause, also }: Story): string[] {
+  const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
+    const { invoke, completion } = call;
+    const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
+    const key = invoke.key === undefined ? '' : show(invoke.key);
+    return [`${call === scene.culprit ? '✗ ' : ''}${callWords(call)}`, key, nodeOf(call) ?? '', ...times];
+  });
+  return [
+    `**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,
+    table(['Operation', 'Key', 'Node', 'Began', 'Ended'], rows),
+    paragraph('Cause', cause),
+    also === undefined ? '' : `${also}.`,
+  ];
+}
+
+function paragraph(label: string, sentences: readonly string[]): string {
+  return sentences.length === 0 ? '' : `**${label}:** ${sentences.map(escaped).join(' ')}`;
+}
+
+function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
+  if (rows.length === 0) return '';
+  const line = (cells: readonly string[]): string => `| ${cells.map(escaped).join(' | ')} |`;
+  return [line(columns), `|${'---|'.repeat(columns.length)}`, ...rows.map(line)].join('\n');
+}
+
+/** The text on one line, with no character left that Markdown gives a meaning. */
+export function escaped(text: string): string {
+  return (
+    cut(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim(), TEXT_MAX)
+      .replaceAll(/[\\`*_[\]<>|~&#$]|^[-+=]|(?<=^\d+)[.)](?= )/g, '\\$&')
+      // Addresses and mentions become links even when they are escaped. A word joiner keeps them text.
+      .replaceAll(/@|:(?=\/\/)|www(?=\.)/gi, '$&\u2060')
+  );
+}
+
+/** Its fence is longer than any run of backticks in the text. */
+export function codeBlock(text: string): string {
+  const longest = [...text.matchAll(/`+/g)].reduce((most, [run]) => Math.max(most, run.length), 2);
+  const fence = '`'.repeat(longest + 1);
+  return `${fence}\n${text}\n${fence}`;
+}

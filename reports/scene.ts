@@ -1,0 +1,119 @@
+/**
+ * The scene of a problem: its calls, nodes, time and figures. A checker need not name them all, and stored runs may
+ * name only operations. So each part has a default, and every problem gets a picture and a cause.
+ */
+import type { Problem } from '../harness/history/checker.ts';
+import { callMark, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
+import { isClient, type Call, type History } from '../harness/history/operation.ts';
+import { nodeOf } from '../harness/history/words.ts';
+import { canonical, type Json } from '../harness/json.ts';
+import type { RunRecord } from '../harness/run/reporter.ts';
+import { NANOS_PER_MS } from '../harness/time.ts';
+
+/** Nanoseconds since the start of the test. */
+export type Period = readonly [from: number, to: number];
+
+export interface Scene {
+  /** In order of invocation. */
+  readonly calls: readonly Call[];
+  readonly culprit: Call | undefined;
+  readonly key: Json | undefined;
+  readonly nodes: readonly string[];
+  readonly period: Period | undefined;
+  readonly figures: readonly Figure[];
+}
+
+type Run = Pick<RunRecord, 'plan' | 'results' | 'history'>;
+
+const DRAWN_MAX = 5;
+
+export function sceneOf(problem: Problem, run: Run): Scene {
+  const { operations = [], culprit: index, window = [] } = problem;
+  const calls = callsAt(index === undefined ? operations : [...operations, index], run.history);
+  const culprit = calls.find(
+    ({ invoke, completion }) =>
+      index !== undefined && (invoke.index === index || completion?.index === index),
+  );
+  const figures = problem.figures ?? drawn(calls, culprit);
+  const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
+  const times = moments.map((moment) => timeOf(moment, run));
+  const keys = new Set(calls.map(({ invoke }) => canonical(invoke.key ?? null)));
+  const answering = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(
+    (call) => nodeOf(call) ?? [],
+  );
+  return {
+    calls,
+    culprit,
+    key: problem.key ?? (keys.size === 1 ? calls[0].invoke.key : undefined),
+    nodes: problem.nodes ?? [...new Set(answering)],
+    period: periodOf(times) ?? periodOf(timesOf(calls)),
+    figures,
+  };
+}
+
+/** Nanoseconds since the start of the test. */
+export function timeOf(moment: Moment, { plan, results }: Pick<Run, 'plan' | 'results'>): number {
+  if (typeof moment === 'number') return moment;
+  return (moment.logged - (results.startedMs ?? Date.parse(plan.started))) * NANOS_PER_MS;
+}
+
+export function momentsIn(figure: Figure): Moment[] {
+  switch (figure.shape) {
+    case 'lanes':
+      return figure.lanes
+        .flatMap(({ marks }) => marks)
+        .flatMap(({ from, to }) => (to === undefined || to === 'open' ? [from] : [from, to]));
+    case 'table':
+      return figure.rows
+        .flat()
+        .flatMap((cell) => (typeof cell === 'object' && 'at' in cell ? [cell.at] : []));
+    case 'ring':
+      return [];
+  }
+}
+
+export function timesOf(calls: readonly Call[]): number[] {
+  return calls.flatMap(({ invoke, completion }) => [invoke.time, completion?.time ?? invoke.time]);
+}
+
+export function periodOf(times: readonly number[]): Period | undefined {
+  if (times.length === 0) return undefined;
+  // No Math.min(...times): a problem may name more operations than a function call can have arguments.
+  return [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
+}
+
+/** The calls to which these entries belong. It looks only around them, because a history may have millions. */
+function callsAt(indices: readonly number[], history: History): Call[] {
+  const calls = new Map<number, Call>();
+  for (const index of indices) {
+    // In a run's history, each entry stands at its index. That need not hold for a part of a history from elsewhere.
+    const place =
+      history.at(index)?.index === index ? index : history.findIndex((entry) => entry.index === index);
+    if (place < 0 || !isClient(history[place])) continue;
+    const call = callAround(place, history);
+    calls.set(call.invoke.index, call);
+  }
+  return [...calls.values()].sort((left, right) => left.invoke.index - right.invoke.index);
+}
+
+function callAround(place: number, history: History): Call {
+  const entry = history[place];
+  const step = entry.type === 'invoke' ? 1 : -1;
+  for (let at = place + step; at >= 0 && at < history.length; at += step) {
+    const other = history[at];
+    if (other.process !== entry.process) continue;
+    return step > 0 ? { invoke: entry, completion: other } : { invoke: other, completion: entry };
+  }
+  return { invoke: entry, completion: undefined };
+}
+
+/** The culprit and the last calls: they contradict the earlier ones. */
+function drawn(calls: readonly Call[], culprit: Call | undefined): Figure[] {
+  if (calls.length === 0) return [];
+  const others = calls.filter((call) => call !== culprit);
+  const few = (culprit === undefined ? others : [...others, culprit]).slice(-DRAWN_MAX);
+  const title =
+    few.length < calls.length ? `${few.length} of the ${calls.length} operations` : 'The operations';
+  const lanes = processLanes(few, (call) => callMark(call, call === culprit));
+  return [{ shape: 'lanes', title: `${title} that show it`, lanes }];
+}

@@ -1,0 +1,185 @@
+/**
+ * The story of a run that did not pass: one sentence, the cause, where else it was seen, why to believe it, and how to
+ * repeat it. The page, the terminal and the Markdown summary all tell it from here, so they say the same.
+ */
+import type { Problem, Validity } from '../harness/history/checker.ts';
+import { listWords } from '../harness/history/words.ts';
+import { canonical } from '../harness/json.ts';
+import type { RunRecord } from '../harness/run/reporter.ts';
+import type { FaultRecord, RunResults } from '../harness/run/results.ts';
+import { causeWords, shrunkWords, suspectsOf } from './cause.ts';
+import { sceneOf, type Scene } from './scene.ts';
+import { isDecisive, plural, problemsOf } from './words.ts';
+
+/** Equal problems of one check. The first stands for all. */
+export interface ProblemGroup {
+  /** Name of a checker, or `harness`. */
+  readonly foundBy: string;
+  readonly kind: string;
+  readonly valid: Validity;
+  /** Whether these problems count for the run's verdict. */
+  readonly decides: boolean;
+  readonly problems: readonly Problem[];
+}
+
+export interface Story {
+  readonly group: ProblemGroup;
+  readonly problem: Problem;
+  readonly scene: Scene;
+  readonly sentence: string;
+  /** `Expected 5, got nothing.` */
+  readonly mismatch: string | undefined;
+  readonly suspects: readonly FaultRecord[];
+  readonly cause: readonly string[];
+  /** `Also seen on 4 other keys`. */
+  readonly also: string | undefined;
+}
+
+/** A reason to believe the verdict. `holds` is false for a reason to doubt it, and unknown for a missing one. */
+export interface Reason {
+  readonly holds: Validity;
+  readonly words: string;
+}
+
+/** In the order of `problemsOf`, so the first group is the reason for the verdict. */
+export function problemGroups(results: RunResults): ProblemGroup[] {
+  const groups = Map.groupBy(problemsOf(results), ({ foundBy, problem }) => `${foundBy}\n${kindOf(problem)}`);
+  return [...groups.values()].map((found) => {
+    const [{ foundBy, problem }] = found;
+    const check = results.checks.find(({ checker }) => checker === foundBy);
+    return {
+      foundBy,
+      kind: kindOf(problem),
+      valid: check?.valid ?? 'unknown',
+      decides: check === undefined || (check.valid !== true && isDecisive(check, results)),
+      problems: found.map((one) => one.problem),
+    };
+  });
+}
+
+/** Quoted texts, lists, numbers and the names of nodes. */
+const VALUES = /"(?:[^"\\]|\\.)*"|\[.*\]|\{.*\}|-?\bn?\d+(?:[.,]\d+)*/g;
+
+function kindOf({ kind, title }: Problem): string {
+  return kind ?? title.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');
+}
+
+export function sentenceOf({ sentence, title }: Problem): string {
+  return sentence ?? (/[.!?]$/.test(title) ? title : `${title}.`);
+}
+
+/** The story behind the verdict. Undefined for a pass, and if no problem explains the verdict. */
+export function storyOf(record: RunRecord): Story | undefined {
+  const { results, repro } = record;
+  const group = problemGroups(results).find(({ decides, valid }) => decides && valid === results.valid);
+  if (group === undefined) return undefined;
+  const story = groupStory(group, record);
+  return repro?.shrunk === undefined
+    ? story
+    : { ...story, cause: [...story.cause, shrunkWords(repro.shrunk)] };
+}
+
+export function groupStory(group: ProblemGroup, record: RunRecord): Story {
+  const [problem, ...others] = group.problems;
+  const { mismatch } = problem;
+  const scene = sceneOf(problem, record);
+  const suspects = suspectsOf(scene, record);
+  return {
+    group,
+    problem,
+    scene,
+    sentence: sentenceOf(problem),
+    mismatch: mismatch && `Expected ${mismatch.expected}, got ${mismatch.got}.`,
+    suspects,
+    cause: causeWords(scene, suspects, record),
+    also: others.length === 0 ? undefined : alsoWords(scene, others, record),
+  };
+}
+
+function alsoWords({ key }: Scene, others: readonly Problem[], record: RunRecord): string {
+  const keys = new Set(
+    others.map((other) => canonical(other.key ?? sceneOf(other, record).key ?? key ?? null)),
+  );
+  keys.delete(canonical(key ?? null));
+  // Checkers explain only the first problems of a kind, so there may be more.
+  if (keys.size === 0) return `Also seen at least ${plural(others.length, 'more time')}`;
+  return `Also seen on ${plural(keys.size, 'other key')}`;
+}
+
+/** `Broken claim: linearizable`, or the failed checks if no claim rests on them. */
+export function brokenWords(results: RunResults): string {
+  const failed = failedChecks(results);
+  const claims = failed.flatMap((name) =>
+    results.claims.filter(({ checker, claimed }) => checker === name && claimed === 'yes'),
+  );
+  const [noun, names] =
+    claims.length > 0 ? ['Broken claim', claims.map(({ property }) => property)] : ['Failed check', failed];
+  return `${noun}${names.length === 1 ? '' : 's'}: ${names.join('; ')}`;
+}
+
+function failedChecks(results: RunResults): string[] {
+  const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
+  return failed.map(({ checker }) => checker);
+}
+
+/** What supports the verdict, and what is missing. */
+export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
+  if (story === undefined || results.valid !== false) return [probes(results)];
+  return [probes(results), secondOpinion(story, results), replay(results)];
+}
+
+function probes({ faults }: RunResults): Reason {
+  if (faults.length === 0) return { holds: 'unknown', words: 'No fault was injected.' };
+  const confirmed = faults.filter((fault) => fault.confirmed).length;
+  const masked = faults.filter((fault) => !fault.confirmed && fault.masked === true).length;
+  const rest = masked === 0 ? '' : `; other faults masked ${masked}`;
+  return {
+    holds: confirmed + masked === faults.length,
+    words: `Probes confirmed ${confirmed} of ${plural(faults.length, 'fault')}${rest}.`,
+  };
+}
+
+function secondOpinion({ problem, group }: Story, results: RunResults): Reason {
+  if (problem.secondOpinion !== undefined) {
+    const { algorithm, valid } = problem.secondOpinion;
+    const says = {
+      false: 'agrees',
+      true: 'disagrees, so one of the two has a bug',
+      unknown: 'ran out of steps',
+    };
+    return {
+      holds: valid === 'unknown' ? valid : !valid,
+      words: `A second algorithm (${algorithm}) ${says[`${valid}`]}.`,
+    };
+  }
+  const others = failedChecks(results).filter((name) => name !== group.foundBy);
+  if (others.length === 0) return { holds: 'unknown', words: 'No second algorithm has checked it.' };
+  return {
+    holds: true,
+    words: `The run also fails the ${others.length === 1 ? 'check' : 'checks'} ${listWords(others)}.`,
+  };
+}
+
+function replay({ replays }: RunResults): Reason {
+  if (replays === undefined) return { holds: 'unknown', words: 'The run has not been replayed.' };
+  const { runs, same } = replays;
+  if (runs > 1) return { holds: same > 0, words: `${same} of ${runs} replays gave the same result.` };
+  return { holds: same > 0, words: `A replay gave ${same > 0 ? 'the same' : 'another'} result.` };
+}
+
+/** One command that repeats the run from a checkout, and what may keep it from giving the same result. */
+export function repeatOf({ plan }: RunRecord): {
+  readonly command: string;
+  readonly caveats: readonly string[];
+} {
+  const { checkout, command, runtime } = plan;
+  // The plan may come from a file, and the reader pastes this into a shell.
+  const commit = /^[\da-f]{7,12}/.exec(checkout?.commit ?? '')?.[0];
+  return {
+    command: commit === undefined ? command : `git checkout ${commit} && ${command}`,
+    caveats: [
+      ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
+      ...(runtime === 'sim' ? [] : ['Real nodes behave differently each time, so the result may differ.']),
+    ],
+  };
+}
