@@ -78,9 +78,9 @@ function strikes({ nodes, sides }: FaultRecord, node: string): boolean {
   return sides.some((side) => side.includes(node) && 2 * side.length <= sides.flat().length);
 }
 
-/** The fault as seen from these nodes: `n5 was cut off from the other four`. */
+/** The fault as seen from these nodes: `n5 was cut off from the other four`, or else its description. */
 export function faultClause(fault: FaultRecord, concerned: readonly string[]): string {
-  const { sides, nodes, description, family } = fault;
+  const { sides, nodes, description } = fault;
   const were = (names: readonly string[]): string =>
     `${listWords(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
   if (sides !== undefined && sides.length > 1) {
@@ -93,7 +93,7 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
     return `${were(side)} cut off from ${rest}`;
   }
   const state = stateOf(fault);
-  return state === undefined ? `${capitalized(family)} fault (${description})` : `${were(nodes)} ${state}`;
+  return state === undefined ? description : `${were(nodes)} ${state}`;
 }
 
 /** What the fault did to each of its nodes, such as `killed`. Undefined if its description has another form. */
@@ -107,7 +107,8 @@ function faultSentence(fault: FaultRecord, concerned: readonly string[]): string
   const { start, end, confirmed } = fault;
   const clause = faultClause(fault, concerned).replace(/ killed$/, ' killed and down');
   const when = end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
-  return `${clause} ${when}${confirmed ? '' : ', but no probe confirmed that'}.`;
+  const told = clause === fault.description ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
+  return `${told}${confirmed ? '' : ', but no probe confirmed that'}.`;
 }
 
 function periodWords(period: Period): string {

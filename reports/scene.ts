@@ -4,7 +4,7 @@
  */
 import type { Problem } from '../harness/history/checker.ts';
 import { callMark, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
-import { isClient, type Call, type History } from '../harness/history/operation.ts';
+import { callsAt, type Call } from '../harness/history/operation.ts';
 import { nodeOf } from '../harness/history/words.ts';
 import { canonical, type Json } from '../harness/json.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
@@ -80,31 +80,6 @@ export function periodOf(times: readonly number[]): Period | undefined {
   if (times.length === 0) return undefined;
   // No Math.min(...times): a problem may name more operations than a function call can have arguments.
   return [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
-}
-
-/** The calls to which these entries belong. It looks only around them, because a history may have millions. */
-function callsAt(indices: readonly number[], history: History): Call[] {
-  const calls = new Map<number, Call>();
-  for (const index of indices) {
-    // In a run's history, each entry stands at its index. That need not hold for a part of a history from elsewhere.
-    const place =
-      history.at(index)?.index === index ? index : history.findIndex((entry) => entry.index === index);
-    if (place < 0 || !isClient(history[place])) continue;
-    const call = callAround(place, history);
-    calls.set(call.invoke.index, call);
-  }
-  return [...calls.values()].sort((left, right) => left.invoke.index - right.invoke.index);
-}
-
-function callAround(place: number, history: History): Call {
-  const entry = history[place];
-  const step = entry.type === 'invoke' ? 1 : -1;
-  for (let at = place + step; at >= 0 && at < history.length; at += step) {
-    const other = history[at];
-    if (other.process !== entry.process) continue;
-    return step > 0 ? { invoke: entry, completion: other } : { invoke: other, completion: entry };
-  }
-  return { invoke: entry, completion: undefined };
 }
 
 /** The culprit and the last calls: they contradict the earlier ones. */

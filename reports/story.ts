@@ -3,7 +3,7 @@
  * repeat it. The page, the terminal and the Markdown summary all tell it from here, so they say the same.
  */
 import type { Problem, Validity } from '../harness/history/checker.ts';
-import { listWords } from '../harness/history/words.ts';
+import { listWords, mismatchWords } from '../harness/history/words.ts';
 import { canonical } from '../harness/json.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/run/results.ts';
@@ -81,7 +81,6 @@ export function storyOf(record: RunRecord): Story | undefined {
 
 export function groupStory(group: ProblemGroup, record: RunRecord): Story {
   const [problem, ...others] = group.problems;
-  const { mismatch } = problem;
   const scene = sceneOf(problem, record);
   const suspects = suspectsOf(scene, record);
   return {
@@ -89,7 +88,7 @@ export function groupStory(group: ProblemGroup, record: RunRecord): Story {
     problem,
     scene,
     sentence: sentenceOf(problem),
-    mismatch: mismatch && `Expected ${mismatch.expected}, got ${mismatch.got}.`,
+    mismatch: mismatchWords(problem),
     suspects,
     cause: causeWords(scene, suspects, record),
     also: others.length === 0 ? undefined : alsoWords(scene, others, record),

@@ -1,12 +1,13 @@
 /**
- * What a test shows in the terminal: a status line while it runs, then a summary with the verdict, the reason, and
- * where to look next. The summary is the first and often the only thing that people read, so it fits on one screen (24
- * lines) whatever happened.
+ * What a test shows in the terminal: a status line while it runs, then a summary with the broken claim, the story
+ * that the page tells, and where to look next. The summary is the first and often the only thing that people read, so it
+ * fits on one screen (24 lines) whatever happened.
  */
 import type { Validity } from '../harness/history/checker.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
 import type { RunResults } from '../harness/run/results.ts';
 import { formatDuration } from '../harness/time.ts';
+import { brokenWords, groupStory, problemGroups, storyOf } from './story.ts';
 import {
   claimsInOrder,
   claimWords,
@@ -15,7 +16,6 @@ import {
   formatCount,
   outcomeWords,
   plural,
-  problemsOf,
   setupWords,
   stoppedWords,
   targetWords,
@@ -47,16 +47,19 @@ export interface TerminalOptions {
   readonly directory?: string;
 }
 
-/** Most lines of each part. Together they stay within 24. */
-const LINES_MAX = {
-  summary: 2,
-  claims: 4,
-  operations: 5,
-  beside: 1,
-  faults: 1,
-  explanation: 4,
-  command: 4,
-} as const;
+/** A part of the summary, which can be told in fewer lines. */
+interface Part {
+  readonly label: string;
+  readonly lines: (most: number) => string[];
+  /** Its number of lines with enough room, and on a full screen. */
+  readonly size: readonly [most: number, least: number];
+}
+
+const SCREEN_LINES = 24;
+const CLAIMS_MAX = 4;
+const COMMAND_LINES_MAX = 8;
+/** The order in which parts give up lines on a full screen. */
+const SPARED = ['Operations', 'Claims', 'Faults', 'Problem', 'Run', 'Stopped', 'Note', 'Cause', ''];
 const LABEL_WIDTH = 12;
 /** Columns for a claim's verdict. */
 const CLAIM_WIDTH = 'NOT TESTED '.length;
@@ -74,29 +77,54 @@ export function liveLine(state: LiveState, columns: number): string {
   return cut(line.replaceAll(/\s+/g, ' '), columns);
 }
 
-/** At most 24 lines, unless more than ten claims are broken. Has no line break at its end. */
+/** At most 24 lines, unless the broken claims and the command need more. Has no line break at its end. */
 export function terminalSummary(record: RunRecord, options: TerminalOptions): string {
   const { plan, results } = record;
+  const { stopped, notes = [] } = results;
   const room = roomIn(options);
-  // These lines are rare. When they are there, the counts of operations get fewer lines.
-  const beside = besideLines(results, room);
-  const claims = claimLines(results, room, options.colour);
-  // Broken claims that need more lines take them from the operations first, then from the explanation.
-  const over = Math.max(0, claims.length - LINES_MAX.claims);
-  const operations = Math.max(1, LINES_MAX.operations - beside.length - over);
-  const stillOver = over - (LINES_MAX.operations - beside.length - operations);
-  const explanation = Math.max(1, LINES_MAX.explanation - stillOver);
-  return [
-    ...headLines(results.valid, wrap(`${targetWords(plan)}: ${setupWords(plan)}`, room, 2), options.colour),
-    ...labelled('', wrap(results.summary, room, LINES_MAX.summary)),
-    ...labelled('Claims', claims),
-    ...labelled('Operations', operationLines(results, room, operations)),
-    ...beside,
-    ...labelled('Faults', wrap(faultWords(results), room, LINES_MAX.faults)),
-    ...labelled('Problem', problemLines(results, room, explanation)),
+  const text = (label: string, words: string, ...size: Part['size']): Part => ({
+    label,
+    lines: (most) => wrap(words, room, most),
+    size,
+  });
+  const story = storyOf(record);
+  const failure = results.valid === false ? story : undefined;
+  const run = `${targetWords(plan)}: ${setupWords(plan)}`;
+  const head = headLines(
+    results.valid,
+    wrap(failure === undefined ? run : brokenWords(results), room, 2),
+    options.colour,
+  );
+  const parts: Part[] = [
+    text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
+    text('Cause', failure?.cause.join(' ') ?? '', 6, 1),
+    { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [5, 2] },
+    text('Run', failure === undefined ? '' : run, 2, 1),
+    {
+      label: 'Claims',
+      lines: (most) => claimLines(results, room, most, options.colour),
+      size: [CLAIMS_MAX, 2],
+    },
+    { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
+    text('Stopped', stopped === undefined ? '' : stoppedWords(stopped), 2, 1),
+    text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
+    text('Faults', faultWords(results), 2, 1),
+  ];
+  const foot = [
     ...labelled('Report', options.directory === undefined ? [] : [`${options.directory}/report.html`]),
     ...labelled('Repeat', wrapCommand(plan.command, room)),
-  ].join('\n');
+  ];
+  return [...head, ...fitted(parts, SCREEN_LINES - head.length - foot.length), ...foot].join('\n');
+}
+
+function fitted(parts: readonly Part[], linesMax: number): string[] {
+  const told = parts.map(({ lines, size: [most] }) => lines(most));
+  for (const place of SPARED.map((name) => parts.findIndex(({ label }) => label === name))) {
+    const over = told.flat().length - linesMax;
+    const { lines, size } = parts[place];
+    if (over > 0) told[place] = lines(Math.max(size[1], told[place].length - over));
+  }
+  return parts.flatMap(({ label }, place) => labelled(label, told[place]));
 }
 
 /** Columns for text beside the labels. */
@@ -124,25 +152,17 @@ export function labelled(label: string, lines: readonly string[]): string[] {
 }
 
 /** One line for every broken claim, even if other parts must shrink; other claims as far as there is room. */
-function claimLines(results: RunResults, room: number, colour: boolean): string[] {
+function claimLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
   const claims = claimsInOrder(results);
   const broken = claims.filter((claim) => claimWords(claim).decides && claim.valid === false).length;
   const lines = claims.map((claim) => {
     const { word, note } = claimWords(claim);
     const text = note === '' ? claim.property : `${claim.property} (${note})`;
     const gap = ' '.repeat(CLAIM_WIDTH - word.length);
-    return `${paint(word, claim.valid, colour)}${gap}${cut(text, room - CLAIM_WIDTH)}`;
+    return `${paint(word, claim.valid, colour)}${gap}${cut(printable(text), room - CLAIM_WIDTH)}`;
   });
   if (lines.length === 0) return ['none tested'];
-  return capped(lines, Math.max(LINES_MAX.claims, broken + (lines.length > broken ? 1 : 0)));
-}
-
-function besideLines({ stopped, notes = [] }: RunResults, room: number): string[] {
-  const more = notes.length > 1 ? ` (1 of ${notes.length})` : '';
-  return [
-    ...labelled('Stopped', stopped === undefined ? [] : wrap(stoppedWords(stopped), room, LINES_MAX.beside)),
-    ...labelled('Note', wrap(`${notes.at(0) ?? ''}${more}`, room, LINES_MAX.beside)),
-  ];
+  return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
 }
 
 function operationLines(results: RunResults, room: number, linesMax: number): string[] {
@@ -153,11 +173,11 @@ function operationLines(results: RunResults, room: number, linesMax: number): st
   const name = Math.max(0, ...functions.map(([f]) => f.length));
   const rows = functions.map(([f, counts]) => {
     const cells = outcomeWords(counts).map((cell) => cell.padStart(12));
-    return cut(`${f.padEnd(name)} ${cells.join('')}`, room);
+    return cut(`${printable(f).padEnd(name)} ${cells.join('')}`, room);
   });
   const duration = formatDuration(results.durationNs / 1e6);
   const total = `${formatCount(totals.all)} in ${duration}${pace}: ${outcomeWords(totals).join(', ')}`;
-  return capped([cut(total, room), ...(rows.length > 1 ? rows : [])], linesMax);
+  return capped([cut(total, room), ...(rows.length > 1 && linesMax > 2 ? rows : [])], linesMax);
 }
 
 function faultWords(results: RunResults): string {
@@ -171,15 +191,17 @@ function faultWords(results: RunResults): string {
     .join('; ');
 }
 
-function problemLines(results: RunResults, room: number, linesMax: number): string[] {
-  const problems = problemsOf(results);
-  const first = problems.at(0);
-  if (first === undefined) return [];
-  const more = problems.length > 1 ? ` (1 of ${problems.length})` : '';
-  return [
-    ...wrap(`${first.problem.title}${more}, found by ${first.foundBy}`, room, 1),
-    ...wrap(first.problem.explanation, room, linesMax),
-  ];
+/** The first problem, even if it does not count for the verdict. */
+function problemLines(record: RunRecord, room: number, linesMax: number): string[] {
+  const group = problemGroups(record.results).at(0);
+  if (group === undefined) return [];
+  const { problem, also } = groupStory(group, record);
+  const head = wrap(
+    `${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
+    room,
+    linesMax > 2 ? 2 : 1,
+  );
+  return [...head, ...wrap(problem.explanation, room, linesMax - head.length)];
 }
 
 /** Breaks a command only before its options, and with a backslash, so that it can still be pasted into a shell. */
@@ -192,14 +214,16 @@ export function wrapCommand(command: string, room: number): string[] {
     else lines.push(part);
   }
   // A command that needs too many lines stays on one: a long line is better than half a command.
-  if (lines.length > LINES_MAX.command) return [command];
+  if (lines.length > COMMAND_LINES_MAX) return [command];
   return lines.map((line, place) => (place === lines.length - 1 ? line : `${line} \\`));
 }
 
 /** Breaks a text into lines. An ellipsis marks text that is left out. */
 export function wrap(text: string, room: number, linesMax: number): string[] {
   const lines: string[] = [];
-  for (const word of text.split(/\s+/).filter((piece) => piece !== '')) {
+  for (const word of printable(text)
+    .split(/\s+/)
+    .filter((piece) => piece !== '')) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= room)
       lines[lines.length - 1] = `${last} ${word}`;
@@ -209,6 +233,26 @@ export function wrap(text: string, room: number, linesMax: number): string[] {
   const kept = lines.slice(0, linesMax);
   kept[linesMax - 1] = cut(`${kept[linesMax - 1]} …`, room);
   return kept;
+}
+
+/** Text from a target must not steer the terminal. */
+function printable(text: string): string {
+  return text.replaceAll(/\p{Cc}/gu, ' ');
+}
+
+/** Breaks the long lines of a text between words, and leaves nothing out. The pieces keep the line's indentation. */
+export function fold(text: string, width: number): string {
+  const pieces = (line: string): string[] => {
+    const indent = ' '.repeat(line.length - line.trimStart().length);
+    const room = Math.max(20, width - indent.length);
+    const found = line.match(new RegExp(`\\S.{0,${room - 1}}(?= |$)|\\S+`, 'g')) ?? [];
+    return found.map((piece) => indent + piece.trimEnd());
+  };
+  return text
+    .split('\n')
+    .map(printable)
+    .flatMap((line) => (line.length <= width ? [line] : pieces(line)))
+    .join('\n');
 }
 
 function capped(lines: readonly string[], linesMax: number): string[] {

@@ -8,6 +8,7 @@
  */
 import type { Calls } from './calls.ts';
 import type { Decider } from './decide.ts';
+import { diagnose, type Diagnosis } from './diagnose.ts';
 import { type FailingPrefix, prefixUpTo, shortestFailingPrefix } from './failing-prefix.ts';
 import { afterOrder, longestOrder, type LongestOrder } from './longest-order.ts';
 import { type Core, Minimizer } from './minimize.ts';
@@ -21,6 +22,7 @@ export interface Explanation extends Core, LongestOrder {
   /** If invalid: the call whose return ends the failing prefix, and whether no shorter prefix fails. */
   readonly failedAt: number | undefined;
   readonly failedAtIsExact: boolean;
+  readonly diagnosis?: Diagnosis;
 }
 
 export const NOTHING_EXPLAINED: Explanation = {
@@ -62,11 +64,22 @@ export class Explainer {
     const prefix = shortestFailingPrefix(this.#calls, whole, (calls) => prefixes.decide(calls));
     const selections = this.#trials(this.#prefixUpTo(prefix.last), prefixes.stepsLeft + CORE_SHARE * steps);
     const core = this.#coreOf(prefix, selections);
+    const longest = longestOrder(this.#calls, this.#decider, prefix, {
+      ...this.#limits,
+      steps: ORDER_SHARE * steps,
+    });
+    const { returned } = this.#calls.columns;
+    // If the prefix is not the shortest, the core may end before it.
+    const culprit =
+      core.core
+        .filter((call) => !this.#calls.hasCrashed(call))
+        .sort((a, b) => returned[a] - returned[b])
+        .at(-1) ?? prefix.last;
+    // An order that the steps cut short tells us nothing about the state that the culprit met.
+    const order = longest.stuck.some(({ call }) => call === culprit) ? longest.order : undefined;
     return {
-      ...longestOrder(this.#calls, this.#decider, prefix, {
-        ...this.#limits,
-        steps: ORDER_SHARE * steps,
-      }),
+      ...longest,
+      diagnosis: diagnose(this.#calls, this.#decider.machine, { culprit, core: core.core, order }),
       ...core,
       failedAt: prefix.last,
       failedAtIsExact: prefix.isExact,

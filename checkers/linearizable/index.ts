@@ -4,7 +4,8 @@
  *
  * A history passes through these files: record.ts and calls.ts turn it into calls, split.ts splits it into
  * independent parts, parts.ts and decide.ts decide each part by one of several algorithms (search.ts), explain.ts
- * explains a failure, and result.ts turns the outcome into evidence for people.
+ * explains a failure, diagnose.ts puts it in a sentence, and result.ts turns the outcome into evidence for people.
+ * illustrate.ts adds what a run's report draws.
  *
  * With `auto`, a history is checked key by key if the model is a product of its keys (`Model.perKey`), even with
  * `split: false`. By locality (Herlihy and Wing, theorem 1) the verdict is the same. The price: the witness has no
@@ -12,16 +13,17 @@
  */
 import { availableParallelism } from 'node:os';
 import type { Json, JsonObject } from '../../harness/json.ts';
-import { worst, type Checker, type Validity } from '../../harness/history/checker.ts';
-import type { Operation } from '../../harness/history/operation.ts';
+import { worst, type Checker, type Validity, type Verdict } from '../../harness/history/checker.ts';
+import type { History, Operation } from '../../harness/history/operation.ts';
 import { guarded, ModelError } from '../models/guard.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
+import { pictureOf, proofOf } from './illustrate.ts';
 import { OnlineLinearizability } from './online.ts';
 import { searchParts, type Progress } from './parts.ts';
 import type { Calls } from './calls.ts';
 import { recordBatches, recordCalls } from './record.ts';
-import { keyResult, problemsOf, summaryOf, type LinearizableResult } from './result.ts';
+import { keyResult, problemOf, problemsOf, summaryOf, type LinearizableResult } from './result.ts';
 import type { Algorithm, Reduction } from './search.ts';
 import { requireKnown, splitCalls, withoutSilent, type Part } from './split.ts';
 
@@ -32,7 +34,7 @@ export type {
   OperationEvidence,
   StuckEvidence,
 } from './result.ts';
-export { problemOf, summaryOf } from './result.ts';
+export { problemOf, summaryOf, wrongKeys } from './result.ts';
 export type { Progress } from './parts.ts';
 export { algorithms } from './search.ts';
 export type { Algorithm, Reduction } from './search.ts';
@@ -105,12 +107,20 @@ export async function checkLinearizable(
   history: HistorySource,
   options: CheckOptions,
 ): Promise<LinearizableResult> {
+  return (await checkParts(history, await loadModel(options.model), options)).result;
+}
+
+/** The result, and the calls of each of its keys. */
+async function checkParts(
+  history: HistorySource,
+  loaded: LoadedModel,
+  options: CheckOptions,
+): Promise<{ readonly result: LinearizableResult; readonly parts: readonly Part[] }> {
   const begun = performance.now();
-  const loaded = await loadModel(options.model);
   const found = { model: loaded.model.name, algorithm: options.algorithm ?? DEFAULT_ALGORITHM };
   try {
-    const searched = await searchHistory(history, loaded, options);
-    return { ...found, ...searched, tookMs: performance.now() - begun };
+    const { parts, ...searched } = await searchHistory(history, loaded, options);
+    return { result: { ...found, ...searched, tookMs: performance.now() - begun }, parts };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;
     const nothing = {
@@ -120,7 +130,7 @@ export async function checkLinearizable(
       configurations: 0,
       keys: [],
     } as const;
-    return { ...found, ...nothing, tookMs: performance.now() - begun };
+    return { result: { ...found, ...nothing, tookMs: performance.now() - begun }, parts: [] };
   }
 }
 
@@ -128,7 +138,7 @@ async function searchHistory(
   history: HistorySource,
   loaded: LoadedModel,
   options: CheckOptions,
-): Promise<Omit<LinearizableResult, 'model' | 'algorithm' | 'tookMs'>> {
+): Promise<Omit<LinearizableResult, 'model' | 'algorithm' | 'tookMs'> & { readonly parts: readonly Part[] }> {
   const { init, algorithm = DEFAULT_ALGORITHM, memoryBytes = DEFAULT_MEMORY_BYTES } = options;
   const {
     timeoutMs = DEFAULT_TIMEOUT_MS,
@@ -151,6 +161,7 @@ async function searchHistory(
     operations: parts.reduce((sum, { calls }) => sum + calls.length, 0),
     configurations: keys.reduce((sum, key) => sum + key.configurations, 0),
     keys,
+    parts,
   };
 }
 
@@ -171,24 +182,32 @@ function partsOf(recorded: Calls, model: Model, options: CheckOptions): Part[] {
 export function linearizable(model: ModelSource, options: LinearizableOptions = {}): Checker {
   return {
     name: 'linearizable',
-    async check(history, { timeoutMs }) {
-      const result = await checkLinearizable(history, {
-        ...options,
-        model,
-        timeoutMs,
-      });
-      return {
-        valid: result.valid,
-        summary: summaryOf(result),
-        problems: problemsOf(result),
-        details: detailsOf(result),
-      };
-    },
+    check: (history, { timeoutMs }) => verdictOn(history, { ...options, model, timeoutMs }),
     async online() {
       const { init, split = true } = options;
       return new OnlineLinearizability({ model: (await loadModel(model)).model, init, split });
     },
   };
+}
+
+async function verdictOn(history: History, options: CheckOptions): Promise<Verdict> {
+  const { init, memoryBytes = DEFAULT_MEMORY_BYTES, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const deadline = performance.now() + timeoutMs;
+  const limits = { memoryBytes, remainingMs: () => deadline - performance.now() };
+  const loaded = await loadModel(options.model);
+  const { result, parts } = await checkParts(history, loaded, options);
+  // Reports group equal problems, and show the proof of the first only.
+  const kinds = new Set<string>();
+  const problems = problemsOf(result, (key) => {
+    const problem = { ...problemOf(key), ...pictureOf(key, history) };
+    if (problem.kind === undefined || kinds.has(problem.kind)) return problem;
+    kinds.add(problem.kind);
+    return {
+      ...problem,
+      ...proofOf(key, parts[result.keys.indexOf(key)], { model: loaded.model, init }, limits),
+    };
+  });
+  return { valid: result.valid, summary: summaryOf(result), problems, details: detailsOf(result) };
 }
 
 /** The result for programs: the number of keys by verdict, and the keys that are not valid. */

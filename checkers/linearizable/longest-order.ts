@@ -118,6 +118,18 @@ export function afterOrder(calls: Calls, machine: StateMachine, found: readonly 
   return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why })) };
 }
 
+/** The initial state, and the state after each call. Empty if the calls cannot have had their answers in this order. */
+export function statesAlong(calls: Calls, machine: StateMachine, order: readonly number[]): number[] {
+  const classes = machine.classesOf(calls);
+  const states = [machine.initial];
+  for (const call of order) {
+    const next = machine.step(states[states.length - 1], classes[call]);
+    if (next === ILLEGAL) return [];
+    states.push(next);
+  }
+  return states;
+}
+
 /** ILLEGAL if the calls cannot have had their answers in this order, or if the steps do not suffice to find out. */
 function stateAfter(calls: Calls, machine: StateMachine, order: readonly number[], steps = Infinity): number {
   const classes = machine.classesOf(calls);

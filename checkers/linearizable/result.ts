@@ -5,9 +5,10 @@
 import type { Json } from '../../harness/json.ts';
 import type { Problem, Validity } from '../../harness/history/checker.ts';
 import { guarded } from '../models/guard.ts';
-import { show } from '../../harness/history/words.ts';
+import { capitalized, show } from '../../harness/history/words.ts';
 import { describeOperation, type Model } from '../models/model.ts';
 import type { Calls } from './calls.ts';
+import type { Diagnosis } from './diagnose.ts';
 import type { PartOutcome } from './part-search.ts';
 import type { Algorithm } from './search.ts';
 import type { Part } from './split.ts';
@@ -77,6 +78,8 @@ export interface KeyResult {
   readonly coreNote?: string;
   /** Why the core is impossible, as a sentence without its full stop. Null if no reason is known. */
   readonly reason: string | null;
+  /** If invalid and explained: what is wrong, in plain words. */
+  readonly diagnosis?: Diagnosis;
   /** The interval in which it goes wrong, in nanoseconds since the start of the test. Null if nothing does. */
   readonly window: readonly [number, number] | null;
   /** Number of configurations tried. A configuration is a set of operations that took effect, and a state. */
@@ -145,6 +148,7 @@ export function keyResult(model: Model, { key = null, calls }: Part, outcome: Pa
     coreIsMinimal: outcome.coreIsMinimal,
     ...(core.length === 0 || outcome.coreIsMinimal ? {} : { coreNote: NOT_PROVED }),
     reason: reason === '' ? null : reason,
+    ...(outcome.diagnosis === undefined ? {} : { diagnosis: outcome.diagnosis }),
     window: windowOf(calls, stuck.length > 0 ? stuck.map(({ call }) => call) : core),
     configurations: outcome.configurations,
   };
@@ -177,12 +181,20 @@ export function summaryOf({ valid, model, operations, keys, why }: LinearizableR
  * The problems of a result: the invalid keys or, if there are none, the undecided keys. Keys whose failure shows in
  * the fewest operations come first, because they are understood soonest.
  */
-export function problemsOf(result: LinearizableResult): Problem[] {
+export function problemsOf(
+  result: LinearizableResult,
+  explain: (key: KeyResult) => Problem = problemOf,
+): Problem[] {
   if (result.why !== null) return [{ title: 'The model is at fault', explanation: `${result.why}.` }];
+  return wrongKeys(result).map((key) => explain(key));
+}
+
+/** The keys that have problems, in the order of these. */
+export function wrongKeys(result: LinearizableResult): KeyResult[] {
   const concerned = result.keys.filter((key) => key.valid === result.valid && key.valid !== true);
   const bluntness = ({ core }: KeyResult): number =>
     core.length === 0 ? Number.MAX_SAFE_INTEGER : core.length;
-  return concerned.sort((left, right) => bluntness(left) - bluntness(right)).map(problemOf);
+  return concerned.sort((left, right) => bluntness(left) - bluntness(right));
 }
 
 /** Explains why a key is invalid or undecided. */
@@ -192,7 +204,7 @@ export function problemOf(key: KeyResult): Problem {
 
 function invalid(key: KeyResult): Problem {
   // The sharpest evidence comes first, because the rest is cut off where there is little room.
-  const evidence = [...impossible(key), ...upTo(key), ...furthest(key)];
+  const evidence = [...forbidden(key), ...impossible(key), ...upTo(key), ...furthest(key)];
   const explanation = [
     ...(evidence.length > 0 ? evidence : ['No order of the operations explains what they answered.']),
     'A single machine that does one thing at a time could not have answered like that.',
@@ -202,7 +214,25 @@ function invalid(key: KeyResult): Problem {
     explanation: explanation.join(' '),
     operations: indicesOf([...key.core, ...key.last, ...key.stuck]),
     ...(key.window === null ? {} : { window: key.window }),
+    ...(key.key === null ? {} : { key: key.key }),
+    ...(key.diagnosis === undefined ? {} : diagnosed(key.diagnosis, key.core)),
   };
+}
+
+function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Problem> {
+  const { kind, culprit, subject, predicate, mismatch, shown } = diagnosis;
+  return {
+    kind,
+    sentence: `${capitalized(subject)} by process ${culprit.process} ${predicate}.`,
+    culprit: culprit.invoked,
+    operations: indicesOf([...core, ...shown]),
+    ...(mismatch === undefined ? {} : { mismatch }),
+  };
+}
+
+/** The step that cannot follow the longest order. */
+function forbidden({ stuck }: KeyResult): string[] {
+  return stuck.slice(0, 1).map((odd) => `${capitalized(inWords(odd))} is ${odd.why}.`);
 }
 
 /** The few operations that are impossible by themselves. */
@@ -228,12 +258,12 @@ function upTo({ prefix }: KeyResult): string[] {
 /** The end of the longest order, and the operations that cannot follow it. */
 function furthest(key: KeyResult): string[] {
   if (key.stuck.length === 0) return [];
-  const [odd, ...beside] = key.stuck;
-  const found = `In the longest order that was found, ${inWords(odd)} has no place.`;
-  return [found, longest(key, 'That order'), others(beside)];
+  return [longest(key, 'The longest order'), others(key.stuck.slice(1))];
 }
 
-function indicesOf(operations: readonly OperationEvidence[]): readonly number[] {
+function indicesOf(
+  operations: readonly Pick<OperationEvidence, 'invoked' | 'returned'>[],
+): readonly number[] {
   const indices = operations.flatMap(({ invoked, returned }) => [invoked, returned ?? invoked]);
   return [...new Set(indices)].sort((a, b) => a - b);
 }
@@ -241,7 +271,7 @@ function indicesOf(operations: readonly OperationEvidence[]): readonly number[] 
 function undecided(key: KeyResult): Problem {
   const tried = `${count(key.configurations, 'configuration')} tried`;
   const why = key.why ?? NO_REASON;
-  const reason = `${why.charAt(0).toUpperCase()}${why.slice(1)}`;
+  const reason = capitalized(why);
   const title = `${nameOf(key)} could not be decided`;
   // No search gave up here: either the model made a mistake or no monitor applies.
   if (key.configurations === 0) return { title, explanation: `${reason}.` };
@@ -258,10 +288,10 @@ function longest({ explained, completed, last, state }: KeyResult, order: string
 
 /** The operations that could have come next instead, but cannot. */
 function others(beside: readonly OperationEvidence[]): string {
-  if (beside.length === 0) return 'Nothing else could come before it.';
+  if (beside.length === 0) return 'No other operation could come next.';
   const more = beside.length - OTHERS_SHOWN;
   const named = beside.slice(0, OTHERS_SHOWN).map(inWords).join('; ');
-  return `What ran beside it has no place there either: ${named}${more > 0 ? `; and ${more} more` : ''}.`;
+  return `Other operations cannot come next either: ${named}${more > 0 ? `; and ${more} more` : ''}.`;
 }
 
 /** For example `process 4's read → 5 (index 86–88)`. */

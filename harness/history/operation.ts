@@ -78,6 +78,43 @@ export function pairCalls(history: History): Call[] {
   return calls;
 }
 
+/**
+ * The calls to which the entries with these indices belong, in order of invocation. It looks only around them, because
+ * a history may have millions.
+ */
+export function callsAt(indices: readonly number[], history: History): Call[] {
+  const calls = new Map<number, Call>();
+  for (const index of indices) {
+    const place = placeOf(index, history);
+    if (history.at(place)?.index !== index || !isClient(history[place])) continue;
+    const call = callAround(place, history);
+    calls.set(call.invoke.index, call);
+  }
+  return [...calls.values()].sort((left, right) => left.invoke.index - right.invoke.index);
+}
+
+/** By bisection, because the entries of a partial history do not stand at their indices. */
+function placeOf(index: number, history: History): number {
+  let [low, high] = [0, history.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (history[middle].index < index) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function callAround(place: number, history: History): Call {
+  const entry = history[place];
+  const step = entry.type === 'invoke' ? 1 : -1;
+  for (let at = place + step; at >= 0 && at < history.length; at += step) {
+    const other = history[at];
+    if (other.process !== entry.process) continue;
+    return step > 0 ? { invoke: entry, completion: other } : { invoke: other, completion: entry };
+  }
+  return { invoke: entry, completion: undefined };
+}
+
 /** Numbers of calls by outcome. A call without a completion counts as `info`. */
 export interface OutcomeCounts {
   readonly ok: number;

@@ -17,6 +17,7 @@ const BARS_MAX = 48;
 /** The style sheet has a class for each line of the grid, because the page's policy forbids style attributes. */
 export const GRID_LINES_MAX = 2 * BARS_MAX + 8;
 const LABEL_MAX = 110;
+const FAULT_LABEL_MAX = 50;
 /** The axis gives the lengths of the longest gaps. */
 const GAPS_NAMED = 12;
 const CRASHES_A_LANE = 2;
@@ -75,9 +76,7 @@ function rowsOf(
     name: lane.name,
     bars: [
       ...lane.marks.map((mark) => barOf(mark, record)),
-      ...crashesOf(lane).map((fault) =>
-        faultBar(fault, stateOf(fault) ?? `${fault.family}: ${fault.kind}`, period),
-      ),
+      ...crashesOf(lane).map((fault) => faultBar(fault, stateOf(fault), period)),
     ],
   }));
   const marked = new Set(lanes.flatMap(crashesOf));
@@ -93,7 +92,9 @@ function barOf({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
   return { from: time(from), to: end, label, look: look ?? 'done' };
 }
 
-function faultBar({ start, end = Infinity }: FaultRecord, label: string, [from, to]: Period): Bar {
+function faultBar(fault: FaultRecord, words: string | undefined, [from, to]: Period): Bar {
+  const { start, end = Infinity, family, kind } = fault;
+  const label = words !== undefined && words.length <= FAULT_LABEL_MAX ? words : `${family}: ${kind}`;
   return {
     from: start < from && end > from ? -Infinity : start,
     to: end > to ? Infinity : end,

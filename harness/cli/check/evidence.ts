@@ -14,9 +14,9 @@ import type {
   TwoAtomicityResult,
   ZoneEvidence,
 } from '../../../checkers/index.ts';
-import { problemOf, summaryOf } from '../../../checkers/linearizable/index.ts';
-import { show } from '../../history/words.ts';
-import type { Validity, Verdict } from '../../history/checker.ts';
+import { problemOf, summaryOf, wrongKeys } from '../../../checkers/linearizable/index.ts';
+import { mismatchWords, show } from '../../history/words.ts';
+import type { Problem, Validity, Verdict } from '../../history/checker.ts';
 import { formatDuration, NANOS_PER_MS } from '../../time.ts';
 
 const ROWS_SHOWN = 12;
@@ -39,7 +39,7 @@ export interface Words {
 
 /** The linearizability of a history. `valid` is `unknown` if nothing was there to check, whatever the result says. */
 export function linearizability(valid: Validity, result: LinearizableResult): Words {
-  const wrong = result.keys.filter((key) => key.valid === result.valid && key.valid !== true);
+  const wrong = wrongKeys(result);
   const measured = work(result);
   return {
     summary: valid === result.valid ? summaryOf(result) : 'Not checked.',
@@ -67,8 +67,7 @@ function work({ keys, algorithm, configurations, tookMs }: LinearizableResult): 
 function firstOf(wrong: readonly KeyResult[]): string[] {
   const [first, ...others] = wrong;
   if (wrong.length === 0) return [];
-  const { title, explanation } = problemOf(first);
-  const lines = ['', `${title}. ${explanation}`, ...searched(first)];
+  const lines = [...told(problemOf(first)), ...searched(first)];
   if (others.length === 0) return lines;
   const named = others.slice(0, KEYS_NAMED).map(({ key }) => show(key));
   const more = others.length > named.length ? `, … (${others.length} in all)` : '';
@@ -217,9 +216,16 @@ const PROBLEMS_SHOWN = 5;
 export function problems({ problems: all }: Verdict): readonly string[] {
   const more = all.length - PROBLEMS_SHOWN;
   return [
-    ...all.slice(0, PROBLEMS_SHOWN).flatMap(({ title, explanation }) => ['', `${title}. ${explanation}`]),
+    ...all.slice(0, PROBLEMS_SHOWN).flatMap(told),
     ...(more > 0 ? ['', `… and ${more} more; --json has them.`] : []),
   ];
+}
+
+/** The sentence with which a report begins, and then the explanation. */
+function told(problem: Problem): string[] {
+  const { sentence, title, explanation } = problem;
+  const first = sentence === undefined ? [] : ['', `${sentence} ${mismatchWords(problem) ?? ''}`.trimEnd()];
+  return [...first, '', `${title}. ${explanation}`];
 }
 
 /** A paragraph of operations. Nothing without rows. */
