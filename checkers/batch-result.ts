@@ -7,13 +7,17 @@
  *   if the system has no such job. Each part is `{ partition, file, lines }`. It fails while the job runs.
  */
 import { UsageError } from '../harness/errors.ts';
-import type { Checker, Problem } from '../harness/history/checker.ts';
+import type { CheckContext, Checker, Problem } from '../harness/history/checker.ts';
+import { jobsIn, type Job } from '../harness/history/jobs.ts';
 import { pairCalls, type Call } from '../harness/history/operation.ts';
 import { canonical, equal, type Json, type JsonObject } from '../harness/json.ts';
+import { pictureOf } from './batch-picture.ts';
+import { entriesOf } from './holds.ts';
+import { labelledCalls } from './workloads/blame.ts';
 import { answered, callsOf, type Answered } from './workloads/elements.ts';
 import { finding, undecided, verdictOn } from './workloads/findings.ts';
 
-/** Number of wrong lines that a problem shows. */
+/** Number of wrong lines, or of calls, that a problem shows. */
 const SHOWN = 3;
 
 const TITLES = {
@@ -24,6 +28,16 @@ const TITLES = {
   lost: 'was lost',
   unexpected: 'ran without being accepted',
 } as const;
+
+/** Each completes "Job 7 …". */
+const SENTENCES: Readonly<Record<keyof typeof TITLES, string>> = {
+  'committed twice': 'committed its output more than once',
+  wrong: 'gave another result than a sequential run over the same input',
+  miscounted: 'gave the right output, but other counters than a sequential run over the same input',
+  failed: 'failed, but a sequential run over the same input succeeds',
+  lost: 'was accepted, but the system did not know it later',
+  unexpected: 'has a result, but no submission of it can have succeeded',
+};
 
 /** The reference for the jobs of one name. */
 export interface SequentialJob {
@@ -49,6 +63,9 @@ type Result = Success | { readonly state: 'failed'; readonly error: string } | {
 interface Flaw {
   readonly kind: keyof typeof TITLES;
   readonly explanation: string;
+  readonly mismatch?: Problem['mismatch'];
+  /** The part of the output that was committed twice. */
+  readonly partition?: number;
 }
 
 type Found = Flaw & { readonly value: Json; readonly calls: readonly Call[] };
@@ -56,7 +73,7 @@ type Found = Flaw & { readonly value: Json; readonly calls: readonly Call[] };
 export function batchResult(jobs: Readonly<Record<string, SequentialJob>>): Checker {
   return {
     name: 'batch-result',
-    check(history) {
+    check(history, { logs = {} }: Partial<CheckContext> = {}) {
       const all = [
         ...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values(),
       ];
@@ -73,11 +90,12 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>): Chec
           open,
         });
       }
+      const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
       const findings = Object.keys(TITLES).map((kind) =>
         finding(
           kind,
           found.filter((each) => each.kind === kind),
-          problemOf,
+          (each) => problemOf(each, logged.get(each.value)),
         ),
       );
       return verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open });
@@ -154,7 +172,12 @@ function flawOf(
     if (own.length === 1) continue;
     const files = own.map(({ file }) => file).join(' and ');
     const explanation = `Partition ${partition} of the output has the files ${files}.`;
-    return { kind: 'committed twice', explanation };
+    return {
+      kind: 'committed twice',
+      explanation,
+      partition,
+      mismatch: { expected: `1 file for partition ${partition}`, got: String(own.length) },
+    };
   }
   const difference = differenceOf(
     expected.lines,
@@ -162,11 +185,15 @@ function flawOf(
     job.ordered,
   );
   if (difference !== undefined)
-    return { kind: 'wrong', explanation: `Compared with a sequential ${name}, the output ${difference}.` };
+    return {
+      kind: 'wrong',
+      explanation: `Compared with a sequential ${name}, the output ${difference}.`,
+      mismatch: { expected: `the output of a sequential ${name}`, got: `one that ${difference}` },
+    };
   if (equal(counters, expected.counters)) return undefined;
   const [right, wrong] = [expected.counters, counters].map(canonical);
   const explanation = `A sequential ${name} counts ${right}, but the job counted ${wrong}.`;
-  return { kind: 'miscounted', explanation };
+  return { kind: 'miscounted', explanation, mismatch: { expected: right, got: wrong } };
 }
 
 /** Completes "The output …". */
@@ -193,10 +220,22 @@ function differenceOf(
     : `has ${canonical(got[at])} in line ${at + 1}, where ${canonical(expected[at])} belongs`;
 }
 
-function problemOf({ kind, value, explanation, calls }: Found): Problem {
-  const operations = calls.flatMap(({ invoke, completion }) => [
-    invoke.index,
-    ...(completion ? [completion.index] : []),
-  ]);
-  return { title: `Job ${canonical(value)} ${TITLES[kind]}`, explanation, operations };
+/** `job`: its course, if the logs have it. */
+function problemOf(
+  { kind, value, explanation, calls, mismatch, partition }: Found,
+  job: Job | undefined,
+): Problem {
+  const name = `Job ${canonical(value)}`;
+  const labelled = calls.slice(-SHOWN).map((call) => [call, call.invoke.f] as const);
+  return {
+    title: `${name} ${TITLES[kind]}`,
+    explanation,
+    operations: entriesOf(calls),
+    kind: `job ${TITLES[kind]}`,
+    sentence: `${name} ${SENTENCES[kind]}.`,
+    culprit: calls[calls.length - 1].invoke.index,
+    ...(mismatch && { mismatch }),
+    figures: [labelledCalls(name, ...labelled)],
+    ...(job && pictureOf(job, partition)),
+  };
 }

@@ -8,11 +8,12 @@
  */
 import assert from 'node:assert/strict';
 import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
-import type { History } from '../harness/history/operation.ts';
+import type { Call, History } from '../harness/history/operation.ts';
 import type { Json } from '../harness/json.ts';
 import { show } from '../harness/history/words.ts';
 import { freshness, inUnits, measureStaleness, type KeyStaleness } from './weaker/staleness.ts';
 import { undecided } from './workloads/findings.ts';
+import { blame, callFinder } from './workloads/blame.ts';
 
 const NANOS_PER_MS = 1e6;
 const PROBLEMS_MAX = 20;
@@ -26,15 +27,21 @@ function titleOf(what: string, key: Json): string {
 }
 
 /** The read that was most stale, or the reads of values that were never written. */
-function problemsOf({ key, deltaNs, conflict, garbage }: KeyStaleness): Problem[] {
+function problemsOf(
+  { key, deltaNs, conflict, garbage }: KeyStaleness,
+  maxNs: number,
+  callAt: (invoked: number) => Call,
+): Problem[] {
   const unwritten = garbage.map(({ text, invoked }) => ({
     title: titleOf('Unexpected value', key),
     explanation: `Operation ${invoked} is a ${text}, but no client had begun to write that value.`,
     operations: [invoked],
+    ...blame('unexpected value', callAt(invoked), 'returned a value that no client had begun to write'),
   }));
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
   assert(read !== null && seen !== null, 'only a read is stale, and only a written value replaces another');
+  const age = `${show(newer)} had replaced at least ${inUnits(deltaNs)} earlier`;
   return [
     {
       title: titleOf('Stale read', key),
@@ -42,6 +49,12 @@ function problemsOf({ key, deltaNs, conflict, garbage }: KeyStaleness): Problem[
         `The read at operation ${read.invoked} returned ${show(value)}, though ` +
         `${show(newer)} had replaced it at least ${inUnits(deltaNs)} before the read began.`,
       operations: [seen.invoked, read.invoked],
+      ...blame(
+        'stale read',
+        callAt(read.invoked),
+        `returned ${show(value)}, which ${age}; the limit is ${inUnits(maxNs)}`,
+      ),
+      mismatch: { expected: `${show(newer)} or a newer value`, got: show(value) },
     },
   ];
 }
@@ -53,10 +66,11 @@ function check(history: History, maxNs: number): Verdict {
   const summary = `${result.summary} The limit is ${inUnits(maxNs)}.`;
   if (valid === 'unknown') return undecided('Not every read tells which write it saw', why ?? '');
   const bad = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
+  const callAt = callFinder(history);
   return {
     valid,
     summary,
-    problems: valid ? [] : bad.flatMap(problemsOf).slice(0, PROBLEMS_MAX),
+    problems: valid ? [] : bad.flatMap((key) => problemsOf(key, maxNs, callAt)).slice(0, PROBLEMS_MAX),
     details: { keys: keys.length, deltaNs, stale: bad.length },
   };
 }

@@ -9,10 +9,11 @@
  * reads the vectors with code of its own, so that it does not repeat a mistake of the system.
  */
 import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { TableFigure } from '../harness/history/figure.ts';
 import { isClient, type Call } from '../harness/history/operation.ts';
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../harness/json.ts';
 import { entriesOf } from './holds.ts';
-import { show } from '../harness/history/words.ts';
+import { listWords, show, spanWords } from '../harness/history/words.ts';
 import { count } from './weaker/client-calls.ts';
 import { finding, undecided, verdictOn } from './workloads/findings.ts';
 import { perKey } from './workloads/per-key.ts';
@@ -40,6 +41,10 @@ interface Flaw {
   readonly value: Json;
   readonly title: string;
   readonly text: string;
+  /** Default: the text. */
+  readonly sentence?: string;
+  /** The replicas whose copies show it. */
+  readonly nodes: readonly string[];
   readonly call: Call;
 }
 
@@ -68,10 +73,10 @@ function judge(calls: readonly Call[], lastFault: number): Verdict {
   const verdict = verdictOn(
     count(replicas, 'replica'),
     [
-      finding('different', differenceIn(asked), explain),
-      finding('superseded', siblings.flatMap(supersededIn), explain),
-      finding('repeated', siblings.flatMap(repeatedIn), explain),
-      finding('ambiguous', ambiguousIn(siblings), explain),
+      finding('different', differenceIn(asked), explain('replicas differ')),
+      finding('superseded', siblings.flatMap(supersededIn), explain('replaced version kept')),
+      finding('repeated', siblings.flatMap(repeatedIn), explain('duplicated version')),
+      finding('ambiguous', ambiguousIn(siblings), explain('version with two values')),
     ],
     { replicas },
   );
@@ -94,7 +99,12 @@ function differenceIn(asked: readonly Call[]): Flaw[] {
   const isDue = call.completion?.type === 'ok' || (waitedNs >= LIMIT_NS && shown.length === asked.length);
   if (other === undefined || !isDue) return [];
   const text = `${first[0]} has ${show(first[1])}, and ${other[0]} has ${show(other[1])}.`;
-  return [{ value: call.invoke.key ?? null, title: 'Replicas stay different', text, call }];
+  const { key = null } = call.invoke;
+  const nodes = [first[0], other[0]];
+  const sentence =
+    `${listWords(nodes)} still held different copies${key === null ? '' : ` of key ${show(key)}`} ` +
+    `after ${spanWords(waitedNs)} without writes or faults.`;
+  return [{ value: key, title: 'Replicas stay different', text, sentence, nodes, call }];
 }
 
 /** The siblings in one copy. */
@@ -117,7 +127,9 @@ function supersededIn({ call, node, siblings }: Copy): Flaw[] {
     const newer = siblings.find(({ past }) => covers(past, old.dot));
     if (newer === undefined) return [];
     const text = `${node} still shows ${named(old)}, though ${named(newer)} replaces it.`;
-    return [{ value: old.value, title: `Version ${old.dot.join('/')} was replaced`, text, call }];
+    return [
+      { value: old.value, title: `Version ${old.dot.join('/')} was replaced`, text, nodes: [node], call },
+    ];
   });
 }
 
@@ -133,6 +145,7 @@ function repeatedIn({ call, node, siblings }: Copy): Flaw[] {
     value: sibling.value,
     title: `Version ${sibling.dot.join('/')} is there twice`,
     text: `${node} shows ${named(sibling)} more than once.`,
+    nodes: [node],
     call,
   }));
 }
@@ -149,7 +162,7 @@ function ambiguousIn(copies: readonly Copy[]): Flaw[] {
       if (equal(first.value, sibling.value)) continue;
       const title = `Version ${sibling.dot.join('/')} has two values`;
       const text = `${node} has the value ${show(sibling.value)} for it, and another copy ${show(first.value)}.`;
-      flaws.set(name, { value: sibling.value, title, text, call });
+      flaws.set(name, { value: sibling.value, title, text, nodes: [node], call });
     }
   }
   return [...flaws.values()];
@@ -159,8 +172,22 @@ function named({ dot, value }: Sibling): string {
   return `${show(value)} (version ${dot.join('/')})`;
 }
 
-function explain({ title, text, call }: Flaw): Problem {
-  return { title, explanation: text, operations: entriesOf([call]) };
+/** The copies side by side, those of these nodes first. */
+function copiesTable(shown: Shown, nodes: readonly string[]): TableFigure {
+  const rows = siblingsIn(shown)
+    .sort((a, b) => Number(nodes.includes(b.node)) - Number(nodes.includes(a.node)))
+    .map(({ node, siblings }) => {
+      const copy = siblings.length === 0 ? show(shown.copies[node]) : siblings.map(named).join(', ');
+      return [node, nodes.includes(node) ? { wrong: copy } : copy];
+    });
+  return { shape: 'table', title: 'What each replica holds', columns: ['Replica', 'Copy'], rows };
+}
+
+function explain(kind: string): (flaw: Flaw) => Problem {
+  return ({ title, text, sentence = text, nodes, call }) => {
+    const figures = shownBy(call).map((shown) => copiesTable(shown, nodes));
+    return { title, explanation: text, operations: entriesOf([call]), kind, sentence, nodes, figures };
+  };
 }
 
 /** `convergence`: false if replicas stay different. `unknown` if their copies could not be compared. */

@@ -13,19 +13,26 @@
  */
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
 import type { Json } from '../harness/json.ts';
+import type { Lane, Mark } from '../harness/history/figure.ts';
+import { count } from './weaker/client-calls.ts';
 
 /** Number of problems in the report. All are counted. */
 const PROBLEMS_MAX = 10;
+const LANES_MAX = 6;
 
 /** Follows one balancer by its log. */
 class Balancer {
+  /** The first of the violations. */
   readonly problems: Problem[] = [];
+  violations = 0;
   requests = 0;
   readonly #name: string;
   readonly #epsilon: number;
   #up: readonly string[] = [];
-  /** The backend of each request in progress. */
-  readonly #open = new Map<string, string>();
+  /** The time of the current entry. */
+  #now = 0;
+  /** The requests in progress, by id. */
+  readonly #open = new Map<string, { readonly backend: string; readonly since: number }>();
 
   constructor(name: string, epsilon: number) {
     this.#name = name;
@@ -34,6 +41,7 @@ class Balancer {
 
   follow(entry: LogEntry): void {
     const { event, time, ['id']: id, ['backend']: backend, ['members']: members, ['up']: up } = entry;
+    this.#now = time;
     const at = `${this.#name}'s log at ${new Date(time).toISOString()}`;
     if (event === 'balancer-started') this.#open.clear();
     if (event === 'backends') this.#change(namesIn(members), namesIn(up), at);
@@ -44,9 +52,11 @@ class Balancer {
 
   #assign(id: string, backend: string, at: string): void {
     this.requests += 1;
-    this.#open.set(id, backend);
+    this.#open.set(id, { backend, since: this.#now });
     if (!this.#up.includes(backend)) {
-      this.problems.push({
+      this.#report(backend, 'gets a request, but is not up', {
+        kind: 'request to a backend that is not up',
+        sentence: `Balancer ${this.#name} sent a request to ${backend}, which was not among its backends that are up.`,
         title: `${backend} got a request though it was not up`,
         explanation: `By ${at}, requests could go to ${this.#up.join(' ')}, and one went to ${backend}.`,
       });
@@ -57,7 +67,10 @@ class Balancer {
     const bound = Math.ceil(((1 + this.#epsilon) * total) / loads.length);
     const load = this.#loadOf(backend);
     if (load <= bound) return;
-    this.problems.push({
+    this.#report(backend, `gets request ${load}`, {
+      kind: 'overloaded backend',
+      sentence: `Balancer ${this.#name} gave ${backend} ${load} of its ${total} open requests, but the bound is ${bound}.`,
+      mismatch: { expected: `at most ${count(bound, 'request')}`, got: String(load) },
       title: `${backend} was overloaded: ${load} requests, and ${bound} are allowed`,
       explanation:
         `By ${at}, ${backend} had ${load} of ${total} requests in progress at ${loads.length} backends. The bound is ` +
@@ -67,10 +80,12 @@ class Balancer {
 
   #change(members: readonly string[], up: readonly string[], at: string): void {
     this.#up = up;
-    for (const backend of new Set(this.#open.values())) {
+    for (const backend of new Set([...this.#open.values()].map((request) => request.backend))) {
       if (members.includes(backend)) continue;
       const load = this.#loadOf(backend);
-      this.problems.push({
+      this.#report(backend, 'is removed', {
+        kind: 'backend removed while busy',
+        sentence: `Balancer ${this.#name} removed ${backend} while ${count(load, 'request')} still waited for its answer.`,
         title: `${backend} left with requests in progress: ${load}`,
         explanation:
           `By ${at}, ${backend} was removed from the members when ${load} requests still waited for its answer. A ` +
@@ -79,8 +94,30 @@ class Balancer {
     }
   }
 
+  /** Counts a violation, and draws the loads at this moment with the wrong step on the lane of its backend. */
+  #report(backend: string, step: string, problem: Problem): void {
+    if (++this.violations > PROBLEMS_MAX) return;
+    const now = { logged: this.#now };
+    const lanes = [...new Set([backend, ...this.#up])].slice(0, LANES_MAX).map((node): Lane => {
+      const oldest = [...this.#open.values()].find((request) => request.backend === node);
+      const marks: Mark[] = [
+        oldest === undefined
+          ? { from: now, label: 'no open request', look: 'state' }
+          : { from: { logged: oldest.since }, to: 'open', label: count(this.#loadOf(node), 'open request') },
+      ];
+      if (node === backend) marks.push({ from: now, label: step, look: 'wrong' });
+      return { name: node, node, marks };
+    });
+    const title = `The backends of balancer ${this.#name}`;
+    this.problems.push({
+      ...problem,
+      nodes: [this.#name, backend],
+      figures: [{ shape: 'lanes', title, lanes }],
+    });
+  }
+
   #loadOf(backend: string): number {
-    return [...this.#open.values()].filter((each) => each === backend).length;
+    return [...this.#open.values()].filter((each) => each.backend === backend).length;
   }
 }
 
@@ -104,6 +141,7 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
         return balancer;
       });
       const requests = balancers.reduce((sum, balancer) => sum + balancer.requests, 0);
+      const violations = balancers.reduce((sum, balancer) => sum + balancer.violations, 0);
       const problems = balancers.flatMap((balancer) => balancer.problems);
       if (requests === 0) {
         const explanation = 'No node\'s log has an entry "assigned" with a request and its backend.';
@@ -113,12 +151,12 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
           problems: [{ title: 'No request', explanation }],
         };
       }
-      const outcome = problems.length === 0 ? 'no backend had too many' : `${problems.length} problems`;
+      const outcome = violations === 0 ? 'no backend had too many' : `${violations} problems`;
       return {
-        valid: problems.length === 0,
+        valid: violations === 0,
         summary: `${requests} requests were sent to backends: ${outcome}.`,
         problems: problems.slice(0, PROBLEMS_MAX),
-        details: { requests, problems: problems.length },
+        details: { requests, problems: violations },
       };
     },
   };

@@ -15,6 +15,7 @@
  */
 import { isJsonObject, type Json, type JsonObject } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import type { Cell, TableFigure } from '../harness/history/figure.ts';
 
 const EVENT = 'placement';
 /** Number of problems in the report. */
@@ -27,6 +28,7 @@ const ACCUSED_BELOW = 1e-9;
 /** How a node places the sample keys in one epoch. */
 interface Placement {
   readonly node: string;
+  readonly time: number;
   readonly epoch: number;
   /** The number of virtual nodes of each member. */
   readonly members: ReadonlyMap<string, number>;
@@ -41,7 +43,9 @@ function placementsIn(logs: Readonly<Record<string, readonly LogEntry[]>>): Plac
       if (event !== EVENT || typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners)) {
         return [];
       }
-      return [{ node, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) }];
+      return [
+        { node, time: entry.time, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) },
+      ];
     }),
   );
 }
@@ -55,13 +59,39 @@ function mapOf<Value>(entries: JsonObject, parse: (value: Json) => Value): Map<s
 /** Names the members of a placement. */
 const listed = ({ members }: Placement): string => [...members.keys()].join(' ');
 
+const shareOf = (keys: readonly string[], { owners }: Placement): string =>
+  `${keys.length} of ${owners.size} sample keys`;
+
 /** Tells the number of keys, and the owners of the first few by each of the placements. */
 function told(keys: readonly string[], placements: readonly Placement[]): string {
   const examples = keys.slice(0, EXAMPLES).map((key) => {
     const owners = placements.map(({ owners: known }) => known.get(key) ?? 'no owner');
     return `${key} (${owners.join(', then ')})`;
   });
-  return `${keys.length} of ${placements[0].owners.size} sample keys, such as ${examples.join(', ')}`;
+  return `${shareOf(keys, placements[0])}, such as ${examples.join(', ')}`;
+}
+
+/** The owners of the first few keys by each of the placements, side by side. The last placement is the wrong one. */
+function sideBySide(
+  keys: readonly string[],
+  placements: readonly Placement[],
+): Pick<Problem, 'nodes' | 'figures'> {
+  const ownersOf = (key: string): Cell[] =>
+    placements.map(({ owners }, place) => {
+      const owner = owners.get(key) ?? 'none';
+      return place === placements.length - 1 ? { wrong: owner } : owner;
+    });
+  const table: TableFigure = {
+    shape: 'table',
+    title: 'The owners of some sample keys',
+    columns: ['Placement', ...placements.map(({ node, epoch }) => `Epoch ${epoch} on ${node}`)],
+    rows: [
+      ['Adopted', ...placements.map(({ time }) => ({ at: { logged: time } }))],
+      ['Members', ...placements.map(listed)],
+      ...keys.slice(0, EXAMPLES).map((key) => [`Owner of ${key}`, ...ownersOf(key)]),
+    ],
+  };
+  return { nodes: [...new Set(placements.map(({ node }) => node))], figures: [table] };
 }
 
 /** The sample keys for which the two placements have different owners. */
@@ -83,6 +113,9 @@ function disagreements([first, ...others]: readonly Placement[]): Problem[] {
       {
         title: `Different owners in epoch ${first.epoch}: ${nodes}`,
         explanation: `Two placements of one epoch differ for ${told(keys, [first, other])}. ${cause}`,
+        kind: 'different owners',
+        sentence: `In epoch ${first.epoch}, ${other.node} gave ${shareOf(keys, first)} other owners than ${first.node} did.`,
+        ...sideBySide(keys, [first, other]),
       },
     ];
   });
@@ -105,6 +138,9 @@ function needlessMoves(before: Placement, after: Placement): Problem[] {
         `The members changed from ${listed(before)} (by ${before.node}) to ${listed(after)} (by ${after.node}). This ` +
         `moved ${told(keys, [before, after])}. A join may move keys only to the newcomer, and a leave only the keys ` +
         'of the leaver.',
+      kind: 'needless moves',
+      sentence: `A change of members moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
+      ...sideBySide(keys, [before, after]),
     },
   ];
 }
@@ -120,24 +156,32 @@ function homeless(placement: Placement): Problem[] {
       explanation:
         `${node} finds no member for ${told(keys, [placement])}. Every key must belong to a member. After the last ` +
         'point, the ring begins again.',
+      kind: 'keys without an owner',
+      sentence: `${node} found no owner among the members for ${shareOf(keys, placement)}.`,
+      ...sideBySide(keys, [placement]),
     },
   ];
 }
 
 /** Finds members with more sample keys than random points can explain. */
-function overloads({ node, epoch, members, owners }: Placement): Problem[] {
+function overloads(placement: Placement): Problem[] {
+  const { node, epoch, members, owners } = placement;
   const total = [...members.values()].reduce((sum, own) => sum + own, 0);
-  const loads = Map.groupBy(owners.values(), (owner) => owner);
+  const loads = Map.groupBy(owners.keys(), (key) => owners.get(key));
   return [...members].flatMap(([member, own]) => {
-    const keys = loads.get(member)?.length ?? 0;
-    if (chanceOfLoad(keys, owners.size, own, total) >= ACCUSED_BELOW) return [];
+    const keys = loads.get(member) ?? [];
+    if (chanceOfLoad(keys.length, owners.size, own, total) >= ACCUSED_BELOW) return [];
+    const fair = ((owners.size * own) / total).toFixed(0);
     return [
       {
         title: `${member} has too many keys in epoch ${epoch}`,
         explanation:
-          `${node} gives ${member} ${keys} of ${owners.size} sample keys. With ${own} of ${total} virtual nodes, ` +
-          `about ${((owners.size * own) / total).toFixed(0)} are expected. A correct ring has such a load with a ` +
+          `${node} gives ${member} ${shareOf(keys, placement)}. With ${own} of ${total} virtual nodes, ` +
+          `about ${fair} are expected. A correct ring has such a load with a ` +
           `probability below ${ACCUSED_BELOW}.`,
+        kind: 'unbalanced ring',
+        sentence: `${node} gave ${member} ${shareOf(keys, placement)}, but its fair share is about ${fair}.`,
+        ...sideBySide(keys, [placement]),
       },
     ];
   });

@@ -5,6 +5,7 @@
  * A record may be in its file several times, because a client repeats an attempt that failed. A record whose append
  * has an unknown outcome may be there or not.
  */
+import assert from 'node:assert/strict';
 import { UsageError } from '../harness/errors.ts';
 import type { Checker, Problem } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type Operation } from '../harness/history/operation.ts';
@@ -23,6 +24,10 @@ import {
   type Answered,
 } from './workloads/elements.ts';
 import { finding, undecided, verdictOn } from './workloads/findings.ts';
+import { blame, earlierWords, labelledCalls } from './workloads/blame.ts';
+
+/** Length of a record in a sentence or a label. */
+const LETTERS_SHOWN = 8;
 
 /** An acknowledged record. */
 interface Placed {
@@ -72,7 +77,7 @@ export const recordIntegrity: Checker = {
     if (reads === 0)
       return undecided('No record was read', 'No read returned any text, so none can be corrupt.');
     const wrong = byKey(calls).flatMap(unexpectedLines);
-    const findings = [finding('corrupt or unexpected', wrong, (line) => unexpected('Record', line))];
+    const findings = [finding('corrupt or unexpected', wrong, corrupt)];
     return verdictOn(`The records in ${count(reads, 'read')}`, findings, { reads });
   },
 };
@@ -103,12 +108,55 @@ function explain({ value, offset, append, read }: Missed): Problem {
     text.length <= offset
       ? `has only ${count(text.length, 'byte')}`
       : `has ${show(text.slice(offset, offset + value.length))} there`;
+  const record = beginning(value);
   return {
     title: `Record ${show(value)} was lost`,
     explanation:
       `The append at operation ${append.invoke.index} put it at offset ${offset} of ` +
       `${nameOf('file', append.invoke)}. The read at operation ${read.invoke.index} began afterwards, and ${found}.`,
     operations: entriesOf([append, read]),
+    ...blame(
+      'lost record',
+      read,
+      `missed the record ${record}, which had been acknowledged ${earlierWords(append, read)}`,
+    ),
+    mismatch: mismatchOf(value, offset, text),
+    figures: [
+      labelledCalls(
+        `The record at offset ${offset}`,
+        [append, `append ${record}`],
+        [read, 'read without it'],
+      ),
+    ],
+  };
+}
+
+/** What a text has in place of a record. Long records can look alike, so this names the first byte that differs. */
+function mismatchOf(record: string, offset: number, text: string): NonNullable<Problem['mismatch']> {
+  let same = 0;
+  while (same < record.length && record[same] === text[offset + same]) same++;
+  const at = offset + same;
+  return {
+    expected: `${beginning(record.slice(same))} at byte ${at}`,
+    got: at < text.length ? beginning(text.slice(at)) : `a file of ${count(text.length, 'byte')}`,
+  };
+}
+
+function beginning(text: string): string {
+  return show(text.length > LETTERS_SHOWN ? `${text.slice(0, LETTERS_SHOWN)}…` : text);
+}
+
+function corrupt(line: Element): Problem {
+  const { value, unexpectedIn: read } = line;
+  assert(read !== undefined && typeof value === 'string', 'only a read shows an unexpected line');
+  const record = beginning(value);
+  const append = line.failed ?? line.begun;
+  const appends = append === undefined ? [] : [[append, `append ${record}`] as const];
+  return {
+    ...unexpected('Record', line, `the record ${record} of ${count(value.length, 'byte')}`),
+    figures: [
+      labelledCalls('A record that cannot be in the file', ...appends, [read, `read with ${record}`]),
+    ],
   };
 }
 

@@ -1,9 +1,19 @@
 /**
- * The wording of batch jobs (jobs.ts) that the page and the terminal share, and the terminal's lines. A job can have
+ * The wording of batch jobs that the page and the terminal share, and the terminal's lines. A job can have
  * thousands of attempts, so the terminal keeps a line only for stages and for attempts that did not go as planned.
  */
 import { formatDuration } from '../harness/time.ts';
-import { tasksOf, type Attempt, type Job, type JobChange, type Stage, type Task } from './jobs.ts';
+import {
+  attemptName,
+  outcomeOf,
+  stageName,
+  taskName,
+  tasksOf,
+  type Attempt,
+  type Job,
+  type JobChange,
+  type Stage,
+} from '../harness/history/jobs.ts';
 import { formatCount, plural } from './words.ts';
 
 /** Orders n2 before n10. */
@@ -16,23 +26,11 @@ export function jobName({ id, name }: Job): string {
   return name === undefined ? `job ${id}` : `${name} ${id}`;
 }
 
-/** `stage 0 (map)`. */
-export function stageName({ number, plan }: Stage): string {
-  return plan === undefined ? `stage ${number}` : `stage ${number} (${plan.name})`;
-}
-
-/** `task 0.7` is task 7 of stage 0. */
-export function taskName({ stage, number }: Task): string {
-  return `task ${stage}.${number}`;
-}
-
 /** `backup attempt 2 on n3: committed, then lost (n3 is gone)`. */
 export function attemptWords(attempt: Attempt): string {
-  const { isBackup, number, stageAttempt, worker, state, hasCommitted, why } = attempt;
-  const round = stageAttempt > 1 ? ` of stage attempt ${stageAttempt}` : '';
-  const outcome = hasCommitted && state !== 'committed' ? `committed, then ${state}` : state;
+  const { worker, why } = attempt;
   const reason = why === undefined ? '' : ` (${why})`;
-  return `${isBackup ? 'backup ' : ''}attempt ${number}${round} on ${worker}: ${outcome}${reason}`;
+  return `${attemptName(attempt)} on ${worker}: ${outcomeOf(attempt)}${reason}`;
 }
 
 /** `7 of 12 tasks committed: 4 by n2, 3 by n3`. */

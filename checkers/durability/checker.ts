@@ -16,7 +16,9 @@ import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts
 import { isClient, pairCalls, type Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { byKey, entriesOf } from '../holds.ts';
-import { show } from '../../harness/history/words.ts';
+import { callWords, show } from '../../harness/history/words.ts';
+import { addKeyLives, type Damage, type Locator } from '../key-life.ts';
+import { blame, labelledCalls } from '../workloads/blame.ts';
 import { count } from '../weaker/client-calls.ts';
 import { Elements, elementsIn, unexpected } from '../workloads/elements.ts';
 import { finding, undecided, verdictOn } from '../workloads/findings.ts';
@@ -31,6 +33,8 @@ export interface DurabilityOptions {
    * one value, or null.
    */
   readonly siblings?: boolean;
+  /** Reads from the logs where keys are and when they moved, for the figures of a failure. */
+  readonly locate?: Locator;
 }
 
 const FUNCTIONS = ['write', 'delete', 'read'];
@@ -88,6 +92,8 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
     title: `Value ${show(value)} was duplicated`,
     explanation: `The read at operation ${read.invoke.index} shows it more than once.`,
     operations: entriesOf([read]),
+    ...blame('duplicated value', read, `returned ${show(value)} more than once`),
+    figures: [labelledCalls('A read that repeats a value', [read, callWords(read)])],
   };
 }
 
@@ -113,19 +119,28 @@ function withUnread(verdict: Verdict, unread: number): Verdict {
  * `durability`: false if the last read of a key lacks an acknowledged value, or if a read shows one that cannot be
  * there. `unknown` if no key was read after a write and after the last fault.
  */
-export function durability({ siblings = false }: DurabilityOptions = {}): Checker {
+export function durability({ siblings = false, locate }: DurabilityOptions = {}): Checker {
   return {
     name: 'durability',
     check(whole, context) {
       // This operation changes nothing, and is for the checker `convergence`.
       const history = whole.filter(({ f }) => f !== 'copies');
       const quietFrom = history.findLast((entry) => !isClient(entry))?.index ?? -1;
+      const damages: Damage[] = [];
       const keys = perKey({
         name: 'durability',
         functions: FUNCTIONS,
-        judge: (calls) => judge(calls, siblings, quietFrom),
+        judge(calls) {
+          const own = judge(calls, siblings, quietFrom);
+          for (const { kind = '' } of own.problems) damages.push({ key: calls[0].invoke.key ?? null, kind });
+          return own;
+        },
       });
-      const verdict = keys.check(history, context) as Verdict;
+      const verdict = addKeyLives(keys.check(history, context) as Verdict, damages, {
+        ...context,
+        history,
+        locate,
+      });
       const known = pairCalls(history).filter(({ invoke: { f } }) => FUNCTIONS.includes(f));
       const { tested, unread } = coverageOf(known, quietFrom);
       if (verdict.valid === false || tested > 0) return withUnread(verdict, unread);

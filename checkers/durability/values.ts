@@ -8,6 +8,7 @@ import type { Call, Operation } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { Element, returnOf } from '../workloads/elements.ts';
+import { blame, earlierWords, labelledCalls } from '../workloads/blame.ts';
 
 /** A read that succeeded. It can show that there is no value. */
 export type Read = Call & { readonly completion: Operation };
@@ -49,14 +50,33 @@ const WRONG: Readonly<Record<Loss, string>> = {
   resurrected: 'That value had been replaced or deleted.',
 };
 
+const KINDS: Readonly<Record<Loss, string>> = {
+  lost: 'lost write',
+  stale: 'stale value',
+  resurrected: 'stale value came back',
+};
+
 export function explain({ kind, value, write, read }: LossFound): Problem {
   const { f, index, value: written } = write.invoke;
   const what = f === 'write' ? `write of ${show(written)}` : f;
+  const change = f === 'write' ? `write ${show(written)}` : f;
+  const got = show(read.completion.value);
+  const isBack = kind === 'resurrected';
+  const did = isBack ? `still returned ${show(value)} after ${change}` : `missed ${change}`;
   return {
     title: `Value ${show(value)} was ${kind}`,
     explanation:
       `The ${what} at operation ${index} had succeeded. The last read, at operation ${read.invoke.index}, began ` +
       `later and returned ${show(read.completion.value)}. ${WRONG[kind]}`,
     operations: entriesOf([write, read]),
+    ...blame(KINDS[kind], read, `${did}, which had been acknowledged ${earlierWords(write, read)}`),
+    mismatch: { expected: isBack ? `${show(value)} to be gone` : show(value), got },
+    figures: [
+      labelledCalls(
+        'An acknowledged change, and the last read of its key',
+        [write, `${change} acknowledged`],
+        [read, `last read → ${got}`],
+      ),
+    ],
   };
 }

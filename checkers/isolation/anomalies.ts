@@ -108,9 +108,14 @@ export function orderIn(name: string): KnownOrder {
   return name.endsWith('-realtime') ? 'real-time' : name.endsWith('-process') ? 'session' : 'none';
 }
 
+/** The name without its suffixes. */
+export function plainName(name: string): string {
+  return name.replace(/(-item)?(-process|-realtime)?$/, '');
+}
+
 /** The weakest level that forbids this kind of cycle. */
 export function levelWithout(cycle: string): Level {
-  const kind = cycle.replace(/(-item)?(-process|-realtime)?$/, '');
+  const kind = plainName(cycle);
   return FORBIDDEN_BY[kind === 'G1' ? 'G1c' : (kind as CycleKind)][orderIn(cycle)];
 }
 

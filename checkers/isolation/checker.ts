@@ -1,8 +1,11 @@
 /** A checker for workloads: `isolation({ consistency: ['serializable'] })`. Each kind of anomaly is a problem. */
 import type { Checker, Problem } from '../../harness/history/checker.ts';
+import type { History } from '../../harness/history/operation.ts';
 import type { JsonObject } from '../../harness/json.ts';
+import { callFinder } from '../workloads/blame.ts';
 import { checkIsolation, type IsolationOptions, type IsolationResult } from './index.ts';
 import type { AnomalyExample } from './report.ts';
+import { pictureOf } from './picture.ts';
 
 export function isolation(options: IsolationOptions = {}): Checker {
   return {
@@ -15,7 +18,7 @@ export function isolation(options: IsolationOptions = {}): Checker {
       return {
         valid,
         summary,
-        problems: problemsOf(result),
+        problems: problemsOf(result, transactions),
         details: { ...result } as unknown as JsonObject,
       };
     },
@@ -23,14 +26,20 @@ export function isolation(options: IsolationOptions = {}): Checker {
 }
 
 /** The anomalies that are reasons for the verdict. If there are none, the level's own evidence. */
-export function problemsOf({ valid, anomalies, violated }: IsolationResult): readonly Problem[] {
+function problemsOf({ valid, anomalies, violated }: IsolationResult, history: History): readonly Problem[] {
   if (valid !== false) return [];
+  const callAt = callFinder(history);
   const forbidden = anomalies.filter(({ isForbidden }) => isForbidden);
   if (forbidden.length === 0) {
-    return violated.map(({ level, anomaly, example }) => problem(`${anomaly} rules out ${level}`, example));
+    return violated.map(({ level, anomaly, example }) => ({
+      ...problem(`${anomaly} rules out ${level}`, example),
+      ...pictureOf(anomaly, example, callAt),
+    }));
   }
   return forbidden.map(({ name, count, examples }) => {
-    return problem(count === 1 ? name : `${name} (${count} times)`, examples[0]);
+    const [shortest] = examples.toSorted((a, b) => a.transactions.length - b.transactions.length);
+    const title = count === 1 ? name : `${name} (${count} times)`;
+    return { ...problem(title, shortest), ...pictureOf(name, shortest, callAt) };
   });
 }
 

@@ -3,10 +3,11 @@
  * any job may be hidden. So the history ends with an audit of the queue's records. outcomes.ts checks that the records
  * agree with what clients were told; order.ts and timing.ts can then judge the records exactly.
  */
-import type { Checker } from '../../harness/history/checker.ts';
+import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { isJsonObject } from '../../harness/json.ts';
 import { finding, undecided, verdictOn } from '../workloads/findings.ts';
+import { jobLanes, type Focus } from './picture.ts';
 import type { Audit, Job, Moment, Shift, Submission, Worked } from './records.ts';
 
 /** An operation that succeeded before the audit began. */
@@ -28,18 +29,22 @@ export interface Evidence {
   readonly worked: readonly Answered<Worked>[];
 }
 
-export interface Flaw {
+export interface Flaw extends Omit<Focus, 'job'> {
   /** Completes "2 …" in a summary, such as `lost`. */
   readonly kind: string;
   /** The id of the job. */
   readonly value: string;
   readonly explanation: string;
   /** Operations to look at, beside those that submitted and took the job. */
-  readonly calls: readonly (Call | undefined)[];
+  readonly calls?: readonly (Call | undefined)[];
+  /** Default: the id and the explanation. */
+  readonly sentence?: string;
+  /** A second job to draw. */
+  readonly other?: Focus | undefined;
 }
 
-export function flaw(kind: string, id: string, explanation: string, ...calls: (Call | undefined)[]): Flaw {
-  return { kind, value: id, explanation, calls };
+export function flaw(kind: string, id: string, explanation: string, more: Partial<Flaw> = {}): Flaw {
+  return { kind, value: id, explanation, ...more };
 }
 
 export function quoted(id: string | null): string {
@@ -74,10 +79,30 @@ export function requestOf(id: string, { requests }: Evidence): Call | undefined 
   return requests.get(id.split('@')[0]);
 }
 
-function operationsOf({ value: id, calls }: Flaw, evidence: Evidence): number[] {
+function operationsOf({ value: id, calls = [] }: Flaw, evidence: Evidence): number[] {
   const shifts = evidence.byId.get(id)?.attempts.map(({ token }) => evidence.shifts.get(token)) ?? [];
   const indexes = [requestOf(id, evidence), ...shifts, ...calls].flatMap((call) => call?.invoke.index ?? []);
   return [...new Set(indexes)].sort((a, b) => a - b);
+}
+
+function problemOf(found: Flaw, evidence: Evidence): Problem {
+  const { kind, value: id, explanation, sentence = `${quoted(id)}: ${explanation}`, other } = found;
+  const job = evidence.byId.get(id);
+  const drawn = [job && { ...found, job }, other].filter((focus) => focus !== undefined);
+  const culprit = drawn
+    .flatMap(({ job: { attempts }, wrong = [] }) => attempts.filter(({ attempt }) => wrong.includes(attempt)))
+    .flatMap(({ token }) => evidence.shifts.get(token) ?? [])
+    .at(-1);
+  return {
+    title: `${quoted(id)}: ${kind}`,
+    explanation,
+    operations: operationsOf(found, evidence),
+    kind: `job ${kind}`,
+    key: id,
+    sentence,
+    ...(culprit && { culprit: culprit.invoke.index }),
+    ...(job && { figures: [jobLanes(drawn, evidence.shifts)] }),
+  };
 }
 
 interface Rule {
@@ -106,11 +131,7 @@ export function queueChecker({ name, subjects, count, isOptional = false, flaws 
         );
       const checked = count(evidence);
       const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, some]) =>
-        finding(kind, some, (each) => ({
-          title: `${quoted(each.value)}: ${kind}`,
-          explanation: each.explanation,
-          operations: operationsOf(each, evidence),
-        })),
+        finding(kind, some, (each) => problemOf(each, evidence)),
       );
       if (checked === 0 && findings.length === 0)
         return undecided(

@@ -5,6 +5,7 @@
  */
 import { byUrgency, dispatchesOf, indexOfEnd } from './dispatches.ts';
 import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence.ts';
+import { wrongAt } from './picture.ts';
 
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
@@ -18,16 +19,18 @@ export const jobDependencies = queueChecker({
       for (const other of spec.after) {
         const [dependency, request] = [byId.get(other), requestOf(other, evidence)];
         const done = indexOfEnd('done', dependency);
+        const both = { calls: [request], other: dependency && { job: dependency } };
         if (start <= horizon.index && start <= done) {
           const when = done === Infinity ? 'is not done' : `was done only at command ${done}`;
           const explanation = `The job started at command ${start}, but its dependency ${quoted(other)} ${when}.`;
-          yield flaw('started too soon', id, explanation, request);
+          const sentence = `${quoted(id)} started although ${quoted(other)}, which it depends on, was not done.`;
+          yield flaw('started too soon', id, explanation, { ...both, sentence, wrong: [1] });
         } else if (state !== 'dead' && indexOfEnd('dead', dependency) <= horizon.index) {
           yield flaw(
             'stranded',
             id,
             `Its dependency ${quoted(other)} is dead, but the job is ${state}.`,
-            request,
+            both,
           );
         }
       }
@@ -48,7 +51,15 @@ export const jobPriority = queueChecker({
       const explanation =
         `The job has priority ${priority} and was due at command ${moment.index}. ` +
         `The worker got ${quoted(job.id)}, which ${rival}.`;
-      yield flaw('overtaken', waiting.job.id, explanation, call, requestOf(job.id, evidence));
+      const wrong = job.attempts.filter(({ started }) => started === moment).map(({ attempt }) => attempt);
+      yield flaw('overtaken', waiting.job.id, explanation, {
+        calls: [call, requestOf(job.id, evidence)],
+        sentence:
+          `${quoted(waiting.job.id)} was due with priority ${priority}, ` +
+          `but a worker got ${quoted(job.id)}, which ${rival}.`,
+        marks: [wrongAt(moment.time, 'due, but passed over')],
+        other: { job, wrong },
+      });
     }
   },
 });

@@ -5,6 +5,7 @@
  */
 import { canonical, equal, type JsonObject } from '../../harness/json.ts';
 import { flaw, queueChecker, quoted, requestOf, type Evidence, type Flaw } from './evidence.ts';
+import { period } from './picture.ts';
 import type { Job, Moment, Shift, Submission } from './records.ts';
 
 /** The ids of the jobs that a submission makes up to a time. */
@@ -59,6 +60,10 @@ function* dropped({ jobs, byId, horizon }: Evidence): Generator<Flaw> {
         'lost',
         id,
         `${silence}, but the job did not return after its time-out of ${spec.visibilityMs} ms.`,
+        {
+          wrong: [last.attempt],
+          marks: [period('time-out', last.renewedAt, last.renewedAt + spec.visibilityMs)],
+        },
       );
     }
     if (ended !== null && ended.index > horizon.index) continue;
@@ -91,14 +96,16 @@ function* misinformed({ worked, byId }: Evidence): Generator<Flaw> {
         'forgotten',
         id,
         `${quoted(token)} got attempt ${attempt}, but the audit does not show that.`,
-        call,
+        { calls: [call], wrong: [attempt] },
       );
       continue;
     }
     const isRecorded = record.state === (end === 'ack' ? 'committed' : 'failed');
     if (result.accepted !== undefined && result.accepted !== isRecorded) {
       const told = `The queue ${result.accepted ? 'accepted' : 'refused'} the "${end}" of attempt ${attempt}`;
-      yield flaw('wrongly answered', id, `${told}, but the audit shows that attempt as ${record.state}.`);
+      yield flaw('wrongly answered', id, `${told}, but the audit shows that attempt as ${record.state}.`, {
+        wrong: [attempt],
+      });
     }
   }
 }
@@ -113,6 +120,7 @@ function* wrongEffect(
       'not committed once',
       id,
       `The job is ${state}, and ${commits.length} of its attempts committed.`,
+      { wrong: commits.map(({ attempt }) => attempt) },
     );
     return;
   }
@@ -122,6 +130,7 @@ function* wrongEffect(
         'not fenced',
         id,
         `Attempt ${attempt} of ${attempts.length} committed; the job names ${String(committed)}.`,
+        { wrong: [attempt] },
       );
     const submission = requestOf(id, evidence)?.invoke.value as Submission | undefined;
     const shift = evidence.shifts.get(token)?.invoke.value as Shift | undefined;
@@ -133,6 +142,7 @@ function* wrongEffect(
         'with a wrong effect',
         id,
         `Attempt ${attempt} committed ${canonical(effect)}, but it produced ${own}.`,
+        { wrong: [attempt] },
       );
     }
   }

@@ -5,7 +5,8 @@
  */
 import type { Call } from '../../harness/history/operation.ts';
 import { dispatchesOf, dueAfter } from './dispatches.ts';
-import { countAttempts, flaw, queueChecker, type Evidence, type Flaw } from './evidence.ts';
+import { countAttempts, flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
+import { period, wrongAt } from './picture.ts';
 import type { Job } from './records.ts';
 
 /** How far healthy wall clocks may move against the clock of the history. */
@@ -17,13 +18,18 @@ function* early(job: Job): Generator<Flaw> {
   for (const [count, { attempt, started, renewedAt, state, ended }] of job.attempts.entries()) {
     const earlyMs = dueAfter(count, job) - started.time;
     const due = count === 0 ? 'the job was due' : `the back-off after attempt ${count} was over`;
-    if (earlyMs > 0) yield flaw('early', id, `Attempt ${attempt} started ${earlyMs} ms before ${due}.`);
+    if (earlyMs > 0)
+      yield flaw('early', id, `Attempt ${attempt} started ${earlyMs} ms before ${due}.`, {
+        wrong: [attempt],
+        marks: [period('not due yet', started.time, started.time + earlyMs)],
+      });
     if (state === 'expired' && ended !== null && ended.time < renewedAt + spec.visibilityMs) {
       const silentMs = ended.time - renewedAt;
       yield flaw(
         'cut short',
         id,
         `Attempt ${attempt} expired after ${silentMs} of its ${spec.visibilityMs} ms.`,
+        { wrong: [attempt] },
       );
     }
   }
@@ -38,6 +44,7 @@ function* unextended({ worked, byId }: Evidence): Generator<Flaw> {
         'cut short',
         job.id,
         `Attempt ${job.attempt} was granted an extension, but its time-out did not move.`,
+        { wrong: [job.attempt], marks: [wrongAt(extended.time, 'extension granted')] },
       );
   }
 }
@@ -47,7 +54,11 @@ function* late(evidence: Evidence): Generator<Flaw> {
     if (job !== undefined || waiting === undefined) continue;
     const lateMs = moment.time - waiting.dueAt;
     const explanation = `A worker got no job at command ${moment.index}, ${lateMs} ms after this job was due.`;
-    yield flaw('late', waiting.job.id, explanation, call);
+    yield flaw('late', waiting.job.id, explanation, {
+      calls: [call],
+      sentence: `A worker got no job, although ${quoted(waiting.job.id)} had been due for ${lateMs} ms.`,
+      marks: [wrongAt(moment.time, 'due, but a worker got no job')],
+    });
   }
 }
 
@@ -81,6 +92,9 @@ export const queueClock = queueChecker({
     const explanation =
       `Between these operations, the queue's clock gained or lost at least ${movedMs} ms. ` +
       'Jobs can be early or late by as much.';
-    yield flaw('shifted', 'clock', explanation, atLeast.call, atMost.call);
+    yield flaw('shifted', 'clock', explanation, {
+      calls: [atLeast.call, atMost.call],
+      sentence: `The queue's clock gained or lost at least ${movedMs} ms between two operations.`,
+    });
   },
 });

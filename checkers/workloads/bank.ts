@@ -7,14 +7,18 @@
  */
 import { UsageError } from '../../harness/errors.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { TableFigure } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { isJsonObject, setElements } from '../../harness/json.ts';
+import { isJsonObject, setElements, type JsonObject } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { answered, type Answered } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
 import { perKey } from './per-key.ts';
+import { blame } from './blame.ts';
+
+const ACCOUNTS_SHOWN = 8;
 
 export interface BankOptions {
   /** The sum of all balances. Default: what the first completed read shows. */
@@ -63,13 +67,49 @@ function statementOf(read: Answered): Statement {
 
 interface Flaw {
   readonly read: Answered;
-  /** The wrong total, or the account. */
-  readonly value: number | string;
+  /** The account. */
+  readonly value: string;
 }
 
-function explain(title: string, { read }: Flaw): Problem {
+function explain(title: string, read: Answered): Problem {
   const explanation = `The read at operation ${read.invoke.index} shows it.`;
   return { title, explanation, operations: entriesOf([read]) };
+}
+
+/** The balances of a wrong read, beside those of the last right read before it. Accounts that changed come first. */
+function balancesTable(wrong: Statement, right: Statement | undefined): TableFigure {
+  const shown = right === undefined ? [wrong] : [right, wrong];
+  const balances = shown.map(({ read }) => read.completion.value as JsonObject);
+  const rows = [...new Set(balances.flatMap((each) => Object.keys(each)))]
+    .map((account) => [account, ...balances.map((each) => show(each[account]))])
+    .sort((a, b) => Number(a[1] === a[2]) - Number(b[1] === b[2]));
+  return {
+    shape: 'table',
+    title: rows.length > ACCOUNTS_SHOWN ? `${ACCOUNTS_SHOWN} of ${rows.length} balances` : 'The balances',
+    columns: [
+      'Account',
+      ...shown.map((each) => (each === wrong ? 'This read' : 'Last read with the right total')),
+    ],
+    rows: [
+      ['Total', ...shown.map((each) => (each === wrong ? { wrong: each.total } : each.total))],
+      ...rows.slice(0, ACCOUNTS_SHOWN),
+    ],
+  };
+}
+
+function wrongTotal(wrong: Statement, total: number, right: readonly Statement[]): Problem {
+  const { read, total: got } = wrong;
+  const before = right.findLast((each) => each.read.completion.index < read.invoke.index);
+  return {
+    ...explain(`Total of ${got} instead of ${total}`, read),
+    ...blame(
+      'wrong total',
+      read,
+      `saw balances that add up to ${got}, but transfers must keep the total at ${total}`,
+    ),
+    mismatch: { expected: `a total of ${total}`, got: String(got) },
+    figures: [balancesTable(wrong, before)],
+  };
 }
 
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
@@ -78,23 +118,24 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
   const whole = statements.filter(({ blank }) => blank === undefined);
   const first = whole.toSorted((a, b) => a.read.completion.index - b.read.completion.index).at(0);
   const total = given ?? first?.total ?? 0;
-  const wrong = whole.flatMap(({ read, total: value, rounding }): Flaw[] =>
-    Math.abs(value - total) > rounding ? [{ read, value }] : [],
+  const { wrong = [], right = [] } = Object.groupBy(whole, (each) =>
+    Math.abs(each.total - total) > each.rounding ? 'wrong' : 'right',
   );
+  const totals = wrong.map((statement) => ({ statement, value: statement.total }));
   const accounts = (which: 'blank' | 'negative'): Flaw[] =>
     statements.flatMap(({ read, [which]: value }) => (value === undefined ? [] : [{ read, value }]));
   return verdictOn(
     `${count(statements.length, 'read')}, total ${total}${given === undefined ? ' as in the first read' : ''}`,
     [
-      finding('with another total', wrong, (flaw) =>
-        explain(`Total of ${flaw.value} instead of ${total}`, flaw),
-      ),
-      finding('without a balance', accounts('blank'), (flaw) =>
-        explain(`No balance of account ${flaw.value}`, flaw),
-      ),
-      finding('with a negative balance', negativeBalances ? [] : accounts('negative'), (flaw) =>
-        explain(`Negative balance of account ${flaw.value}`, flaw),
-      ),
+      finding('with another total', totals, ({ statement }) => wrongTotal(statement, total, right)),
+      finding('without a balance', accounts('blank'), ({ read, value }) => ({
+        ...explain(`No balance of account ${value}`, read),
+        ...blame('missing balance', read, `found no balance in account ${value}`),
+      })),
+      finding('with a negative balance', negativeBalances ? [] : accounts('negative'), ({ read, value }) => ({
+        ...explain(`Negative balance of account ${value}`, read),
+        ...blame('negative balance', read, `found account ${value} overdrawn, but the bank gives no credit`),
+      })),
     ],
     { reads: statements.length, total },
   );

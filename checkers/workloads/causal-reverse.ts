@@ -28,6 +28,7 @@ import {
 } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
 import { perKey } from './per-key.ts';
+import { blame } from './blame.ts';
 
 export interface CausalReverseOptions {
   /** Whether the order of a list that a read returns means nothing. Default: false. */
@@ -124,6 +125,11 @@ function reversed({ read, later, earlier }: Reversal, where: string): Problem {
     explanation:
       `Write ${first} had finished (operation ${earlier.finishedAt}) before write ${second} began ` +
       `(operation ${later.begunAt}). The read at operation ${read.invoke.index} shows ${second} ${where} ${first}.`,
+    ...blame(
+      'writes seen out of order',
+      read,
+      `saw write ${second} ${where} write ${first}, which had finished before write ${second} began`,
+    ),
     operations: entriesOf([earlier.confirmed, later.begun, read].filter((call) => call !== undefined)),
   };
 }

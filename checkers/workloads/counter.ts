@@ -25,6 +25,7 @@ import { count } from '../weaker/client-calls.ts';
 import { hasAnswer, moments, type Answered } from './elements.ts';
 import { finding, verdictOn } from './findings.ts';
 import { perKey } from './per-key.ts';
+import { blame } from './blame.ts';
 
 export interface CounterOptions {
   /** The sum at first. Default: 0. */
@@ -121,12 +122,15 @@ function amountOf({ f, value, index }: Operation): number | undefined {
 }
 
 function outside({ value, read, least, greatest }: WrongRead): Problem {
+  const expected = least === greatest ? String(least) : `between ${least} and ${greatest}`;
   return {
     title: `Read of ${show(value)} was impossible`,
     explanation:
       `While the read ran (operations ${read.invoke.index} to ${read.completion.index}), the sum was ` +
       (least === greatest ? `${least}.` : `at least ${least} and at most ${greatest}.`),
     operations: entriesOf([read]),
+    ...blame('impossible sum', read, `returned ${show(value)}, but the counter was ${expected} at that time`),
+    mismatch: { expected, got: show(value) },
   };
 }
 

@@ -11,6 +11,7 @@ import { isJsonObject, setElements, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { Values } from '../linearizable/values.ts';
 import { show } from '../../harness/history/words.ts';
+import { blame } from './blame.ts';
 
 /** One element, with the attempts to put it into the object. */
 export class Element {
@@ -63,14 +64,18 @@ export class Element {
 }
 
 /** Explains an element that a call shows though it cannot be in the object. `noun` is the word for an element. */
-export function unexpected(noun: string, element: Element): Problem {
+export function unexpected(noun: string, element: Element, words: string = show(element.value)): Problem {
   const { value, unexpectedIn: call, begun, failed } = element;
   assert(call !== undefined, 'only a call makes an element unexpected');
   const why = element.whyAbsent(returnOf(call)) ?? '';
+  const attempt = failed ?? begun;
+  const how = failed === undefined ? 'had not begun' : 'failed';
+  const reason = attempt === undefined ? 'no client had put it there' : `its ${attempt.invoke.f} ${how}`;
   return {
+    ...blame(`unexpected ${noun.toLowerCase()}`, call, `returned ${words}, but ${reason}`),
     title: `${noun} ${show(value)} was unexpected`,
     explanation: `The ${call.invoke.f} at operation ${call.invoke.index} shows it, but ${why}.`,
-    operations: entriesOf([failed ?? begun, call].filter((one) => one !== undefined)),
+    operations: entriesOf([attempt, call].filter((one) => one !== undefined)),
   };
 }
 

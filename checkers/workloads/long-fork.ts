@@ -15,7 +15,7 @@ import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { Values } from '../linearizable/values.ts';
-import { show } from '../../harness/history/words.ts';
+import { show, subjectOf } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { ConstraintGraph } from '../weaker/constraint-graph.ts';
 import { Element, hasAnswer, unexpected, type Answered } from './elements.ts';
@@ -146,7 +146,16 @@ function forked({ fork }: { readonly fork: Fork }): Problem {
     ({ read, shown, lacking }) =>
       `the read at operation ${read.invoke.index} shows key ${show(shown)} and lacks key ${show(lacking)}`,
   );
+  const members = fork.map(({ read, shown, lacking }) => ({
+    name: `Key ${show(shown)}`,
+    lines: ['is written'],
+    arrow: 'before',
+    reason: `${subjectOf(read, 'read')} saw key ${show(shown)} without key ${show(lacking)}`,
+  }));
   return {
+    kind: 'long fork',
+    sentence: `Long fork: ${count(fork.length, 'read')} saw the writes of keys in orders that contradict each other.`,
+    figures: [{ shape: 'ring', title: 'Each write must come before the next', members }],
     title: `Reads disagree on the order of ${fork.length} keys`,
     explanation: `No order in which the keys were written fits all of these: ${reads.join('; ')}.`,
     operations: entriesOf(fork.map(({ read }) => read)),

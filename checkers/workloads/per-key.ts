@@ -89,5 +89,5 @@ function summaryOf(verdicts: readonly KeyVerdict[], bad: readonly KeyVerdict[]):
 }
 
 function atKey(key: Json, problem: Problem): Problem {
-  return { ...problem, title: `Key ${show(key)}: ${problem.title}` };
+  return { key, ...problem, title: `Key ${show(key)}: ${problem.title}` };
 }

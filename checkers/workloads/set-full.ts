@@ -30,6 +30,7 @@ import {
 } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
 import { perKey } from './per-key.ts';
+import { blame, earlierWords, labelledCalls } from './blame.ts';
 
 export interface SetFullOptions {
   /**
@@ -105,6 +106,9 @@ function missing(member: Member, latestFirst: readonly Answered[]): Problem {
   const { proof, read } = gap;
   const element = `Element ${show(member.value)}`;
   const isLost = member.fate(latestFirst) === 'lost';
+  const value = show(member.value);
+  const known = `${proof === member.confirmed ? 'added' : 'read'} ${earlierWords(proof, read)}`;
+  const proved = proof === member.confirmed ? `add ${value}` : `read with ${value}`;
   return {
     title: isLost ? `${element} was lost` : `${element} was overdue`,
     explanation:
@@ -114,14 +118,23 @@ function missing(member: Member, latestFirst: readonly Answered[]): Problem {
         ? 'No later read shows it.'
         : `That was ${gap.ns / 1e6} ms after the proof. Another read shows it.`),
     operations: entriesOf([proof, read]),
+    ...blame(
+      isLost ? 'lost element' : 'stale read',
+      read,
+      `missed element ${value}, which had been ${known}`,
+    ),
+    mismatch: { expected: `a set with ${value}`, got: 'one without it' },
+    figures: [labelledCalls(element, [proof, proved], [read, `read without ${value}`])],
   };
 }
 
 function duplicated({ value, doubled }: Member): Problem {
+  assert(doubled !== undefined, 'only a read shows an element twice');
   return {
     title: `Element ${show(value)} was duplicated`,
-    explanation: `The read at operation ${doubled?.invoke.index ?? ''} shows it more than once. A set has it once.`,
-    operations: doubled === undefined ? [] : entriesOf([doubled]),
+    explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set has it once.`,
+    operations: entriesOf([doubled]),
+    ...blame('duplicated element', doubled, `returned a set that has ${show(value)} more than once`),
   };
 }
 

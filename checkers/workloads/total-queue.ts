@@ -10,6 +10,7 @@
  * A dequeue that crashed may have taken an element. So if no more elements are missing than dequeues crashed, it is
  * unknown whether any is lost. It is unknown as well if the queue was not empty in the end.
  */
+import assert from 'node:assert/strict';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
@@ -27,6 +28,7 @@ import {
 } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
 import { perKey } from './per-key.ts';
+import { blame, earlierWords } from './blame.ts';
 
 /** An element of a queue. If clients enqueue equal elements, these are one `Message`, and it counts them. */
 class Message extends Element {
@@ -65,9 +67,8 @@ function foundEmpty({ invoke: { f }, completion }: Call): boolean {
 }
 
 /** Follows the history from entry to entry, and counts what goes in and out. */
-function follow(calls: readonly Call[]): readonly Message[] {
+function follow(calls: readonly Call[], emptyFrom: number): readonly Message[] {
   const messages = new Elements(Message);
-  const emptyFrom = calls.findLast(foundEmpty)?.invoke.index ?? -1;
   for (const { call, isReturn } of moments(calls)) {
     const { f, value } = call.invoke;
     if (f === 'enqueue') {
@@ -88,29 +89,45 @@ function takenUnseen(calls: readonly Call[]): number {
     : crashed.filter(({ invoke: { f } }) => f === 'dequeue').length;
 }
 
-function lost({ value, confirmed }: Message): Problem {
+function lost({ value, confirmed }: Message, empty: Call | undefined): Problem {
+  assert(
+    confirmed !== undefined && empty !== undefined,
+    'an element is due between its enqueue and an empty queue',
+  );
   return {
     title: `Element ${show(value)} was lost`,
     explanation:
-      `Its enqueue at operation ${confirmed?.invoke.index ?? ''} succeeded, and it never came out, ` +
+      `Its enqueue at operation ${confirmed.invoke.index} succeeded, and it never came out, ` +
       'though a client found the queue empty afterwards.',
-    operations: confirmed === undefined ? [] : entriesOf([confirmed]),
+    operations: entriesOf([confirmed, empty]),
+    ...blame(
+      'lost element',
+      empty,
+      `left the queue empty, but ${show(value)}, enqueued ${earlierWords(confirmed, empty)}, never came out`,
+    ),
   };
 }
 
 function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
-  const { f = '', index = '' } = surplus?.invoke ?? {};
+  assert(surplus !== undefined, 'only a call takes out one too many');
+  const { f, index } = surplus.invoke;
   return {
     title: `Element ${show(value)} was duplicated`,
     explanation:
       `The ${f} at operation ${index} returned it, though it had already come out as often as clients had begun to ` +
       `enqueue it (${begunCount}).`,
     operations: entriesOf([begun, surplus].filter((call) => call !== undefined)),
+    ...blame(
+      'duplicated element',
+      surplus,
+      `returned ${show(value)}, which had already come out of the queue`,
+    ),
   };
 }
 
 function judge(calls: readonly Call[]): Verdict {
-  const messages = follow(calls);
+  const empty = calls.findLast(foundEmpty);
+  const messages = follow(calls, empty?.invoke.index ?? -1);
   const sum = (numberOf: (message: Message) => number): number =>
     messages.reduce((total, message) => total + Math.max(0, numberOf(message)), 0);
   const due = messages.filter(({ dueCount, takenCount }) => dueCount > takenCount);
@@ -123,7 +140,7 @@ function judge(calls: readonly Call[]): Verdict {
     missing: sum(({ confirmedCount, takenCount }) => confirmedCount - takenCount),
   };
   const findings = [
-    finding('lost', isLost ? due : [], lost),
+    finding('lost', isLost ? due : [], (message) => lost(message, empty)),
     finding(
       'unexpected',
       messages.filter(({ unexpectedIn }) => unexpectedIn !== undefined),

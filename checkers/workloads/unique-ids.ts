@@ -12,6 +12,7 @@ import { count } from '../weaker/client-calls.ts';
 import { answered } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
 import { perKey } from './per-key.ts';
+import { blame } from './blame.ts';
 
 /** Number of calls that a problem names. */
 const CALLS_NAMED = 8;
@@ -28,6 +29,7 @@ function duplicated({ value, calls }: Repeated): Problem {
     title: `Id ${show(value)} was generated ${calls.length} times`,
     explanation: `Operations that returned it: ${places}${calls.length > named.length ? ', …' : ''}.`,
     operations: entriesOf(named),
+    ...blame('duplicated id', calls[1], `returned the id ${show(value)}, which another call got as well`),
   };
 }
 

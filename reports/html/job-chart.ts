@@ -3,8 +3,16 @@
  * percentages, so the chart fits any width while its text keeps its size.
  */
 import { formatDuration } from '../../harness/time.ts';
-import { attemptWords, byName, stageName, taskName } from '../job-words.ts';
-import type { Attempt, Job, Span, Stage, Task } from '../jobs.ts';
+import { attemptWords, byName } from '../job-words.ts';
+import {
+  stageName,
+  taskName,
+  type Attempt,
+  type Job,
+  type Span,
+  type Stage,
+  type Task,
+} from '../../harness/history/jobs.ts';
 import { cut } from '../terminal.ts';
 import { markup, type Markup } from './markup.ts';
 

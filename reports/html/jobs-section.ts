@@ -1,24 +1,26 @@
 /**
  * The section "Jobs": stages, tasks and attempts of each job, and which worker committed. Only for runs whose nodes log
- * their jobs (../jobs.ts). A run has hundreds of jobs, and a job can have thousands of tasks. So the section shows a
+ * their jobs. A run has hundreds of jobs, and a job can have thousands of tasks. So the section shows a
  * bounded number, those with trouble first, and says what it leaves out.
  */
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import { formatDuration } from '../../harness/time.ts';
+import { attemptWords, commitWords, counterWords, effortWords, jobName } from '../job-words.ts';
 import {
-  attemptWords,
-  commitWords,
-  counterWords,
-  effortWords,
-  jobName,
+  isDisturbed,
   stageName,
   taskName,
-} from '../job-words.ts';
-import { tasksOf, type Attempt, type Job, type Stage, type Task } from '../jobs.ts';
+  tasksOf,
+  type Attempt,
+  type Job,
+  type Stage,
+  type Task,
+} from '../../harness/history/jobs.ts';
+import { problemGroups } from '../story.ts';
 import { cut } from '../terminal.ts';
-import { formatCount, plural, problemsOf } from '../words.ts';
+import { formatCount, plural } from '../words.ts';
 import { chartLegend, jobChart } from './job-chart.ts';
-import { markup, numberCells, tableHead, type Markup } from './markup.ts';
+import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
 import { operationsOf } from './places.ts';
 import { framedPage } from './frame.ts';
 
@@ -48,10 +50,11 @@ type Blame = ReadonlyMap<string, string>;
 /** A problem names a job through an operation whose key is the job's id. */
 export function blameIn({ results, history }: RunRecord): Blame {
   const blame = new Map<string, string>();
-  for (const [place, { problem }] of problemsOf(results).entries())
-    for (const { key } of operationsOf(problem, history))
-      if (typeof key === 'string' && !blame.has(key))
-        blame.set(key, `Problem ${place + 1}: ${problem.title}`);
+  for (const [place, { problems }] of problemGroups(results).entries())
+    for (const problem of problems)
+      for (const { key } of operationsOf(problem, history))
+        if (typeof key === 'string' && !blame.has(key))
+          blame.set(key, `Problem ${place + 1}: ${problem.title}`);
   return blame;
 }
 
@@ -101,10 +104,6 @@ function kindOf(job: Job, blame: Blame): (typeof KINDS)[number] {
   return job.restarts > 0 || tasks.some(isDisturbed) ? 'disturbed' : 'undisturbed';
 }
 
-function isDisturbed({ attempts }: Task): boolean {
-  return attempts.length > 1 || attempts.some(({ state }) => state === 'lost' || state === 'failed');
-}
-
 function stateWord({ state }: Job): string {
   return state === 'running' ? 'UNFINISHED' : state.toUpperCase();
 }
@@ -144,17 +143,17 @@ function course(job: Job, attemptsMax: number): Markup {
     stage: job.stages.size - stages.length,
     attempt: attemptsIn(all) - attemptsIn(tasks),
   }).flatMap(([noun, count]) => (count > 0 ? [plural(count, noun)] : []));
+  const stageTable = markup`<table>${tableHead('Stage', 'Tasks', '#Took')}
+    <tbody>${stages.map(stageRow)}</tbody></table>`;
+  const attemptTable = markup`<table>${tableHead('Task', 'Attempt', '#Began', '#Took')}
+    <tbody>${tasks.map((task) => task.attempts.map((attempt) => attemptRow(job, task, attempt)))}</tbody></table>`;
   return markup`
     ${jobChart(job, stages, tasks)}
     ${omitted.length === 0 ? '' : markup`<p>The chart and the tables leave out ${omitted.join(' and ')}.</p>`}
-    <div class="scroll"><table>
-      ${tableHead('Stage', 'Tasks', '#Took')}<tbody>${stages.map(stageRow)}</tbody>
-    </table></div>
+    ${scrolling(`Stages of ${jobName(job)}`, stageTable)}
     <p class="hint">${cut(counterWords(job), LETTERS_MAX.job)}</p>
-    <details><summary>Tasks and their attempts, disturbed ones first</summary><div class="scroll"><table>
-      ${tableHead('Task', 'Attempt', '#Began', '#Took')}
-      <tbody>${tasks.map((task) => task.attempts.map((attempt) => attemptRow(job, task, attempt)))}</tbody>
-    </table></div></details>`;
+    <details><summary>Tasks and their attempts, disturbed ones first</summary>
+      ${scrolling(`Attempts of ${jobName(job)}`, attemptTable)}</details>`;
 }
 
 /** The tasks with trouble first, up to this number of attempts. */

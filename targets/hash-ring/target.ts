@@ -1,13 +1,15 @@
 /**
  * The hash ring as a target: registers with three owners each, on five nodes that can join and leave.
  */
-import { interruption, placement, progress } from '../../checkers/index.ts';
+import { durability, interruption, linearizable, models, placement, progress } from '../../checkers/index.ts';
+import { withKeyLives } from '../../checkers/key-life.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { registerClient } from '../abd-register/client.ts';
 import { minorityOfOwners } from '../abd-register/owners.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
 import { readWrite } from '../workloads/index.ts';
+import { locate } from './locate.ts';
 import { membership } from './membership.ts';
 
 const variant = variantsBeside(import.meta.url);
@@ -20,7 +22,9 @@ export default defineTarget({
   mayMiss: minorityOfOwners,
   client: registerClient,
   membership,
-  workloads: [readWrite],
+  workloads: [
+    { ...readWrite, checkers: [withKeyLives(linearizable(models.register), locate), durability({ locate })] },
+  ],
   checkers: [placement, progress, interruption],
   claims: [
     safe('linearizable, also while data moves', 'linearizable'),

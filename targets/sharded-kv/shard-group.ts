@@ -10,7 +10,7 @@ import type { Outcome, StateMachine } from '../replicated-log/state-machine.ts';
 import { firstConfiguration, shardOf } from './configuration.ts';
 import type { GroupState, Notice } from './exchange.ts';
 import { Group } from './group.ts';
-import { MOVED, ShardMachine } from './shard-machine.ts';
+import { MOVED, ShardMachine, type GroupCommand } from './shard-machine.ts';
 
 /** The requests of clients that are about one key. */
 export const KEY_REQUESTS = ['read', 'contains', 'write', 'cas', 'append', 'add', 'remove'];
@@ -79,15 +79,22 @@ export class ShardGroup extends Group {
 
   protected sendShard(leader: NodeId, epoch: number, shard: number): void {
     const content = this.machineOfShards.contentOf(shard);
-    if (content !== undefined) this.context.exchange.send(leader, { type: 'shard', epoch, shard, content });
+    if (content === undefined) return;
+    this.context.log.debug('shard-sent', { epoch, shard });
+    this.context.exchange.send(leader, { type: 'shard', epoch, shard, content });
   }
 
   protected override entryApplied(index: number, outcome: Outcome): void {
     super.entryApplied(index, outcome);
-    const f = this.log.entryAt(index).command?.f;
+    const command = this.log.entryAt(index).command as GroupCommand | null;
+    const f = command?.f;
     if (this.role !== 'leader' || (f !== 'reconfigure' && f !== 'install')) return;
-    const { epoch } = this.moves;
-    if (f === 'install') this.context.log.info('moved', { epoch, shards: 1 });
+    const { configuration, frozen } = this.machineOfShards;
+    const { epoch, shards } = configuration;
+    const { log } = this.context;
+    if (command?.f === 'install')
+      log.info('moved', { epoch: command.epoch, shard: command.shard, shards: 1 });
+    else for (const shard of frozen) log.debug('shard-given-up', { epoch, shard, of: shards.length });
     this.context.failPoint(f === 'install' ? 'shard-installed' : 'epoch-entered');
     this.report();
     // Groups that were faster already await their shards.

@@ -55,6 +55,11 @@ export class ShardMachine implements StateMachine {
     return this.#owned.filter((shard) => !this.#shards.has(shard));
   }
 
+  get frozen(): readonly number[] {
+    const owned = this.#owned;
+    return [...this.#shards.keys()].filter((shard) => !owned.includes(shard));
+  }
+
   get #owned(): readonly number[] {
     return this.#configuration.shards.flatMap(({ group }, shard) => (group === this.#group ? [shard] : []));
   }
@@ -97,8 +102,7 @@ export class ShardMachine implements StateMachine {
   /** Takes the epochs one by one, so that no move is left out. */
   #reconfigure(next: Configuration): Outcome {
     if (next.epoch !== this.#configuration.epoch + 1) return NOTHING;
-    const owned = this.#owned;
-    for (const shard of this.#shards.keys()) if (!owned.includes(shard)) this.#shards.delete(shard);
+    for (const shard of this.frozen) this.#shards.delete(shard);
     this.#configuration = next;
     return NOTHING;
   }

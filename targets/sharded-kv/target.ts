@@ -2,11 +2,13 @@
  * The sharded store as a target: three groups of Raft replicas, shards that move all the time, and broken variants.
  */
 import { agreement, electionSafety, interruption, progress } from '../../checkers/index.ts';
+import { withKeyLives } from '../../checkers/key-life.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
 import { append, kv } from '../workloads/index.ts';
 import { client } from './client.ts';
+import { locate } from './locate.ts';
 import { membership } from './membership.ts';
 
 const variant = variantsBeside(import.meta.url);
@@ -26,7 +28,10 @@ export default defineTarget({
   },
   client,
   membership,
-  workloads: [kv, append],
+  workloads: [kv, append].map((workload) => ({
+    ...workload,
+    checkers: workload.checkers.map((checker) => withKeyLives(checker, locate)),
+  })),
   checkers: [electionSafety, agreement, progress, interruption],
   claims: [
     safe('linearizable, also while shards move', 'linearizable'),

@@ -1,6 +1,8 @@
 /** Each wrong history of batch jobs, beside the right one that it was made from. */
 import assert from 'node:assert/strict';
 import { batchResult } from '../../../checkers/batch-result.ts';
+import { jobEvents, oneTask, SECOND_COMMIT } from '../../fixtures/job-events.ts';
+import { drawn } from './drawn.ts';
 
 function sequential(lines) {
   if (lines.includes('poison')) throw new Error('poison');
@@ -20,11 +22,16 @@ const FAILED = ['result', 'ok', { state: 'failed', error: 'map threw' }];
 const UNKNOWN = ['result', 'ok', { state: 'unknown' }];
 const POISON = submit('ok', { lines: ['poison'] });
 
-function check(...calls) {
+const check = (...calls) => checkWith({}, ...calls);
+
+function checkWith(logs, ...calls) {
   const entries = calls.flatMap(([f, end, value, key = 'j'], process) =>
     ['invoke', end].map((type) => ({ process, type, f, key, value })),
   );
-  return checker.check(entries.map((entry, index) => ({ ...entry, index, time: index })));
+  return checker.check(
+    entries.map((entry, index) => ({ ...entry, index, time: index })),
+    { logs },
+  );
 }
 
 describe('batch-result', () => {
@@ -65,5 +72,34 @@ describe('batch-result', () => {
     assert.equal(check().valid, 'unknown');
     assert.equal(check(submit(), ...other).valid, 'unknown');
     assert.equal(check(...right, ...other).valid, true);
+  });
+
+  it('should name both workers that committed a task, if the logs have them', () => {
+    const calls = [submit(), result([...PARTS, part(0, 'z')])];
+    const [{ sentence, nodes, figures }] = checkWith(
+      { n1: jobEvents('j', oneTask(...SECOND_COMMIT)) },
+      ...calls,
+    ).problems;
+    assert.match(sentence, /^Task 0.0 of job "j" was committed by n2 and by n3/);
+    assert.deepEqual(nodes, ['n2', 'n3']);
+    assert.deepEqual(drawn(figures[0]), [
+      'n2 | !task 0.0, attempt 1: committed',
+      'n3 | !task 0.0, attempt 2: committed',
+    ]);
+    assert.deepEqual(figures[1].rows, [['stage 0 (map)', 1, 2, { wrong: '1 by n2, 1 by n3' }]]);
+    assert.deepEqual(drawn(check(...calls).problems[0].figures[0]), [
+      'process 0 | submit',
+      'process 1 | !result',
+    ]);
+  });
+
+  it('should show a task that ran again after a loss, without blaming it', () => {
+    const logs = { n1: jobEvents('j', oneTask('0.0 1 n2 lost', ...SECOND_COMMIT)) };
+    const [{ mismatch, figures }] = checkWith(logs, submit(), result(PARTS, 3)).problems;
+    assert.deepEqual(mismatch, { expected: '{"lines":2}', got: '{"lines":3}' });
+    assert.deepEqual(drawn(figures[0]), [
+      'n2 | task 0.0, attempt 1: committed, then lost',
+      'n3 | task 0.0, attempt 2: committed',
+    ]);
   });
 });

@@ -26,6 +26,10 @@ describe('boundedStaleness', () => {
     assert.equal(title, 'Stale read');
     assert.match(explanation, /operation 7 returned 1, though 2 had replaced it at least 4 µs before/);
     assert.deepEqual(operations, [2, 7]);
+    assert.match(
+      problems[0].sentence,
+      /returned 1, which 2 had replaced at least 4 µs earlier; the limit is 3 µs/,
+    );
   });
 
   it('should let a write with an unknown outcome take effect late, but not before a value that was seen', async () => {

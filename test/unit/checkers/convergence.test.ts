@@ -92,4 +92,13 @@ describe('convergence', () => {
     assert.deepEqual(titles(...seen('x', 'y')), ['Version a/1 has two values']);
     assert.deepEqual(titles(...seen('x', 'x')), []);
   });
+
+  it('should show the copies side by side, two different ones first', () => {
+    const [{ figures }] = judged(convergence, ...copies({ n1: 7, n2: 7, n3: [sibling(1, 8)] })).problems;
+    assert.deepEqual(figures[0].rows, [
+      ['n1', { wrong: '7' }],
+      ['n3', { wrong: '8 (version a/1)' }],
+      ['n2', '7'],
+    ]);
+  });
 });

@@ -1,6 +1,7 @@
 /** Bounded loads and leaving backends, by the logs of balancers. */
 import assert from 'node:assert/strict';
 import { loadBalance } from '../../../checkers/index.ts';
+import { drawn } from './drawn.ts';
 
 const entry = (event, fields = {}) => ({ time: 0, level: 'info', event, ...fields });
 const backends = (members, up = members) =>
@@ -46,5 +47,16 @@ describe('load balance', () => {
 
   it('should be unknown without requests', () => {
     assert.equal(check({ n1: [backends('a b')] }).valid, 'unknown');
+  });
+
+  it('should draw the loads at the first violations, and count all', () => {
+    const requests = Array.from({ length: 30 }, (_, id) => assigned(String(id), 'a'));
+    const { problems, details } = check({ n1: [backends('a b c'), ...requests] });
+    assert.deepEqual([problems.length, details.problems], [10, 29]);
+    assert.deepEqual(drawn(problems[0].figures[0]), [
+      'a | 2 open requests | !gets request 2',
+      'b | no open request',
+      'c | no open request',
+    ]);
   });
 });

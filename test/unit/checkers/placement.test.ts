@@ -130,4 +130,10 @@ describe('placement', () => {
     assert.equal(check({ n1: [{ ...logOf(ring('n1'))[0], owners: {} }] }).valid, 'unknown');
     assert.equal(check({ n1: logOf(ring('n1')) }).valid, true);
   });
+
+  it('should show the owners by two nodes side by side', () => {
+    const [{ nodes, figures }] = check({ n1: logOf(ring('a')), n2: logOf(ring('b')) }).problems;
+    assert.deepEqual(nodes, ['n1', 'n2']);
+    assert.deepEqual(figures[0].rows[2], ['Owner of k0', 'a', { wrong: 'b' }]);
+  });
 });

@@ -46,6 +46,12 @@ describe('record-append', () => {
     assert.throws(() => valid(append('a\n', 'end')), /operation 1: expected append to return/);
     assert.throws(() => valid(read(7)), /operation 1: expected a text/);
   });
+
+  it('should name the first byte that differs', () => {
+    const mismatch = (text) => judged(recordAppend, ...append('abc', 1), ...read(text)).problems[0].mismatch;
+    assert.deepEqual(mismatch('.aXc'), { expected: '"bc" at byte 2', got: '"Xc"' });
+    assert.deepEqual(mismatch(''), { expected: '"abc" at byte 1', got: 'a file of 0 bytes' });
+  });
 });
 
 describe('record-integrity', () => {

@@ -4,6 +4,7 @@ import type { History } from '../../../harness/history/operation.ts';
 import target from '../../../targets/scheduler/target.ts';
 import { jobs } from '../../../targets/workloads/jobs.ts';
 import { StoryWorld } from '../targets/cluster/story-world.ts';
+import { drawn } from './drawn.ts';
 
 async function record(): Promise<History> {
   const world = await StoryWorld.up(target);
@@ -79,9 +80,20 @@ describe('checkers of task queues', () => {
       const history = structuredClone(recorded);
       const all = history.at(-1).value.jobs;
       forge(Object.fromEntries(all.map((job) => [job.id, job])), all, history);
-      const { valid, summary } = check(name, history);
+      const { valid, summary, problems } = check(name, history);
       assert.equal(valid, false);
       assert.ok(summary.includes(kind), summary);
+      for (const { sentence } of problems) assert.doesNotMatch(sentence, /command \d|undefined/);
     });
   }
+
+  it('should draw the attempt that started too soon beside its dependency', () => {
+    const history = structuredClone(recorded);
+    history.at(-1).value.jobs[0].spec.after = ['b'];
+    const [{ culprit, figures }] = check('job-dependencies', history).problems;
+    const [own, dependency] = drawn(figures[0]);
+    assert.equal(history[culprit].value.token, 'slow');
+    assert.match(own, /^a \| submitted \| !attempt 1 by process \d+: expired \| attempt 2 .*: committed$/);
+    assert.match(dependency, /^b \| submitted[^!]*$/);
+  });
 });

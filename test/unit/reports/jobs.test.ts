@@ -4,7 +4,7 @@ import type { LogEntry } from '../../../harness/history/checker.ts';
 import { jobPage, jobsSection } from '../../../reports/html/jobs-section.ts';
 import { html } from '../../../reports/html/report.ts';
 import { attemptWords, newsOf, printable, progressLine } from '../../../reports/job-words.ts';
-import { JobBook, jobsIn, tasksOf, type Job } from '../../../reports/jobs.ts';
+import { JobBook, jobsIn, tasksOf, type Job } from '../../../harness/history/jobs.ts';
 import { jobEvents, oneTask, SECOND_COMMIT } from '../../fixtures/job-events.ts';
 import { sampleRecord } from '../../fixtures/run-record.ts';
 

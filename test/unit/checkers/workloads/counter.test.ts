@@ -60,6 +60,10 @@ describe('counter', () => {
     assert.deepEqual(problems, [
       {
         title: 'Read of 1 was impossible',
+        kind: 'impossible sum',
+        sentence: 'Read by process 1 returned 1, but the counter was between 2 and 4 at that time.',
+        culprit: 4,
+        mismatch: { expected: 'between 2 and 4', got: '1' },
         explanation: 'While the read ran (operations 4 to 5), the sum was at least 2 and at most 4.',
         operations: [4, 5],
       },

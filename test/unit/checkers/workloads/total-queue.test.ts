@@ -39,7 +39,7 @@ describe('total-queue', () => {
     assert.equal(lost.valid, false);
     assert.deepEqual(
       problems.map(({ title, operations }) => [title, operations]),
-      [['Element "c" was lost', [4, 5]]],
+      [['Element "c" was lost', [4, 5, 8, 9]]],
     );
     assert.equal(valid(...enqueue('a', 'b', 'c'), ...dequeue('a'), ...drain('c', 'b')), true);
   });

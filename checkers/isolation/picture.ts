@@ -1,0 +1,93 @@
+/**
+ * An anomaly for a reader who does not know Adya's names: one line that says what the name means, its cycle as a ring,
+ * and its transactions on lanes.
+ */
+import type { Problem } from '../../harness/history/checker.ts';
+import { callMark, type LanesFigure, type RingFigure } from '../../harness/history/figure.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { capitalized, nodeOf } from '../../harness/history/words.ts';
+import { isCycle, orderIn, plainName } from './anomalies.ts';
+import type { AnomalyExample } from './report.ts';
+
+const LANES_MAX = 6;
+
+/** What each kind of cycle means. Other anomalies are explained by their example, which is one short clause. */
+const MEANINGS: Readonly<Partial<Record<string, string>>> = {
+  G0: 'transactions overwrote each other in an impossible order',
+  G1c: 'a transaction read from another one that must come after it',
+  'G-single': 'a transaction missed a write of another one that must come before it',
+  'G-nonadjacent': 'transactions saw writes in orders that contradict each other',
+  G2: 'several transactions each missed a write of another, so none can be first',
+  'fractured-read': 'a transaction saw only some of the writes of another one',
+  'causality-violation': 'a transaction saw a write, but missed one that led to it',
+  'no-version-order': 'every order of the writes contradicts what some transaction read',
+};
+
+const COMMON_NAMES: Readonly<Partial<Record<string, string>>> = {
+  G0: 'write cycle',
+  G1a: 'aborted read',
+  G1b: 'intermediate read',
+  G1c: 'circular information flow',
+  'G-single': 'read skew',
+  'G2-item': 'write skew',
+  'G-single-item': 'read skew',
+  internal: 'inconsistent transaction',
+};
+
+const GIVEN = {
+  none: '',
+  session: ', given the order within each client',
+  'real-time': ', given when they ran',
+};
+
+/** Anomalies in which the transactions contradict each other, and no single one is wrong. */
+const MUTUAL = ['lost-update', 'incompatible-order', 'cyclic-versions', 'no-version-order'];
+
+export function pictureOf(
+  name: string,
+  example: AnomalyExample,
+  callAt: (invoked: number) => Call,
+): Partial<Problem> {
+  const { explanation, transactions, cycle } = example;
+  const kind = kindOf(name);
+  const meaning = MEANINGS[plainName(name)] ?? explanation;
+  const sentence = `${capitalized(kind)}: ${meaning}${GIVEN[orderIn(name)]}.`;
+  if (transactions.length === 0) return { kind, sentence };
+  const calls = transactions.map(({ invoked }) => callAt(invoked));
+  const isMutual = cycle.length > 0 || MUTUAL.includes(name);
+  const lanes: LanesFigure = {
+    shape: 'lanes',
+    title: `When the ${calls.length > LANES_MAX ? `first ${LANES_MAX} ` : ''}transactions ran`,
+    lanes: transactions.slice(0, LANES_MAX).map(({ name: own, text, outcome }, place) => ({
+      name: own,
+      marks: [
+        callMark(calls[place], isMutual || place === 0, outcome === 'fail' ? `${text} (aborted)` : text),
+      ],
+    })),
+  };
+  const figures = cycle.length === 0 ? [lanes] : [ringOf(example), lanes];
+  if (!isMutual) return { kind, sentence, figures, culprit: transactions[0].invoked };
+  return { kind, sentence, figures, nodes: [...new Set(calls.flatMap((call) => nodeOf(call) ?? []))] };
+}
+
+function kindOf(name: string): string {
+  const common = COMMON_NAMES[name] ?? (isCycle(name) ? 'cycle' : undefined);
+  return common === undefined ? name.replaceAll('-', ' ') : `${common} (${name})`;
+}
+
+/** The comma between two steps in the text of a transaction. Long lists have commas as well. */
+const BETWEEN_STEPS = /, (?=(?:r|w|append) |… [\d,]+ more$)/;
+
+function ringOf({ transactions, cycle }: AnomalyExample): RingFigure {
+  const steps = new Map(transactions.map(({ name, text }) => [name, text.split(BETWEEN_STEPS)]));
+  return {
+    shape: 'ring',
+    title: 'Each transaction must come before the next, so no order is possible',
+    members: cycle.map(({ from, type, why }) => ({
+      name: from,
+      lines: steps.get(from) ?? [],
+      arrow: type,
+      reason: why,
+    })),
+  };
+}

@@ -1,0 +1,38 @@
+/**
+ * The first screen of a problem in which one call gave a wrong answer. Most problems of workloads are of this sort, so
+ * they share their wording here.
+ */
+import assert from 'node:assert/strict';
+import type { Problem } from '../../harness/history/checker.ts';
+import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
+import { spanWords, subjectOf } from '../../harness/history/words.ts';
+
+/** `did` completes "Read on n5 …". */
+export function blame(kind: string, call: Call, did: string): Pick<Problem, 'kind' | 'culprit' | 'sentence'> {
+  return { kind, culprit: call.invoke.index, sentence: `${subjectOf(call)} ${did}.` };
+}
+
+/** `6 ms earlier`: from the end of one call to the start of a later one. */
+export function earlierWords({ invoke, completion = invoke }: Call, later: Call): string {
+  return `${spanWords(later.invoke.time - completion.time)} earlier`;
+}
+
+/** Calls with labels of their own, for values that are too long to draw. The last call is the wrong one. */
+export function labelledCalls(title: string, ...calls: (readonly [Call, label: string])[]): LanesFigure {
+  const labels = new Map(calls);
+  const wrong = calls.at(-1)?.[0];
+  const lanes = processLanes([...labels.keys()], (call) => callMark(call, call === wrong, labels.get(call)));
+  return { shape: 'lanes', title, lanes };
+}
+
+/** Finds calls by the index of their invocation. The first search pairs them, so a passing check costs nothing. */
+export function callFinder(history: History): (invoked: number) => Call {
+  let calls: ReadonlyMap<number, Call> | undefined;
+  return (invoked) => {
+    calls ??= new Map(pairCalls(history).map((call) => [call.invoke.index, call]));
+    const call = calls.get(invoked);
+    assert(call !== undefined, 'evidence names only calls of its history');
+    return call;
+  };
+}

@@ -1,0 +1,35 @@
+/**
+ * Reads from the nodes' logs when the shard of a key moved, for the figures of a failure. Only leaders log the steps of
+ * a move (shard-group.ts), so a step can be missing after an election.
+ */
+import type { Locator, Move } from '../../checkers/key-life.ts';
+import type { LogEntry } from '../../harness/history/checker.ts';
+import { shardOf } from './configuration.ts';
+
+/** The steps of a move, by their events. */
+const STEPS = new Map([
+  ['shard-given-up', 'gives it up'],
+  ['shard-sent', 'sends a copy'],
+  ['moved', 'takes over'],
+]);
+
+export const locate: Locator = (logs) => {
+  const entries = Object.values(logs).flatMap((log) => log.filter(({ event }) => STEPS.has(event)));
+  const shards = entries.find(({ event }) => event === 'shard-given-up')?.of;
+  if (typeof shards !== 'number') return undefined;
+  entries.sort((a, b) => Number(a.epoch) - Number(b.epoch) || a.time - b.time);
+  const byShard = Map.groupBy(entries, ({ shard }) => shard);
+  return {
+    rangeOf: (key) => `shard ${shardOf(key, shards)}`,
+    movesOf: (key) =>
+      [...Map.groupBy(byShard.get(shardOf(key, shards)) ?? [], ({ epoch }) => epoch).values()].map(moveOf),
+  };
+};
+
+/** A shard is sent until it arrives, and a new leader may apply an entry again. The first entry of each step counts. */
+function moveOf(entries: readonly LogEntry[]): Move {
+  return [...STEPS].flatMap(([step, label]) => {
+    const first = entries.find(({ event }) => event === step);
+    return typeof first?.service === 'string' ? [{ owner: first.service, time: first.time, label }] : [];
+  });
+}
