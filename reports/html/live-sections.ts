@@ -1,6 +1,6 @@
 /**
- * The sections that the page's script fills: timeline, charts and logs. This file writes their frames: controls,
- * legends, and the text and tables for readers who cannot see the pictures.
+ * The sections that the page's script fills: linearization, timeline, charts and logs. This file writes their frames:
+ * controls, legends, and the text and tables for readers who cannot see the pictures.
  */
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import { plural } from '../words.ts';
@@ -8,6 +8,7 @@ import { canvas, markup, numberCells, tableHead, trusted, type Markup } from './
 import { OUTCOMES, OUTCOME_WORDS, placeCalls } from './page/calls.ts';
 import { byCompletion, QUANTILES, toBuckets } from './page/stats.ts';
 import { formatNanos } from './page/view.ts';
+import { walksOf } from './payload.ts';
 import { seconds } from './sections.ts';
 
 /** Rows of the table below the charts. */
@@ -15,18 +16,20 @@ const TABLE_ROWS = 20;
 
 export function timelineSection(record: RunRecord): Markup {
   return markup`
+    ${walksOf(record).length === 0 ? '' : walkSection()}
     <section id="timeline" aria-labelledby="timeline-title">
       <h2 id="timeline-title">Timeline</h2>
       <p class="hint" id="timeline-help">Each row is a client, and each box is an operation from its start to its end.
-        Click an operation to see its details. Press <kbd>n</kbd> or <kbd>p</kbd> for the next or previous one,
+        Click an operation to see its details.
+        <span class="keyboard-help">Press <kbd>n</kbd> or <kbd>p</kbd> for the next or previous one,
         <kbd>↑</kbd> or <kbd>↓</kbd> for another client's, and <kbd>Esc</kbd> to clear the selection. To move, drag or
         press <kbd>←</kbd> or <kbd>→</kbd>. To zoom, press <kbd>+</kbd> or <kbd>−</kbd>, or turn the wheel (after a
-        click, or with Ctrl). <kbd>0</kbd> shows the whole run. Drag on the strip above the timeline to select a
+        click, or with Ctrl). <kbd>0</kbd> shows the whole run.</span> Drag on the strip above the timeline to select a
         period.</p>
       <noscript><p class="alert">The pictures need scripts. The tables on this page say the same.</p></noscript>
       <p class="alert" id="script-problem" hidden>This browser could not draw the pictures. One from 2023 or later can.
         The tables on this page say the same.</p>
-      <div class="controls">
+      <div class="controls legend">
         <fieldset><legend class="visually-hidden">Outcomes to show</legend>
           ${OUTCOMES.map((outcome) => {
             const label = markup`<span class="swatch ${outcome}"></span>${OUTCOME_WORDS[outcome]}`;
@@ -34,11 +37,12 @@ export function timelineSection(record: RunRecord): Markup {
           })}
         </fieldset>
         <span class="key"><span class="swatch fault"></span>active fault</span>
-        <span class="key"><span class="swatch problem-mark"></span>problem</span>
+        <span class="key"><span class="swatch problem-mark"></span>problem, by its number</span>
       </div>
       <div class="controls">
         <label>Client <select id="filter-lane"><option value="">all</option></select></label>
-        <label>Key <select id="filter-key"><option value="">all</option></select></label>
+        <label>Key <input id="filter-key" list="filter-keys" placeholder="all" size="8"></label>
+        <datalist id="filter-keys"></datalist>
         <label>Function <select id="filter-f"><option value="">all</option></select></label>
         <button type="button" id="zoom-in">Zoom in</button>
         <button type="button" id="zoom-out">Zoom out</button>
@@ -54,6 +58,28 @@ export function timelineSection(record: RunRecord): Markup {
     ${chartsSection(record)}`;
 }
 
+function walkSection(): Markup {
+  return markup`
+    <section id="walk" aria-labelledby="walk-title">
+      <h2 id="walk-title">Step by step<span id="walk-subject"></span></h2>
+      <p class="hint" id="walk-help">Each operation must take effect at one point within its bar. The line is the
+        longest order that the model allows. A red operation has to come next, but cannot. Dashed operations are not
+        in the order. The picture has the steps near the current one, and is not to scale.
+        <span class="keyboard-help">Press <kbd>←</kbd> or <kbd>→</kbd> for one step, <kbd>PgUp</kbd> or <kbd>PgDn</kbd>
+        for ten, <kbd>Home</kbd> for the first step and <kbd>End</kbd> for the impossible one.</span></p>
+      <div class="controls">
+        <button type="button" id="walk-first">First</button>
+        <button type="button" id="walk-back">Back</button>
+        <button type="button" id="walk-next">Next</button>
+        <button type="button" id="walk-last">Impossible step</button>
+        <label>Step <input type="number" id="walk-number" min="1"></label>
+      </div>
+      <div id="walk-step" class="chosen" role="status" aria-live="polite" aria-atomic="true"></div>
+      <div id="walk-picture" tabindex="0" role="application" aria-label="Operations around the current step"
+        aria-describedby="walk-step walk-help"></div>
+    </section>`;
+}
+
 function chartsSection(record: RunRecord): Markup {
   return markup`
     <section id="charts" aria-labelledby="charts-title">
@@ -62,13 +88,19 @@ function chartsSection(record: RunRecord): Markup {
       <div class="chart-head"><h3>Latency</h3>
         <span class="key"><i class="ok"></i>p50</span><span class="key"><i class="p95"></i>p95</span>
         <span class="key"><i class="p99"></i>p99</span><span class="key"><i class="max"></i>slowest</span>
-        <span class="key">of successful operations; each dot is one operation, in the colour of its outcome</span></div>
-      ${canvas('latency-canvas', 'img', 'Latency over time; the table below says the same')}
+        <span class="key">of successful operations; each dot is one operation, in the colour of its outcome (on the
+          upper edge if it took longer)</span></div>
+      ${chart('latency-chart', 'Latency')}
       <div class="chart-head"><h3>Operations a second</h3>
         ${OUTCOMES.map((outcome) => markup`<span class="key"><i class="${outcome}"></i>${outcome}</span>`)}</div>
-      ${canvas('throughput-canvas', 'img', 'Operations a second over time; the table below says the same')}
+      ${chart('throughput-chart', 'Operations a second')}
       <details><summary>The same as a table</summary>${chartTable(record)}</details>
     </section>`;
+}
+
+function chart(id: string, subject: string): Markup {
+  const label = `${subject} over time; the table below says the same`;
+  return markup`<div id="${id}" class="chart" tabindex="0" role="img" aria-label="${label}"></div>`;
 }
 
 function chartTable({ history, plan }: RunRecord): Markup {
@@ -83,7 +115,8 @@ function chartTable({ history, plan }: RunRecord): Markup {
   });
   const head = tableHead('#Time', '#ok/s', '#fail/s', '#info/s', '#p50', '#p95', '#p99', '#slowest');
   return markup`
-    <div class="scroll"><table>${head}<tbody>${rows}</tbody></table></div>`;
+    <div class="scroll" tabindex="0" role="region" aria-label="Latency and throughput as a table">
+      <table>${head}<tbody>${rows}</tbody></table></div>`;
 }
 
 export function logsSection(lineCount: number, omitted: number): Markup {
@@ -107,8 +140,8 @@ export function logsSection(lineCount: number, omitted: number): Markup {
         <label>Go to <input type="number" id="log-time" min="0" step="0.1" placeholder="seconds"></label>
         <button type="button" id="log-earlier">Earlier</button>
         <button type="button" id="log-later">Later</button>
-        <span id="log-count" role="status" class="hint"></span>
       </div>
+      <p id="log-count" role="status" class="hint"></p>
       <div class="scroll tall" tabindex="0" role="region" aria-label="Log lines"><table>
         ${tableHead('#Seconds', 'Node', 'Level', 'Event', 'Fields')}
         <tbody id="log-lines"></tbody>

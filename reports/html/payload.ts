@@ -1,36 +1,57 @@
 /**
  * Packs the data for the page's script into one compressed text inside the page.
  */
+import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
-import { problemsOf } from '../words.ts';
-import { packHistory, packLogs, packTrace, type LogLine } from './page/columns.ts';
-import type { MarkedWindow, PageData, TraceData } from './page/data.ts';
+import { problemGroups } from '../story.ts';
+import { plural } from '../words.ts';
+import { differences, packHistory, packLogs, packTrace, type LogLine } from './page/columns.ts';
+import type { MarkedWindow, PageData, TraceData, WalkData } from './page/data.ts';
 import { windowOf } from './places.ts';
 import type { TracePart } from './trace-part.ts';
 
 /** Most log lines in a page. If there are more, debug lines are left out first, then the oldest lines. */
 export const LOG_LINES_MAX = 100_000;
+/** Most characters of a line's event, of its fields, and of fields that are not text. */
+const LENGTH_MAX = { event: 100, fields: 1000, binary: 60 } as const;
+/** Bytes that were no UTF-8, and characters that are invisible or change the direction of the text around them. */
+const UNPRINTABLE = /(?![\t\n\r])[\p{Cc}\p{Cs}\p{Bidi_Control}\uFFFD]/gu;
+/** Times travel as differences, so one absurd time would spoil all later ones. */
+const LOG_MS_MAX = 1e13;
 
 /** JSON, gzip, base64. Base64 has no character that is special in HTML. */
-export function encodePayload(
-  { plan, results, history }: RunRecord,
-  lines: readonly LogLine[],
-  trace?: TracePart,
-): string {
+export function encodePayload(record: RunRecord, lines: readonly LogLine[], trace?: TracePart): string {
+  const { plan, results, history } = record;
   const data: PageData = {
     concurrency: plan.concurrency,
     history: packHistory(history),
     faults: results.faults,
-    problems: problemsOf(results).flatMap(({ problem }, place): MarkedWindow[] => {
-      const window = windowOf(problem, history);
-      return window === undefined ? [] : [{ number: place + 1, from: window[0], to: window[1] }];
+    problems: problemGroups(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
+      const window = windowOf(problems[0], history);
+      return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
     }),
+    walks: walksOf(record),
     logs: packLogs(lines),
     ...(trace === undefined ? {} : { trace: traceData(trace, plan.nodes) }),
   };
   return gzipSync(JSON.stringify(data)).toString('base64');
+}
+
+/** Leaves out a linearization that does not fit the history, such as one of a history that was cut short later. */
+export function walksOf({ results, history }: RunRecord): WalkData[] {
+  const isCall = (index: number): boolean => {
+    const entry = history.at(index);
+    return entry?.index === index && entry.type === 'invoke';
+  };
+  return problemGroups(results).flatMap(({ problems: [{ linearization }] }, place) => {
+    if (linearization === undefined) return [];
+    const { order, states, stuck } = linearization;
+    const steps = order.concat(stuck.map(({ operation }) => operation));
+    const fits = steps.length > 0 && steps.every(isCall) && states.length > order.length;
+    return fits ? [{ number: place + 1, order: differences(order), states, stuck }] : [];
+  });
 }
 
 function traceData({ items, from, to }: TracePart, nodes: readonly string[]): TraceData {
@@ -40,16 +61,38 @@ function traceData({ items, from, to }: TracePart, nodes: readonly string[]): Tr
 /** The lines of all nodes in order of time, and the number of lines left out. */
 export function logLines({ plan, results, logs }: RunRecord): { lines: LogLine[]; omitted: number } {
   const zero = results.startedMs ?? Date.parse(plan.started);
-  const all = Object.entries(logs).flatMap(([node, entries]) =>
-    entries.map((entry) => toLine(node, entry, zero)),
-  );
-  all.sort((a, b) => a.ms - b.ms);
-  if (all.length <= LOG_LINES_MAX) return { lines: all, omitted: 0 };
-  const important = all.filter((line) => line.level !== 'debug').slice(-LOG_LINES_MAX);
-  return { lines: important, omitted: all.length - important.length };
+  const all = Object.entries(logs).flatMap(([node, entries]) => entries.map((entry) => ({ node, entry })));
+  all.sort((a, b) => a.entry.time - b.entry.time);
+  const kept =
+    all.length <= LOG_LINES_MAX
+      ? all
+      : all.filter(({ entry }) => entry.level !== 'debug').slice(-LOG_LINES_MAX);
+  return {
+    lines: kept.map(({ node, entry }) => toLine(node, entry, zero)),
+    omitted: all.length - kept.length,
+  };
 }
 
 function toLine(node: string, entry: LogEntry, zero: number): LogLine {
-  const { time, level, event, node: _, ...fields } = entry;
-  return { node, ms: time - zero, level, event, fields };
+  const { time, level, event, node: _, ...rest } = entry;
+  const fields = Object.entries(rest).map(([name, value]) =>
+    name === 'text' && typeof value === 'string' ? value : `${name}=${JSON.stringify(value)}`,
+  );
+  return {
+    node,
+    ms: Math.min(Math.max(-LOG_MS_MAX, time - zero), LOG_MS_MAX),
+    level,
+    event: printable(event, LENGTH_MAX.event),
+    fields: printable(fields.join(' '), LENGTH_MAX.fields),
+  };
+}
+
+/** The beginning of a text, without a terminal's colours, and with `�` for what cannot be shown. */
+function printable(text: string, lengthMax: number): string {
+  const start = (length: number): string => stripVTControlCharacters(text.slice(0, length));
+  const isBinary = (start(lengthMax).match(UNPRINTABLE)?.length ?? 0) > Math.min(text.length, lengthMax) / 5;
+  const length = isBinary ? LENGTH_MAX.binary : lengthMax;
+  const rest =
+    text.length > length ? ` … (${plural(text.length - length, 'more character')} in node.log)` : '';
+  return start(length).replaceAll(UNPRINTABLE, '�') + rest;
 }

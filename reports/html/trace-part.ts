@@ -6,7 +6,7 @@
 import type { Json } from '../../harness/json.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import type { TraceEntry } from '../../harness/run/results.ts';
-import { problemsOf } from '../words.ts';
+import { problemGroups } from '../story.ts';
 import { DELIVERED, messageType, type TraceItem } from './page/trace-items.ts';
 import { windowOf } from './places.ts';
 
@@ -34,7 +34,7 @@ export function tracePart(record: RunRecord, max = TRACE_ITEMS_MAX): TracePart |
 
 /** Start of the first problem. If there is none, -Infinity, which keeps the beginning of the trace. */
 function firstProblem({ results, history }: RunRecord): number {
-  const windows = problemsOf(results).map(({ problem }) => windowOf(problem, history));
+  const windows = problemGroups(results).map(({ problems }) => windowOf(problems[0], history));
   return windows.find((window) => window !== undefined)?.[0] ?? -Infinity;
 }
 

@@ -17,10 +17,11 @@ export function traceSection({ items, omitted }: TracePart): Markup {
     <section id="messages" aria-labelledby="messages-title">
       <h2 id="messages-title">Messages between the nodes</h2>
       <p class="hint" id="diagram-help">${plural(items.length, 'event')}.${left} Each row is a node, and each arrow is a
-        message from its sender to its receiver. Click an arrow to read the message. Press <kbd>n</kbd> or
+        message from its sender to its receiver. Click an arrow to read the message.
+        <span class="keyboard-help">Press <kbd>n</kbd> or
         <kbd>p</kbd> for the next or previous event, <kbd>↑</kbd> or <kbd>↓</kbd> for another node's, and <kbd>Esc</kbd>
         to clear the selection. To move, drag or press <kbd>←</kbd> or <kbd>→</kbd>. To zoom, press <kbd>+</kbd> or
-        <kbd>−</kbd>, or turn the wheel (after a click, or with Ctrl). <kbd>0</kbd> shows everything.</p>
+        <kbd>−</kbd>, or turn the wheel (after a click, or with Ctrl). <kbd>0</kbd> shows everything.</span></p>
       ${legend()}
       ${controls()}
       <p id="diagram-count" class="hint" role="status"></p>
@@ -35,7 +36,7 @@ export function traceSection({ items, omitted }: TracePart): Markup {
 
 function legend(): Markup {
   return markup`
-    <div class="controls" aria-hidden="true">
+    <div class="controls legend" aria-hidden="true">
       <span class="key"><i class="ok"></i>arrived</span>
       <span class="key"><i class="open"></i>in transit at the end</span>
       <span class="key"><b class="lost">✕</b>lost, with the reason</span>

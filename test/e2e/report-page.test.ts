@@ -78,10 +78,10 @@ describe('report page in a browser', function () {
     const verdict = page.locator('#verdict');
     assert(await verdict.isVisible());
     assert.match(await verdict.innerText(), /FAIL/);
-    assert((await verdict.innerText()).includes(record.results.summary));
+    assert.match(await verdict.locator('h1').innerText(), /Stale read of key/);
     assert(await differsFromBlank(page, '#timeline-canvas'));
-    assert(await differsFromBlank(page, '#latency-canvas'));
-    assert(await differsFromBlank(page, '#throughput-canvas'));
+    assert(await differsFromBlank(page, '#latency-chart canvas'));
+    assert(await differsFromBlank(page, '#throughput-chart canvas'));
     await finish();
   });
 

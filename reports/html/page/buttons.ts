@@ -1,6 +1,7 @@
 /**
- * The buttons of the static page: light or dark theme, and copying text. The theme follows the system until the reader
- * changes it. The page forgets the choice when it closes, because a file opened from disk has no storage of its own.
+ * What the static page needs from the script: light or dark theme, printing, and copying text. The theme follows the
+ * system until the reader changes it. The page forgets the choice when it closes, because a file opened from disk has
+ * no storage of its own.
  */
 import { element } from './dom.ts';
 
@@ -23,6 +24,31 @@ export function watchTheme(changed: () => void): void {
     changed();
   });
   name();
+}
+
+/**
+ * Prints in light colours and unfolded, except for raw data. Calls `changed` when the page has the colours or the width
+ * of the paper, and again when it has those of the screen.
+ */
+export function watchPrinting(changed: () => void): void {
+  const { dataset } = document.documentElement;
+  window.addEventListener('beforeprint', () => {
+    const { theme } = dataset;
+    const folded = document.querySelectorAll<HTMLDetailsElement>(
+      'details:not([open], #trace-list, :has(> pre))',
+    );
+    const restore = (): void => {
+      for (const details of folded) details.open = false;
+      if (theme === undefined) delete dataset.theme;
+      else dataset.theme = theme;
+      changed();
+    };
+    for (const details of folded) details.open = true;
+    dataset.theme = 'light';
+    changed();
+    window.addEventListener('afterprint', restore, { once: true });
+  });
+  window.matchMedia('print').addEventListener('change', changed);
 }
 
 /** A page from disk may not use the clipboard. Then the button selects the text, and the reader copies it. */

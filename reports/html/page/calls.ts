@@ -3,7 +3,8 @@
  * at a time, so its lane is sorted both by start and by end, and binary search finds the visible calls.
  */
 import { pairCalls, type Operation } from '../../../harness/history/operation.ts';
-import { canonical } from '../../../harness/json.ts';
+import { show } from '../../../harness/history/words.ts';
+import { canonical, type Json } from '../../../harness/json.ts';
 
 export type Outcome = 'ok' | 'fail' | 'info';
 
@@ -122,7 +123,12 @@ export function callAt(lane: Lane, time: number, tolerance: number): PlacedCall 
     .sort((a, b) => distance(a) - distance(b))[0];
 }
 
-/** Calls to show. An absent field lets all pass. `key` is in canonical form. */
+/** A key as the reader types it. */
+export function keyWords(key: Json): string {
+  return typeof key === 'string' ? key : canonical(key);
+}
+
+/** Calls to show. An absent field lets all pass. `key` is written by `keyWords`. */
 export interface CallFilter {
   readonly lane?: number | undefined;
   readonly key?: string | undefined;
@@ -135,7 +141,7 @@ export function passes(filter: CallFilter, call: PlacedCall): boolean {
     filter.outcomes.has(call.outcome) &&
     (filter.lane === undefined || filter.lane === call.lane) &&
     (filter.f === undefined || filter.f === call.invoke.f) &&
-    (filter.key === undefined || (call.invoke.key !== undefined && filter.key === canonical(call.invoke.key)))
+    (filter.key === undefined || (call.invoke.key !== undefined && filter.key === keyWords(call.invoke.key)))
   );
 }
 
@@ -149,6 +155,9 @@ export function callWords({ invoke, completion, outcome }: PlacedCall): string {
 }
 
 function short(value: Operation['value']): string {
-  const text = typeof value === 'string' ? value : JSON.stringify(value);
-  return text.length <= 60 ? text : `${text.slice(0, 59)}…`;
+  return shortened(typeof value === 'string' ? value : show(value), 60);
+}
+
+export function shortened(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }

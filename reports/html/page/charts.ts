@@ -1,94 +1,96 @@
 /**
- * The charts of latency and throughput for the period that the timeline shows. Buckets begin at round times, so the
- * lines do not shimmer while the view moves.
+ * The charts of latency and throughput for the period that the timeline shows. uPlot draws them with the timeline's
+ * margins, so a moment has the same position in all three. Buckets begin at round times, so the lines do not shimmer
+ * while the view moves.
  */
-import type { FaultRecord } from '../../../harness/run/results.ts';
-import { lowerBound, OUTCOMES, type PlacedCall } from './calls.ts';
-import type { MarkedWindow } from './data.ts';
+import uPlot from 'uplot';
+import { lowerBound, OUTCOMES } from './calls.ts';
+import type { PageData } from './data.ts';
+import { element } from './dom.ts';
+import { listenToKeys, listenToPointer } from './input.ts';
 import { byCompletion, toBuckets, type Bucket, type Completed } from './stats.ts';
 import {
   AXIS_HEIGHT,
   colour,
-  drawTimeAxis,
   drawWindows,
+  FONT,
   MARGIN_LEFT,
+  MARGIN_RIGHT,
   Surface,
+  TICK_ROOM,
   type ColourName,
 } from './surface.ts';
-import { formatNanos, formatMoment, niceStep, type TimeView } from './view.ts';
+import { formatMoment, formatNanos, niceStep, timeTicks, type TimeView } from './view.ts';
 
 const HEIGHT = 190;
 const TOP = 10;
 const BUCKETS_MAX = 100;
-/** Up to this many visible calls, each one is also drawn as a dot. */
-const POINTS_MAX = 4000;
+/** Up to this many visible calls, each one is also drawn as a dot. Beyond it, only those with an unknown outcome. */
+const DOTS_MAX = 2000;
+/** The bottom of the logarithmic scale, in nanoseconds. */
 const LATENCY_MIN = 1e5;
 
-/** Line styles, in the order of QUANTILES. */
-const QUANTILE_STYLES: readonly {
+interface Line {
   readonly name: string;
   readonly colour: ColourName;
   readonly dash: number[];
-}[] = [
-  { name: 'p50', colour: 'ok', dash: [] },
-  { name: 'p95', colour: 'ok', dash: [6, 3] },
-  { name: 'p99', colour: 'text', dash: [] },
-  { name: 'max', colour: 'text', dash: [2, 3] },
-];
-
-/** The background of both charts. */
-export interface ChartContext {
-  readonly faults: readonly FaultRecord[];
-  readonly problems: readonly MarkedWindow[];
 }
 
-/** Both charts in one class, because they share their buckets. */
+interface ChartKind {
+  readonly id: string;
+  readonly lines: readonly Line[];
+  readonly scale: uPlot.Scale;
+  readonly axis: uPlot.Axis;
+  /** One value for each line. Undefined leaves a gap. */
+  values(bucket: Bucket): readonly number[] | undefined;
+}
+
+const LATENCY: ChartKind = {
+  id: 'latency-chart',
+  // In the order of QUANTILES.
+  lines: [
+    { name: 'p50', colour: 'ok', dash: [] },
+    { name: 'p95', colour: 'ok', dash: [6, 3] },
+    { name: 'p99', colour: 'text', dash: [] },
+    { name: 'max', colour: 'text', dash: [2, 3] },
+  ],
+  // Distribution 3 is the logarithmic one.
+  scale: { distr: 3, range: (_, __, most) => [LATENCY_MIN, Math.max(LATENCY_MIN * 10, most) * 1.25] },
+  axis: {
+    splits: (_, __, least, most) =>
+      Array.from({ length: Math.log10(most / least) + 1 }, (___, power) => least * 10 ** power),
+    filter: (_, ticks) => ticks,
+    values: (_, ticks) => ticks.map(formatNanos),
+  },
+  values: ({ latencies }) => latencies?.map((nanos) => Math.max(LATENCY_MIN, nanos)),
+};
+
+const THROUGHPUT: ChartKind = {
+  id: 'throughput-chart',
+  lines: OUTCOMES.map((name) => ({ name, colour: name, dash: name === 'fail' ? [6, 3] : [] })),
+  scale: { range: (_, __, most) => [0, Math.max(1, most) * 1.05] },
+  axis: { values: (_, ticks) => ticks.map((rate) => `${rate}/s`) },
+  values: ({ rates }) => OUTCOMES.map((outcome) => rates[outcome]),
+};
+
+/** Both charts in one class, because they share their buckets and their cursor. */
 export class Charts {
-  readonly #latency: Surface;
-  readonly #throughput: Surface;
   readonly #view: TimeView;
-  readonly #context: ChartContext;
-  #completed: Completed = byCompletion([]);
+  readonly #run: Pick<PageData, 'faults' | 'problems'>;
+  readonly #redraws: readonly (() => void)[];
+  readonly #readout = element('readout', HTMLElement);
+  readonly #hint = this.#readout.textContent;
+  #completed = byCompletion([]);
   #buckets: readonly Bucket[] = [];
-  #cursor: number | undefined;
 
-  constructor(
-    latency: HTMLCanvasElement,
-    throughput: HTMLCanvasElement,
-    view: TimeView,
-    context: ChartContext,
-  ) {
-    this.#latency = new Surface(latency, view);
-    this.#throughput = new Surface(throughput, view);
+  constructor(view: TimeView, run: Pick<PageData, 'faults' | 'problems'>) {
     this.#view = view;
-    this.#context = context;
+    this.#run = run;
+    this.#redraws = [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
   }
 
-  get surfaces(): readonly Surface[] {
-    return [this.#latency, this.#throughput];
-  }
-
-  setCalls(calls: readonly PlacedCall[]): void {
-    this.#completed = byCompletion(calls);
-  }
-
-  /** Sets the time under the pointer. */
-  setCursor(time: number | undefined): void {
-    this.#cursor = time;
-  }
-
-  /** The values of both charts at the cursor, in words. Empty without a cursor. */
-  readout(): string {
-    const bucket = this.#buckets.find(({ from, to }) => {
-      return this.#cursor !== undefined && from <= this.#cursor && this.#cursor < to;
-    });
-    if (bucket === undefined) return '';
-    const rates = OUTCOMES.map((outcome) => `${Math.round(bucket.rates[outcome])} ${outcome}/s`).join(', ');
-    const latencies = bucket.latencies?.map((value, place) => {
-      return `${QUANTILE_STYLES[place].name} ${formatNanos(value)}`;
-    });
-    const when = `${formatMoment(bucket.from, this.#view.span)} to ${formatMoment(bucket.to, this.#view.span)}`;
-    return `${when}: ${rates}; latency of ok operations ${latencies?.join(', ') ?? 'none'}`;
+  setCalls(completed: Completed): void {
+    this.#completed = completed;
   }
 
   draw(): void {
@@ -96,112 +98,110 @@ export class Charts {
     const from = Math.floor(this.#view.from / length) * length;
     const count = Math.ceil((this.#view.to - from) / length);
     this.#buckets = toBuckets(this.#completed, from, from + count * length, count);
-    this.#drawLatency();
-    this.#drawThroughput();
+    for (const redraw of this.#redraws) redraw();
   }
 
-  #drawLatency(): void {
-    const longest = Math.max(
-      LATENCY_MIN * 10,
-      ...this.#buckets.map(({ latencies }) => latencies?.at(-1) ?? 0),
+  /** Returns the function that draws the chart from the current buckets. */
+  #create(kind: ChartKind): () => void {
+    const frame = element(kind.id, HTMLElement);
+    const plot = new uPlot(optionsOf(kind, this.#view, frame.clientWidth), [], frame);
+    const surface = new Surface(plot.ctx.canvas, this.#view);
+    surface.height = HEIGHT;
+    plot.hooks.drawAxes = [() => this.#drawBehindLines(kind, plot, surface)];
+    listenToPointer(
+      surface,
+      this.#view,
+      { hover: (place) => this.#readOut(place && surface.timeAt(place.x)) },
+      frame,
     );
-    const low = Math.log10(LATENCY_MIN);
-    const high = Math.log10(longest) + 0.1;
-    const y = (nanos: number): number => {
-      const share = (Math.log10(Math.max(nanos, LATENCY_MIN)) - low) / (high - low);
-      return HEIGHT - AXIS_HEIGHT - share * (HEIGHT - AXIS_HEIGHT - TOP);
+    listenToKeys(frame, this.#view);
+    return () => {
+      surface.width = frame.clientWidth;
+      const middles = this.#buckets.map(({ from, to }) => (from + to) / 2);
+      const rows = this.#buckets.map((bucket) => kind.values(bucket));
+      plot.batch(() => {
+        if (plot.width !== surface.width) plot.setSize({ width: surface.width, height: HEIGHT });
+        plot.setData([middles, ...kind.lines.map((_, line) => rows.map((row) => row?.[line] ?? null))]);
+      });
     };
-    const decades = Array.from({ length: Math.floor(high) - low + 1 }, (_, place) => 10 ** (low + place));
-    this.#frame(
-      this.#latency,
-      decades.map((nanos) => ({ y: y(nanos), text: formatNanos(nanos) })),
-      () => {
-        this.#drawPoints(y);
-        QUANTILE_STYLES.forEach(({ colour: name, dash }, place) => {
-          this.#line(this.#latency, name, dash, ({ latencies }) => latencies && y(latencies[place]));
-        });
-      },
-    );
   }
 
-  #drawPoints(y: (nanos: number) => number): void {
-    const { calls, ends } = this.#completed;
-    const visible = calls.slice(lowerBound(ends, this.#view.from), lowerBound(ends, this.#view.to));
-    const shown = visible.length <= POINTS_MAX ? visible : visible.filter((call) => call.outcome === 'info');
-    for (const call of shown) {
-      this.#latency.context.fillStyle = colour(call.outcome);
-      this.#latency.context.globalAlpha = call.outcome === 'ok' ? 0.35 : 0.9;
-      const size = call.outcome === 'info' ? 4 : 2;
-      this.#latency.context.fillRect(
-        this.#latency.x(call.end) - size / 2,
-        y(call.end - call.start) - size / 2,
-        size,
-        size,
-      );
-    }
-    this.#latency.context.globalAlpha = 1;
-  }
-
-  #drawThroughput(): void {
-    const most = Math.max(
-      1,
-      ...this.#buckets.flatMap(({ rates }) => OUTCOMES.map((outcome) => rates[outcome])),
-    );
-    const y = (rate: number): number =>
-      HEIGHT - AXIS_HEIGHT - (rate / (most * 1.05)) * (HEIGHT - AXIS_HEIGHT - TOP);
-    const step = niceStep(most / 4);
-    const ticks = Array.from({ length: Math.floor(most / step) + 1 }, (_, place) => place * step);
-    this.#frame(
-      this.#throughput,
-      ticks.map((rate) => ({ y: y(rate), text: `${rate}/s` })),
-      () => {
-        for (const outcome of OUTCOMES) {
-          const dash = outcome === 'fail' ? [6, 3] : [];
-          this.#line(this.#throughput, outcome, dash, (bucket) => y(bucket.rates[outcome]));
-        }
-      },
-    );
-  }
-
-  #frame(surface: Surface, ticks: readonly { y: number; text: string }[], draw: () => void): void {
-    surface.begin(HEIGHT);
-    const bottom = HEIGHT - AXIS_HEIGHT;
+  #drawBehindLines(kind: ChartKind, plot: uPlot, surface: Surface): void {
     const { context } = surface;
-    for (const { y, text } of ticks) {
-      surface.marginLabel(text, y, colour('muted'));
-      context.fillStyle = colour('line');
-      context.fillRect(MARGIN_LEFT, Math.round(y), surface.plotWidth, 1);
-    }
+    context.save();
+    context.scale(uPlot.pxRatio, uPlot.pxRatio);
     surface.clipped(() => {
-      drawWindows(surface, this.#context.faults, this.#context.problems, TOP, bottom, this.#view.max);
-      drawTimeAxis(surface, this.#view, HEIGHT - AXIS_HEIGHT / 2, TOP, bottom);
-      draw();
-      if (this.#cursor !== undefined) {
-        context.fillStyle = colour('muted');
-        context.fillRect(Math.round(surface.x(this.#cursor)), TOP, 1, bottom - TOP);
+      drawWindows(surface, this.#run.faults, this.#run.problems, TOP, HEIGHT - AXIS_HEIGHT, this.#view.max);
+      if (kind === LATENCY) this.#drawDots(plot, surface);
+    });
+    context.restore();
+  }
+
+  /** A call that is slower than the scale, such as a time-out, sits on the upper edge. */
+  #drawDots(plot: uPlot, surface: Surface): void {
+    const { context } = surface;
+    const { ends, latencies, outcomes } = this.#completed;
+    const [first, last] = [lowerBound(ends, this.#view.from), lowerBound(ends, this.#view.to)];
+    OUTCOMES.forEach((outcome, rank) => {
+      if (outcome !== 'info' && last - first > DOTS_MAX) return;
+      context.fillStyle = colour(outcome);
+      context.globalAlpha = outcome === 'ok' ? 0.5 : 0.9;
+      const size = outcome === 'info' ? 4 : 2;
+      const drawn = new Set<number>();
+      for (let place = first; place < last; place++) {
+        if (outcomes[place] !== rank) continue;
+        const x = Math.round(surface.x(ends[place]));
+        const y = TOP + Math.max(0, Math.round(plot.valToPos(Math.max(LATENCY_MIN, latencies[place]), 'y')));
+        if (!drawn.has(x * HEIGHT + y)) context.fillRect(x - size / 2, y - size / 2, size, size);
+        drawn.add(x * HEIGHT + y);
       }
     });
   }
 
-  /** Draws a line through the middles of the buckets, with a gap where a bucket has no value. */
-  #line(surface: Surface, name: ColourName, dash: number[], y: (bucket: Bucket) => number | undefined): void {
-    const { context } = surface;
-    context.strokeStyle = colour(name);
-    context.lineWidth = 1.6;
-    context.setLineDash(dash);
-    context.beginPath();
-    let drawing = false;
-    for (const bucket of this.#buckets) {
-      const height = y(bucket);
-      const x = surface.x((bucket.from + bucket.to) / 2);
-      if (height !== undefined && drawing) context.lineTo(x, height);
-      else if (height !== undefined) {
-        context.moveTo(x, height);
-        context.lineTo(x + 1, height);
-      }
-      drawing = height !== undefined;
-    }
-    context.stroke();
-    context.setLineDash([]);
+  /** Says the values of both charts at the time under the pointer. */
+  #readOut(time: number | undefined): void {
+    const bucket = this.#buckets.find(({ from, to }) => time !== undefined && from <= time && time < to);
+    this.#readout.textContent = bucket === undefined ? this.#hint : bucketWords(bucket, this.#view.span);
   }
+}
+
+/** Colours are functions, so that uPlot asks again after a change of the theme. */
+function optionsOf(kind: ChartKind, view: TimeView, width: number): uPlot.Options {
+  const axis: uPlot.Axis = {
+    font: FONT,
+    stroke: () => colour('muted'),
+    grid: { stroke: () => colour('line'), width: 1 },
+    ticks: { show: false },
+  };
+  const time: uPlot.Axis = {
+    splits: (plot) => timeTicks(view.from, view.to, (plot.width - MARGIN_LEFT - MARGIN_RIGHT) / TICK_ROOM),
+    values: (_, ticks) => ticks.map((tick) => formatMoment(tick, view.span)),
+  };
+  const lines = kind.lines.map((line): uPlot.Series => ({
+    stroke: () => colour(line.colour),
+    dash: line.dash.map((length) => length * uPlot.pxRatio),
+    width: 1.6,
+    points: { show: false },
+  }));
+  return {
+    width,
+    height: HEIGHT,
+    padding: [TOP, MARGIN_RIGHT, 0, 0],
+    legend: { show: false },
+    // Dragging moves the shared view (input.ts), so uPlot must not zoom by itself.
+    cursor: { y: false, drag: { x: false, setScale: false }, points: { show: false }, sync: { key: 'time' } },
+    scales: { x: { time: false, range: () => [view.from, view.to] }, y: kind.scale },
+    axes: [
+      { ...axis, ...time, size: AXIS_HEIGHT },
+      { ...axis, ...kind.axis, size: MARGIN_LEFT },
+    ],
+    series: [{}, ...lines],
+  };
+}
+
+function bucketWords({ from, to, rates, latencies }: Bucket, span: number): string {
+  const counts = OUTCOMES.map((outcome) => `${Math.round(rates[outcome])} ${outcome}/s`).join(', ');
+  const times = latencies?.map((nanos, line) => `${LATENCY.lines[line].name} ${formatNanos(nanos)}`);
+  const when = `${formatMoment(from, span)} to ${formatMoment(to, span)}`;
+  return `${when}: ${counts}; latency of ok operations ${times?.join(', ') ?? 'none'}`;
 }

@@ -34,10 +34,24 @@ export function packHistory(history: readonly Operation[]): HistoryColumns {
   };
 }
 
+/** Names each field, because `valuesAt` is several times slower, and a history can have millions of entries. */
 export function unpackHistory(columns: HistoryColumns): Operation[] {
+  const { process, type, f, value, key, error, node } = columns;
   const times = sums(columns.time);
+  const at = ({ distinct, indices }: Dictionary, row: number): Json => distinct[indices[row]];
   return sums(columns.index).map((index, row) => {
-    return { index, time: times[row], value: null, ...valuesAt(row, columns, HISTORY_FIELDS) } as Operation;
+    const entry: Partial<Record<keyof Operation, Json>> = {
+      index,
+      time: times[row],
+      process: at(process, row),
+      type: at(type, row),
+      f: at(f, row),
+      value: at(value, row) ?? null,
+    };
+    if (key.indices[row] >= 0) entry.key = at(key, row);
+    if (node.indices[row] >= 0) entry.node = at(node, row);
+    if (error.indices[row] >= 0) entry.error = at(error, row);
+    return entry as Operation;
   });
 }
 
@@ -48,7 +62,8 @@ export interface LogLine {
   readonly ms: number;
   readonly level: LogEntry['level'];
   readonly event: string;
-  readonly fields: Readonly<Record<string, Json>>;
+  /** The other fields of the entry, as the table shows them. */
+  readonly fields: string;
 }
 
 export interface LogColumns extends Dictionaries<(typeof LOG_FIELDS)[number]> {
@@ -85,11 +100,11 @@ export function unpackTrace(columns: TraceColumns): TraceItem[] {
   });
 }
 
-function differences(numbers: readonly number[]): number[] {
+export function differences(numbers: readonly number[]): number[] {
   return numbers.map((number, row) => (row === 0 ? number : number - numbers[row - 1]));
 }
 
-function sums(numbers: readonly number[]): number[] {
+export function sums(numbers: readonly number[]): number[] {
   let sum = 0;
   return numbers.map((difference) => (sum += difference));
 }
@@ -104,13 +119,15 @@ function dictionaries<Field extends string>(
 
 function dictionary(values: readonly (Json | undefined)[]): Dictionary {
   const distinct: Json[] = [];
-  const known = new Map<string, number>();
+  // Objects are compared by their JSON. They have a map of their own, because a string can have the same text.
+  const [simple, objects] = [new Map<Json, number>(), new Map<Json, number>()];
   const indices = values.map((value) => {
     if (value === undefined) return -1;
-    const text = JSON.stringify(value);
-    const found = known.get(text);
+    const known = typeof value === 'object' && value !== null ? objects : simple;
+    const id = known === objects ? JSON.stringify(value) : value;
+    const found = known.get(id);
     if (found !== undefined) return found;
-    known.set(text, distinct.length);
+    known.set(id, distinct.length);
     return distinct.push(value) - 1;
   });
   return { distinct, indices };

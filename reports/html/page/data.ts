@@ -1,15 +1,26 @@
 /**
  * The data that the page's script draws. The static part of the page (verdict, problems, tables) does not need it.
  */
+import type { Linearization } from '../../../harness/history/figure.ts';
 import type { FaultRecord } from '../../../harness/run/results.ts';
 import type { HistoryColumns, LogColumns, TraceColumns } from './columns.ts';
 
-/** The period of a problem. Times in nanoseconds since the start of the test. */
+/** The period of the first problem of a group. Times in nanoseconds since the start of the test. */
 export interface MarkedWindow {
-  /** The problem's number on the page, from 1. */
+  /** The group's number on the page, from 1. */
   readonly number: number;
+  /** Whether the group counts for the verdict. */
+  readonly decides: boolean;
   readonly from: number;
   readonly to: number;
+}
+
+/** The linearization of a group's first problem. It has at least one step, and each step is a call of the history. */
+export interface WalkData extends Linearization {
+  /** The group's number on the page, from 1. */
+  readonly number: number;
+  /** Differences between successive indices. */
+  readonly order: readonly number[];
 }
 
 /** A trace, or the part of it that fits into a page. */
@@ -27,6 +38,7 @@ export interface PageData {
   readonly history: HistoryColumns;
   readonly faults: readonly FaultRecord[];
   readonly problems: readonly MarkedWindow[];
+  readonly walks: readonly WalkData[];
   readonly logs: LogColumns;
   /** Absent when the run was not traced. */
   readonly trace?: TraceData;

@@ -39,7 +39,7 @@ export class DiagramControls {
   #items: TraceItems;
   #selected: TraceItem | undefined;
   /** Draws again at the next frame. */
-  readonly schedule: () => void;
+  readonly #schedule: () => void;
 
   constructor(data: TraceData, faults: readonly FaultRecord[], problems: readonly MarkedWindow[]) {
     const all = unpackTrace(data.items);
@@ -57,7 +57,7 @@ export class DiagramControls {
       selected: undefined,
     });
     this.#list = new TraceList((item) => this.#select(item));
-    this.schedule = redraws(this.#diagram.surface, () => this.draw());
+    this.#schedule = redraws(this.#diagram.surface, () => this.draw());
   }
 
   /** `timeline` is the view of the timeline, for the buttons that go from one to the other. */
@@ -65,7 +65,7 @@ export class DiagramControls {
     this.#firstLook();
     this.#select(undefined);
     this.draw();
-    this.#view.onChange(this.schedule);
+    this.#view.onChange(this.#schedule);
     this.#listenToFilters();
     this.#listenToButtons(timeline);
     const { surface } = this.#diagram;
@@ -85,7 +85,6 @@ export class DiagramControls {
   }
 
   draw(): void {
-    const begun = performance.now();
     const items = this.#items.during(this.#view.from, this.#view.to);
     this.#diagram.set({ items, selected: this.#selected });
     this.#diagram.draw();
@@ -93,7 +92,6 @@ export class DiagramControls {
     const many = this.#diagram.crowded ? `; zoom in to fewer than ${ARROWS_MAX} to see each` : '';
     element('diagram-count', HTMLElement).textContent =
       `${items.length.toLocaleString('en-US')} events in view${many}`;
-    performance.measure('diagram', { start: begun, end: performance.now() });
   }
 
   /** Shows the first problem and the items before it, or the beginning of the run if there is no problem. */
@@ -120,7 +118,7 @@ export class DiagramControls {
       const { from, to, span } = this.#view;
       if (item.time < from || item.time > to) this.show(item.time - span / 2, item.time + span / 2);
     }
-    this.schedule();
+    this.#schedule();
   }
 
   #step(direction: 1 | -1, where: 'time' | 'lane'): void {
@@ -165,7 +163,7 @@ export class DiagramControls {
         text: text.value === '' ? undefined : text.value.toLowerCase(),
       };
       this.#items = new TraceItems(this.#all.all.filter((item) => passesTrace(filter, item)));
-      this.schedule();
+      this.#schedule();
     };
     for (const control of [node, type, text, ...boxes.map(({ box }) => box)])
       control.addEventListener('input', apply);

@@ -22,6 +22,13 @@ export function make<Name extends keyof HTMLElementTagNameMap>(
   return made;
 }
 
+/** Scrolls to a section, and further if its picture would be cut off. The picture gets the keyboard. */
+export function goTo(section: HTMLElement, picture: HTMLElement): void {
+  section.scrollIntoView();
+  picture.scrollIntoView({ block: 'nearest' });
+  picture.focus({ preventScroll: true });
+}
+
 /** A list of facts, each with its name. */
 export function facts(rows: readonly (readonly [name: string, value: string])[]): HTMLElement {
   const items = rows.map(([name, value]) => make('div', {}, make('dt', {}, name), make('dd', {}, value)));

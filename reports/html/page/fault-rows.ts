@@ -3,6 +3,7 @@
  * several rows.
  */
 import type { FaultRecord } from '../../../harness/run/results.ts';
+import { shortened } from './calls.ts';
 import { colour, MARGIN_LEFT, type Surface } from './surface.ts';
 import type { TimeView } from './view.ts';
 
@@ -61,5 +62,5 @@ export function fitWords({ context }: Surface, text: string, x: number, y: numbe
   const fitting = Math.floor(room / 6.2);
   if (fitting < 3) return;
   context.fillStyle = colour('label');
-  context.fillText(text.length <= fitting ? text : `${text.slice(0, fitting - 1)}…`, x, y + 0.5);
+  context.fillText(shortened(text, fitting), x, y + 0.5);
 }

@@ -15,59 +15,64 @@ const PAN_STEP = 0.2;
 export interface InputHandlers {
   /** `place` is undefined when the pointer leaves the canvas. */
   hover(place: { readonly x: number; readonly y: number } | undefined): void;
-  click(place: { readonly x: number; readonly y: number }): void;
+  click?(place: { readonly x: number; readonly y: number }): void;
   /** Select the next (1) or previous (-1) operation in the same lane (`time`), or one in the next lane (`lane`). */
   step(direction: 1 | -1, where: 'time' | 'lane'): void;
   /** Clear the selection. */
   clear(): void;
 }
 
+/** `target` gets the events. It must have the position of the surface's canvas. */
 export function listenToPointer(
   surface: Surface,
   view: TimeView,
   handlers: Pick<InputHandlers, 'hover' | 'click'>,
+  target: HTMLElement = surface.canvas,
 ): void {
-  const { canvas } = surface;
+  const placeOf = ({ clientX, clientY }: MouseEvent): { x: number; y: number } => {
+    const { left, top } = target.getBoundingClientRect();
+    return { x: clientX - left, y: clientY - top };
+  };
   let drag: { readonly x: number; last: number; moved: boolean } | undefined;
-  canvas.addEventListener(
+  target.addEventListener(
     'wheel',
     (event) => {
       const sideways = Math.abs(event.deltaX) > Math.abs(event.deltaY);
-      if (!sideways && !event.ctrlKey && document.activeElement !== canvas) return;
+      if (!sideways && !event.ctrlKey && document.activeElement !== target) return;
       event.preventDefault();
       if (sideways) view.pan(event.deltaX / surface.plotWidth);
-      else view.zoom(ZOOM_STEP ** (event.deltaY / 100), surface.timeAt(event.offsetX));
+      else view.zoom(ZOOM_STEP ** (event.deltaY / 100), surface.timeAt(placeOf(event).x));
     },
     { passive: false },
   );
-  canvas.addEventListener('pointerdown', (event) => {
-    drag = { x: event.offsetX, last: event.offsetX, moved: false };
-    canvas.setPointerCapture(event.pointerId);
+  target.addEventListener('pointerdown', (event) => {
+    drag = { x: event.clientX, last: event.clientX, moved: false };
+    target.setPointerCapture(event.pointerId);
   });
-  canvas.addEventListener('pointermove', (event) => {
+  target.addEventListener('pointermove', (event) => {
     if (drag === undefined) {
-      handlers.hover({ x: event.offsetX, y: event.offsetY });
+      handlers.hover(placeOf(event));
       return;
     }
-    drag.moved ||= Math.abs(event.offsetX - drag.x) > 3;
-    if (drag.moved) view.pan((drag.last - event.offsetX) / surface.plotWidth);
-    drag.last = event.offsetX;
+    drag.moved ||= Math.abs(event.clientX - drag.x) > 3;
+    if (drag.moved) view.pan((drag.last - event.clientX) / surface.plotWidth);
+    drag.last = event.clientX;
   });
-  canvas.addEventListener('pointerup', (event) => {
-    if (drag?.moved === false) handlers.click({ x: event.offsetX, y: event.offsetY });
+  target.addEventListener('pointerup', (event) => {
+    if (drag?.moved === false) handlers.click?.(placeOf(event));
     drag = undefined;
   });
-  canvas.addEventListener('pointercancel', () => (drag = undefined));
-  canvas.addEventListener('pointerleave', () => handlers.hover(undefined));
+  target.addEventListener('pointercancel', () => (drag = undefined));
+  target.addEventListener('pointerleave', () => handlers.hover(undefined));
 }
 
 /** The page lists these keys next to the canvas. */
 export function listenToKeys(
-  canvas: HTMLCanvasElement,
+  target: HTMLElement,
   view: TimeView,
-  { step, clear }: Pick<InputHandlers, 'step' | 'clear'>,
+  { step, clear }: Partial<Pick<InputHandlers, 'step' | 'clear'>> = {},
 ): void {
-  const actions: Partial<Record<string, () => void>> = {
+  onKeys(target, {
     '+': () => view.zoom(1 / ZOOM_STEP),
     '=': () => view.zoom(1 / ZOOM_STEP),
     '-': () => view.zoom(ZOOM_STEP),
@@ -76,13 +81,22 @@ export function listenToKeys(
     ArrowRight: () => view.pan(PAN_STEP),
     Home: () => view.show(view.min, view.min + view.span),
     End: () => view.show(view.max - view.span, view.max),
-    n: () => step(1, 'time'),
-    p: () => step(-1, 'time'),
-    ArrowDown: () => step(1, 'lane'),
-    ArrowUp: () => step(-1, 'lane'),
+    ...(step && {
+      n: () => step(1, 'time'),
+      p: () => step(-1, 'time'),
+      ArrowDown: () => step(1, 'lane'),
+      ArrowUp: () => step(-1, 'lane'),
+    }),
     Escape: clear,
-  };
-  canvas.addEventListener('keydown', (event) => {
+  });
+}
+
+/** Leaves other keys, and all with a modifier, to the browser. */
+export function onKeys(
+  target: HTMLElement,
+  actions: Readonly<Record<string, (() => void) | undefined>>,
+): void {
+  target.addEventListener('keydown', (event) => {
     if (event.ctrlKey || event.altKey || event.metaKey) return;
     const action = actions[event.key];
     if (action === undefined) return;

@@ -11,7 +11,6 @@ const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 
 export class LogTable {
   readonly #lines: readonly LogLine[];
-  readonly #texts: readonly string[];
   readonly #view: TimeView;
   readonly #chosenNode: () => string | undefined;
   readonly #level = element('log-level', HTMLSelectElement);
@@ -23,7 +22,6 @@ export class LogTable {
   /** `lines` must be in order of time. */
   constructor(lines: readonly LogLine[], view: TimeView) {
     this.#lines = lines;
-    this.#texts = lines.map((line) => `${line.event} ${fieldsOf(line)}`);
     this.#view = view;
     const node = element('log-node', HTMLSelectElement);
     this.#chosenNode = fillSelect(node, [...new Set(lines.map((line) => line.node))].sort());
@@ -52,7 +50,7 @@ export class LogTable {
       if (line.ms < from || line.ms > to) return false;
       if (node !== undefined && line.node !== node) return false;
       if (LEVELS.indexOf(line.level) < level) return false;
-      return text === '' || this.#texts[row].toLowerCase().includes(text);
+      return text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text);
     });
   }
 
@@ -92,15 +90,7 @@ export class LogTable {
       make('td', {}, line.node),
       make('td', {}, line.level),
       make('td', {}, line.event),
-      make('td', { className: 'wide' }, fieldsOf(line)),
+      make('td', { className: 'wide' }, line.fields),
     );
   }
-}
-
-function fieldsOf(line: LogLine): string {
-  return Object.entries(line.fields)
-    .map(([name, value]) =>
-      name === 'text' && typeof value === 'string' ? value : `${name}=${JSON.stringify(value)}`,
-    )
-    .join(' ');
 }

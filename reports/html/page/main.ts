@@ -1,31 +1,35 @@
 /**
- * The page's script: reads the payload and fills the timeline, the charts, the message diagram and the logs. Verdict,
- * problems and tables are static HTML and readable without it.
+ * The page's script: reads the payload and fills the linearization, the timeline, the charts, the message diagram and
+ * the logs. Verdict, problems and tables are static HTML and readable without it.
  */
 import { countLanes, placeCalls, toLanes, type Lane, type PlacedCall } from './calls.ts';
 import { Charts } from './charts.ts';
 import { unpackHistory, unpackLogs } from './columns.ts';
 import { readPayload, type PageData } from './data.ts';
 import { showDetails, tipWords } from './details.ts';
-import { element } from './dom.ts';
-import { watchFilters } from './filters.ts';
+import { element, goTo } from './dom.ts';
+import { Filters } from './filters.ts';
 import { listenToKeys, listenToPointer, stepFrom } from './input.ts';
 import { LogTable } from './logs.ts';
+import { periodOf } from './marked.ts';
 import { Overview } from './overview.ts';
+import { byCompletion } from './stats.ts';
 import { forgetColours, redraws, showTip } from './surface.ts';
-import { watchCopyButtons, watchTheme } from './buttons.ts';
+import { watchCopyButtons, watchPrinting, watchTheme } from './buttons.ts';
 import { Timeline } from './timeline.ts';
 import { DiagramControls } from './diagram-controls.ts';
 import { TimeView } from './view.ts';
+import { Walk } from './walk.ts';
 
 class Page {
-  readonly #data: PageData;
+  readonly #data: Pick<PageData, 'faults' | 'problems' | 'walks' | 'logs'>;
   readonly #calls: readonly PlacedCall[];
   readonly #laneCount: number;
   readonly #view: TimeView;
   readonly #timeline: Timeline;
   readonly #overview: Overview;
   readonly #charts: Charts;
+  readonly #filters: Filters;
   /** Undefined if the run was not traced. */
   readonly #trace: DiagramControls | undefined;
   readonly #tip = element('tip', HTMLElement);
@@ -33,9 +37,10 @@ class Page {
   #selected: PlacedCall | undefined;
   readonly #schedule: () => void;
 
-  constructor(data: PageData) {
+  /** Does not keep the packed history, which is as large as the unpacked one. */
+  constructor({ history: packed, ...data }: PageData) {
     this.#data = data;
-    const history = unpackHistory(data.history);
+    const history = unpackHistory(packed);
     this.#calls = placeCalls(history, data.concurrency);
     this.#laneCount = Math.max(data.concurrency, countLanes(this.#calls));
     const last = history.reduce((latest, entry) => Math.max(latest, entry.time), 0);
@@ -51,29 +56,30 @@ class Page {
       faults,
       problems,
     );
-    this.#charts = new Charts(
-      element('latency-canvas', HTMLCanvasElement),
-      element('throughput-canvas', HTMLCanvasElement),
-      this.#view,
-      { faults, problems },
-    );
+    this.#charts = new Charts(this.#view, this.#data);
     this.#trace = data.trace && new DiagramControls(data.trace, faults, problems);
     this.#schedule = redraws(this.#timeline.surface, () => this.#draw());
+    this.#filters = new Filters(this.#calls, this.#laneCount, (calls) => {
+      this.#show(calls);
+      this.#schedule();
+    });
   }
 
   start(): void {
     this.#show(this.#calls);
     this.#draw();
     this.#view.onChange(this.#schedule);
-    watchFilters(this.#calls, this.#laneCount, (calls) => {
-      this.#show(calls);
-      this.#schedule();
-    });
-    watchTheme(() => {
+    const { walks } = this.#data;
+    const walk = walks.length === 0 ? undefined : new Walk(walks, this.#calls);
+    // It draws at once, because the browser prints without waiting for a frame.
+    const repaint = (): void => {
       forgetColours();
-      this.#schedule();
-      this.#trace?.schedule();
-    });
+      this.#draw();
+      this.#trace?.draw();
+      walk?.centre();
+    };
+    watchTheme(repaint);
+    watchPrinting(repaint);
     this.#listen();
     this.#listenToButtons();
     showDetails(element('details', HTMLElement), undefined, []);
@@ -84,15 +90,13 @@ class Page {
   #show(calls: readonly PlacedCall[]): void {
     this.#lanes = toLanes(calls, this.#laneCount);
     this.#timeline.set({ lanes: this.#lanes });
-    this.#charts.setCalls(calls);
-    this.#overview.setCalls(calls);
+    const completed = byCompletion(calls);
+    this.#charts.setCalls(completed);
+    this.#overview.setCalls(completed);
   }
 
   #draw(): void {
-    const begun = performance.now();
     this.#timeline.draw();
-    // For the browser's profiler, and for the benchmark that measures the timeline.
-    performance.measure('timeline', { start: begun, end: performance.now() });
     this.#overview.draw();
     this.#charts.draw();
   }
@@ -127,19 +131,6 @@ class Page {
       },
       clear: () => this.#clear(),
     });
-    const readout = element('readout', HTMLElement);
-    const hint = readout.textContent;
-    for (const chart of this.#charts.surfaces) {
-      listenToPointer(chart, this.#view, {
-        hover: (place) => {
-          this.#charts.setCursor(place && chart.timeAt(place.x));
-          readout.textContent = this.#charts.readout() || hint;
-          this.#schedule();
-        },
-        click: () => undefined,
-      });
-      listenToKeys(chart.canvas, this.#view, { step: () => undefined, clear: () => undefined });
-    }
   }
 
   #hover(place: { readonly x: number; readonly y: number } | undefined): void {
@@ -162,18 +153,24 @@ class Page {
       button.addEventListener('click', () => {
         const { from, to, operations = '' } = button.dataset;
         const indices = new Set(operations.split(',').filter(Boolean).map(Number));
-        const marked = this.#calls.filter(
-          ({ invoke, completion }) =>
-            indices.has(invoke.index) || (completion && indices.has(completion.index)),
-        );
-        this.#timeline.set({ marked });
-        this.#view.show(Number(from), Number(to));
-        this.#trace?.show(Number(from), Number(to));
-        this.#schedule();
-        element('timeline', HTMLElement).scrollIntoView();
-        this.#timeline.surface.canvas.focus({ preventScroll: true });
+        this.#showOnTimeline([Number(from), Number(to)], indices);
       });
     }
+  }
+
+  /** Fits the timeline to the calls that have these entries, or to the period if there are none. */
+  #showOnTimeline(period: [from: number, to: number], indices: ReadonlySet<number>): void {
+    const marked = this.#calls.filter(
+      ({ invoke, completion }) => indices.has(invoke.index) || (completion && indices.has(completion.index)),
+    );
+    this.#filters.reveal(marked);
+    this.#timeline.set({ marked });
+    this.#select(undefined);
+    this.#view.show(...(marked.length === 0 ? period : periodOf(marked)));
+    this.#trace?.show(...period);
+    // Marks change the height of the canvas, so it is drawn before the page scrolls to it.
+    this.#timeline.draw();
+    goTo(element('timeline', HTMLElement), this.#timeline.surface.canvas);
   }
 }
 

@@ -3,9 +3,8 @@
  * the period that the timeline shows. Drag on it to select another period.
  */
 import type { FaultRecord } from '../../../harness/run/results.ts';
-import type { PlacedCall } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
-import { byCompletion, toBuckets } from './stats.ts';
+import { toBuckets, type Completed } from './stats.ts';
 import { colour, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
 import { TimeView } from './view.ts';
 
@@ -33,8 +32,8 @@ export class Overview {
     this.#listen(canvas);
   }
 
-  setCalls(calls: readonly PlacedCall[]): void {
-    this.#bars = toBuckets(byCompletion(calls), 0, this.#view.max, BARS).map(({ rates }) => rates.ok);
+  setCalls(completed: Completed): void {
+    this.#bars = toBuckets(completed, 0, this.#view.max, BARS).map(({ rates }) => rates.ok);
   }
 
   draw(): void {

@@ -2,7 +2,7 @@
  * Latency and throughput in buckets of time. Quantiles are exact (nearest rank over all latencies in the bucket). A
  * histogram would blur the tail, and the tail is where faults show.
  */
-import { column, lowerBound, type Outcome, type PlacedCall } from './calls.ts';
+import { column, lowerBound, OUTCOMES, type Outcome, type PlacedCall } from './calls.ts';
 
 /** The quantiles in the charts; 1 is the maximum. */
 export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];
@@ -18,33 +18,41 @@ export interface Bucket {
   readonly latencies: readonly number[] | undefined;
 }
 
-/** Calls in order of completion. */
+/** Calls in order of completion. They are columns, because a frame reads up to a million of them. */
 export interface Completed {
-  readonly calls: readonly PlacedCall[];
   readonly ends: Float64Array;
+  readonly latencies: Float64Array;
+  /** Positions in OUTCOMES. */
+  readonly outcomes: Float64Array;
 }
 
 /** Leaves out calls without a completion: they have no latency. */
 export function byCompletion(calls: readonly PlacedCall[]): Completed {
   const completed = calls.filter((call) => call.completion !== undefined).sort((a, b) => a.end - b.end);
-  return { calls: completed, ends: column(completed, (call) => call.end) };
+  return {
+    ends: column(completed, (call) => call.end),
+    latencies: column(completed, (call) => call.end - call.start),
+    outcomes: column(completed, (call) => OUTCOMES.indexOf(call.outcome)),
+  };
 }
 
-export function toBuckets({ calls, ends }: Completed, from: number, to: number, count: number): Bucket[] {
+export function toBuckets(completed: Completed, from: number, to: number, count: number): Bucket[] {
   const length = (to - from) / count;
-  return Array.from({ length: count }, (_, place) => {
-    const bucketFrom = from + place * length;
-    const bucketTo = bucketFrom + length;
-    const members = calls.slice(lowerBound(ends, bucketFrom), lowerBound(ends, bucketTo));
-    const rates = { ok: 0, fail: 0, info: 0 };
-    const latencies = new Float64Array(members.length);
-    let oks = 0;
-    for (const { outcome, start, end } of members) {
-      rates[outcome] += 1e9 / length;
-      if (outcome === 'ok') latencies[oks++] = end - start;
-    }
-    return { from: bucketFrom, to: bucketTo, rates, latencies: quantilesOf(latencies.subarray(0, oks)) };
-  });
+  return Array.from({ length: count }, (_, place) =>
+    bucketOf(completed, from + place * length, from + (place + 1) * length),
+  );
+}
+
+function bucketOf({ ends, latencies, outcomes }: Completed, from: number, to: number): Bucket {
+  const [first, last] = [lowerBound(ends, from), lowerBound(ends, to)];
+  const counts = [0, 0, 0];
+  const successes = new Float64Array(last - first);
+  for (let place = first; place < last; place++) {
+    if (outcomes[place] === 0) successes[counts[0]] = latencies[place];
+    counts[outcomes[place]]++;
+  }
+  const [ok, fail, info] = counts.map((count) => (count * 1e9) / (to - from));
+  return { from, to, rates: { ok, fail, info }, latencies: quantilesOf(successes.subarray(0, counts[0])) };
 }
 
 /** Sorts the numbers in place. */

@@ -9,9 +9,12 @@ import { formatMoment, timeTicks, type TimeView } from './view.ts';
 /** CSS pixels left of the plot, for labels. */
 export const MARGIN_LEFT = 92;
 /** CSS pixels right of the plot. */
-const MARGIN_RIGHT = 14;
+export const MARGIN_RIGHT = 14;
 /** CSS pixels of the time axis. */
 export const AXIS_HEIGHT = 20;
+/** CSS pixels between two labels of the time axis, at least. */
+export const TICK_ROOM = 80;
+export const FONT = '12px system-ui, sans-serif';
 
 /** Names of the CSS custom properties for colours. */
 export type ColourName =
@@ -58,7 +61,7 @@ export class Surface {
     }
     this.context.setTransform(ratio, 0, 0, ratio, 0, 0);
     this.context.clearRect(0, 0, this.width, height);
-    this.context.font = '12px system-ui, sans-serif';
+    this.context.font = FONT;
     this.context.textBaseline = 'middle';
   }
 
@@ -151,7 +154,7 @@ export function drawTimeAxis(surface: Surface, view: TimeView, y: number, top: n
   const { context } = surface;
   context.strokeStyle = colour('line');
   context.lineWidth = 1;
-  for (const tick of timeTicks(view.from, view.to, surface.plotWidth / 110)) {
+  for (const tick of timeTicks(view.from, view.to, surface.plotWidth / TICK_ROOM)) {
     const x = Math.round(surface.x(tick)) + 0.5;
     context.beginPath();
     context.moveTo(x, top);
@@ -166,7 +169,7 @@ export function drawTimeAxis(surface: Surface, view: TimeView, y: number, top: n
   }
 }
 
-/** Shades the periods of the faults and outlines those of the problems. */
+/** Shades the periods of the faults and outlines that of the first problem. More outlines would hide the data. */
 export function drawWindows(
   surface: Surface,
   faults: readonly FaultRecord[],
@@ -181,12 +184,15 @@ export function drawWindows(
     const x = surface.x(fault.start);
     context.fillRect(x, top, Math.max(1, surface.x(fault.end ?? end) - x), bottom - top);
   }
-  context.strokeStyle = colour('bad');
+  const problem = problems.at(0);
+  if (problem === undefined) return;
+  // Dashes cost time even outside the canvas, and a deep zoom makes the outline millions of pixels long.
+  const [left, right] = [problem.from, problem.to].map((time) =>
+    Math.min(Math.max(0, surface.x(time)), surface.width),
+  );
+  context.strokeStyle = colour(problem.decides ? 'bad' : 'muted');
   context.lineWidth = 2;
   context.setLineDash([5, 3]);
-  for (const problem of problems) {
-    const x = surface.x(problem.from);
-    context.strokeRect(x, top + 1, Math.max(3, surface.x(problem.to) - x), bottom - top - 2);
-  }
+  context.strokeRect(left, top + 1, Math.max(3, right - left), bottom - top - 2);
   context.setLineDash([]);
 }

@@ -9,33 +9,46 @@ import {
   callWords,
   lowerBound,
   OUTCOMES,
+  toLanes,
   type Lane,
   type Outcome,
   type PlacedCall,
 } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
 import { drawFaultRows, FAULT_ROW, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
+import { laneHeights, spreadOut } from './marked.ts';
 import { keepWorst, runsOf } from './pixels.ts';
 import { AXIS_HEIGHT, colour, drawTimeAxis, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
 import type { TimeView } from './view.ts';
 
 const PROBLEM_ROW = 16;
-/** Rows shrink if there are many, so that about 60 clients fit on a screen. */
-const LANE_HEIGHT = { max: 24, min: 7, shared: 420 } as const;
 /** Boxes below this width are merged by pixel. */
 const NARROW_WIDTH = 3;
 /** Height of a failed operation's box, as a share of a normal box. */
 const FAIL_HEIGHT = 0.7;
 /** Opacity of the other operations while those of a problem are marked. */
-const FAINT = 0.3;
+const FAINT = 0.22;
 /** Boxes from this width on have words. */
 const WORDS_WIDTH_MIN = 44;
+/** Height of a line of words. */
+const WORDS_HEIGHT = 13;
+/** Thickness of the ring around a marked or selected call. */
+const RING = 2;
+
+/** Where a call is drawn, in CSS pixels. */
+interface Box {
+  readonly call: PlacedCall;
+  readonly x: number;
+  readonly y: number;
+  readonly width: number;
+  readonly height: number;
+}
 
 export interface TimelineContent {
   readonly lanes: readonly Lane[];
   readonly faults: readonly FaultRecord[];
   readonly problems: readonly MarkedWindow[];
-  /** Calls of the problem that the reader looks at. They get a ring. */
+  /** Calls of the problem that the reader looks at, in order of time. They get a ring, and the others fade. */
   readonly marked: readonly PlacedCall[];
   readonly selected: PlacedCall | undefined;
 }
@@ -45,8 +58,10 @@ export class Timeline {
   readonly #view: TimeView;
   readonly #faultRows: readonly FaultRecord[][];
   #content: TimelineContent;
-  #laneHeight: number = LANE_HEIGHT.max;
-  #lanesTop = 0;
+  /** The top of each lane, and then the bottom of the last one. */
+  #tops: readonly number[] = [];
+  /** The marked calls in view, by lane. */
+  #marked: readonly (readonly Box[])[] = [];
 
   constructor(canvas: HTMLCanvasElement, view: TimeView, content: TimelineContent) {
     this.surface = new Surface(canvas, view);
@@ -62,129 +77,170 @@ export class Timeline {
 
   /** The call at this point of the canvas, or the nearest one within a few pixels. */
   hit(x: number, y: number): PlacedCall | undefined {
-    const place = Math.floor((y - this.#lanesTop) / this.#laneHeight);
-    const lane = this.#content.lanes.find(({ number }) => number === place);
-    if (lane === undefined || x < MARGIN_LEFT) return undefined;
-    return callAt(lane, this.surface.timeAt(x), (4 / this.surface.plotWidth) * this.#view.span);
+    const place = this.#tops.findIndex((top) => top > y) - 1;
+    if (place < 0 || x < MARGIN_LEFT) return undefined;
+    const marked = this.#marked[place].find((box) => box.x <= x && x <= box.x + box.width);
+    const tolerance = (4 / this.surface.plotWidth) * this.#view.span;
+    return marked?.call ?? callAt(this.#content.lanes[place], this.surface.timeAt(x), tolerance);
   }
 
   draw(): void {
-    const { lanes, faults, problems, marked, selected } = this.#content;
-    const problemRow = problems.length > 0 ? PROBLEM_ROW : 0;
-    const faultsTop = AXIS_HEIGHT + problemRow;
-    this.#lanesTop = faultsTop + this.#faultRows.length * FAULT_ROW + 4;
-    this.#laneHeight = Math.min(
-      LANE_HEIGHT.max,
-      Math.max(LANE_HEIGHT.min, LANE_HEIGHT.shared / lanes.length),
-    );
-    const height = Math.ceil(this.#lanesTop + lanes.length * this.#laneHeight + 4);
-    this.surface.begin(height);
-    this.surface.clipped(() => {
-      drawWindows(this.surface, faults, [], faultsTop, height, this.#view.max);
-      drawTimeAxis(this.surface, this.#view, AXIS_HEIGHT / 2, AXIS_HEIGHT, height);
-      drawFaultRows(this.surface, this.#view, this.#faultRows, faultsTop);
-      this.surface.context.globalAlpha = marked.length > 0 ? FAINT : 1;
+    const { surface } = this;
+    const { lanes, faults, problems, marked } = this.#content;
+    const faultsTop = AXIS_HEIGHT + (problems.length > 0 ? PROBLEM_ROW : 0);
+    let bottom = faultsTop + this.#faultRows.length * FAULT_ROW + 4;
+    this.#tops = [0, ...laneHeights(lanes.length, marked)].map((height) => (bottom += height));
+    const height = Math.ceil(bottom + 4);
+    surface.begin(height);
+    surface.clipped(() => {
+      drawWindows(surface, faults, marked.length > 0 ? [] : problems, faultsTop, height, this.#view.max);
+      drawTimeAxis(surface, this.#view, AXIS_HEIGHT / 2, AXIS_HEIGHT, height);
+      drawFaultRows(surface, this.#view, this.#faultRows, faultsTop);
+      this.#drawProblems(problems);
+      surface.context.globalAlpha = marked.length > 0 ? FAINT : 1;
       for (const lane of lanes) this.#drawLane(lane);
-      this.surface.context.globalAlpha = 1;
-      for (const call of marked) this.#drawMarked(call);
-      drawWindows(this.surface, [], problems, AXIS_HEIGHT, height, this.#view.max);
-      this.#drawProblemLabels(problems);
-      for (const call of marked) this.#drawRing(call, 'bad');
-      if (selected !== undefined) this.#drawRing(selected, 'focus');
+      surface.context.globalAlpha = 1;
+      this.#drawMarked();
     });
-    this.#drawMargin(faultsTop, lanes);
+    labelFaultRows(surface, this.#faultRows, faultsTop);
+    this.#labelLanes();
   }
 
-  #laneY(lane: number): number {
-    return this.#lanesTop + lane * this.#laneHeight;
-  }
-
-  /** Writes the problems' numbers above their periods, side by side where they would overlap. */
-  #drawProblemLabels(problems: readonly MarkedWindow[]): void {
-    const { context } = this.surface;
-    let free = MARGIN_LEFT;
-    for (const { number, from, to } of [...problems].sort((a, b) => a.from - b.from)) {
+  /** Underlines each problem's period and numbers it. Where numbers would overlap, the earlier group keeps its own. */
+  #drawProblems(problems: readonly MarkedWindow[]): void {
+    const { context, plotWidth } = this.surface;
+    const taken: { x: number; width: number }[] = [];
+    for (const { number, decides, from, to } of problems) {
       if (to < this.#view.from || from > this.#view.to) continue;
-      const words = `problem ${number}`;
-      const x = Math.max(free, this.surface.x(from));
-      const width = context.measureText(words).width + 10;
-      context.fillStyle = colour('bad');
-      context.fillRect(x, AXIS_HEIGHT, width, PROBLEM_ROW - 1);
+      const width = context.measureText(String(number)).width + 10;
+      const start = Math.max(MARGIN_LEFT, this.surface.x(from));
+      const x = Math.min(start, MARGIN_LEFT + plotWidth - width);
+      if (taken.some((other) => x <= other.x + other.width && other.x <= x + width)) continue;
+      taken.push({ x, width });
+      context.fillStyle = colour(decides ? 'bad' : 'muted');
+      context.fillRect(start, AXIS_HEIGHT + PROBLEM_ROW - 2, this.surface.x(to) - start, 2);
+      context.fillRect(x, AXIS_HEIGHT, width, PROBLEM_ROW);
       context.fillStyle = colour('panel');
-      context.fillText(words, x + 5, AXIS_HEIGHT + PROBLEM_ROW / 2);
-      free = x + width + 2;
+      context.fillText(String(number), x + 5, AXIS_HEIGHT + PROBLEM_ROW / 2);
     }
   }
 
   /** Draws wide calls one by one and merges narrow calls by pixel. */
   #drawLane(lane: Lane): void {
-    const pixels = new Int8Array(Math.ceil(this.surface.plotWidth) + 1).fill(-1);
+    const { context, plotWidth } = this.surface;
+    const pixels = new Int8Array(Math.ceil(plotWidth) + 1).fill(-1);
     for (let place = lowerBound(lane.ends, this.#view.from); place < lane.calls.length; place++) {
       const call = lane.calls[place];
       if (call.start > this.#view.to) break;
       const from = this.surface.x(call.start);
       const to = this.surface.x(call.end);
-      if (to - from >= NARROW_WIDTH) this.#wideBox(call, from, to - from);
-      else keepWorst(pixels, from - MARGIN_LEFT, to - MARGIN_LEFT, OUTCOMES.indexOf(call.outcome));
+      if (to - from < NARROW_WIDTH) {
+        keepWorst(pixels, from - MARGIN_LEFT, to - MARGIN_LEFT, OUTCOMES.indexOf(call.outcome));
+        continue;
+      }
+      const box = this.#boxOf(call, Math.max(MARGIN_LEFT, from), to - 1);
+      this.#fill(box);
+      if (this.#content.marked.length === 0) this.#writeInside(box);
     }
-    for (const { from, to, rank } of runsOf(pixels)) {
-      this.#box(MARGIN_LEFT + from, to - from, lane.number, OUTCOMES[rank]);
-    }
+    const runs = [...runsOf(pixels)];
+    OUTCOMES.forEach((outcome, rank) => {
+      const { y, height } = this.#band(lane.number, outcome);
+      context.fillStyle = colour(outcome);
+      for (const run of runs) {
+        if (run.rank === rank) context.fillRect(MARGIN_LEFT + run.from, y, run.to - run.from, height);
+      }
+    });
   }
 
-  #box(x: number, width: number, lane: number, outcome: Outcome): void {
-    const height = this.#laneHeight - (this.#laneHeight > 10 ? 4 : 1);
-    // Not only the colour tells the outcome: the box of a failed call is lower.
-    const share = outcome === 'fail' ? FAIL_HEIGHT : 1;
-    this.surface.context.fillStyle = colour(outcome);
-    this.surface.context.fillRect(x, this.#laneY(lane) + height * (1 - share), width, height * share);
+  /** Not only the colour tells the outcome: the box of a failed call is lower. */
+  #band(lane: number, outcome: Outcome): Pick<Box, 'y' | 'height'> {
+    const room = this.#tops[lane + 1] - this.#tops[lane];
+    const full = (room * 5) / 6;
+    const height = outcome === 'fail' ? full * FAIL_HEIGHT : full;
+    return { y: Math.round(this.#tops[lane] + full - height), height: Math.max(1, Math.round(height)) };
   }
 
-  #wideBox(call: PlacedCall, x: number, width: number): void {
+  #boxOf(call: PlacedCall, from: number, to: number): Box {
+    const { y, height } = this.#band(call.lane, call.outcome);
+    return { call, x: Math.round(from), y, width: Math.max(1, Math.round(to) - Math.round(from)), height };
+  }
+
+  #fill({ call, x, y, width, height }: Box): void {
     const { context } = this.surface;
-    const y = this.#laneY(call.lane);
-    this.#box(x, width - 1, call.lane, call.outcome);
-    if (call.outcome === 'info') {
-      // An open end, because the call may still take effect later.
-      const height = this.#laneHeight - 4;
-      context.beginPath();
-      context.moveTo(x + width - 1, y);
-      context.lineTo(x + width + 5, y + height / 2);
-      context.lineTo(x + width - 1, y + height);
-      context.fill();
-    }
-    if (width >= WORDS_WIDTH_MIN && this.#laneHeight >= 14 && context.globalAlpha === 1) {
-      const visible = Math.max(MARGIN_LEFT, x);
-      const middle = y + (this.#laneHeight - 4) * (call.outcome === 'fail' ? 1 - FAIL_HEIGHT / 2 : 0.5);
-      fitWords(this.surface, callWords(call), visible + 4, middle, x + width - visible - 8);
-    }
+    context.fillStyle = colour(call.outcome);
+    context.fillRect(x, y, width, height);
+    if (call.outcome !== 'info') return;
+    // An open end, because the call may still take effect later.
+    context.beginPath();
+    context.moveTo(x + width, y);
+    context.lineTo(x + width + 6, y + height / 2);
+    context.lineTo(x + width, y + height);
+    context.fill();
   }
 
-  /** A marked call is always wide enough to see. */
-  #drawMarked(call: PlacedCall): void {
-    const x = this.surface.x(call.start);
-    this.#wideBox(call, x, Math.max(NARROW_WIDTH, this.surface.x(call.end) - x));
+  #writeInside({ call, x, y, width, height }: Box): void {
+    if (width < WORDS_WIDTH_MIN || height < WORDS_HEIGHT - 2) return;
+    fitWords(this.surface, callWords(call), x + 4, y + height / 2, width - 8);
   }
 
-  #drawRing(call: PlacedCall, name: 'bad' | 'focus'): void {
-    const { context } = this.surface;
-    const x = this.surface.x(call.start);
-    const width = Math.max(NARROW_WIDTH, this.surface.x(call.end) - x);
-    context.strokeStyle = colour(name);
-    context.lineWidth = 2.5;
-    context.strokeRect(x - 1.5, this.#laneY(call.lane) - 1.5, width + 2, this.#laneHeight - 1);
-  }
-
-  #drawMargin(faultsTop: number, lanes: readonly Lane[]): void {
-    labelFaultRows(this.surface, this.#faultRows, faultsTop);
-    const every = Math.ceil(13 / this.#laneHeight);
-    for (const { number } of lanes) {
-      if (number % every !== 0) continue;
-      this.surface.marginLabel(
-        `client ${number}`,
-        this.#laneY(number) + this.#laneHeight / 2 - 1,
-        colour('muted'),
+  /** Draws the marked calls and the selection on top of the lanes. All rings come first, so that none covers a call. */
+  #drawMarked(): void {
+    const { surface } = this;
+    const { lanes, marked, selected } = this.#content;
+    const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
+    this.#marked = toLanes(inView, lanes.length).map(({ calls }) => {
+      const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
+      return spreadOut(extents, MARGIN_LEFT + RING, MARGIN_LEFT + surface.plotWidth).map(
+        ({ from, to }, place) => this.#boxOf(calls[place], from, to - RING),
       );
+    });
+    const boxes = this.#marked.flat();
+    for (const box of boxes) this.#drawRing(box, 'bad');
+    for (const box of boxes) this.#fill(box);
+    for (const row of this.#marked) this.#labelMarked(row);
+    // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
+    Object.assign(surface.canvas, { markedBoxes: boxes });
+    if (selected === undefined) return;
+    const box = boxes.find(({ call }) => call === selected);
+    this.#drawRing(box ?? this.#boxOf(selected, surface.x(selected.start), surface.x(selected.end)), 'focus');
+  }
+
+  /** Writes the words of a short call after or before it, if its neighbours leave the room. */
+  #labelMarked(row: readonly Box[]): void {
+    const { context, plotWidth } = this.surface;
+    let free = MARGIN_LEFT;
+    row.forEach((box, place) => {
+      const words = callWords(box.call);
+      const needed = context.measureText(words).width + 16;
+      const next = row.at(place + 1)?.x ?? MARGIN_LEFT + plotWidth;
+      const x = [box.x + box.width, box.x - needed].find((left) => free <= left && left + needed <= next);
+      free = box.x + box.width;
+      if (x === undefined || needed <= box.width || box.height < WORDS_HEIGHT) this.#writeInside(box);
+      else {
+        context.clearRect(x + 6, box.y, needed - 12, box.height);
+        context.fillStyle = colour('text');
+        context.fillText(words, x + 8, box.y + box.height / 2);
+        free = Math.max(free, x + needed);
+      }
+    });
+  }
+
+  #drawRing({ x, y, width, height }: Box, name: 'bad' | 'focus'): void {
+    const { context } = this.surface;
+    context.strokeStyle = colour(name);
+    context.lineWidth = RING;
+    context.strokeRect(x - RING / 2, y - RING / 2, width + RING, height + RING);
+  }
+
+  /** Names as many lanes as there is room for, those with marked calls first. */
+  #labelLanes(): void {
+    const marked = new Set(this.#content.marked.map(({ lane }) => lane));
+    const taken: number[] = [];
+    for (const lane of [...marked, ...this.#content.lanes.keys()]) {
+      const y = (this.#tops[lane] + this.#tops[lane + 1]) / 2 - 1;
+      if (taken.some((other) => Math.abs(other - y) < WORDS_HEIGHT)) continue;
+      taken.push(y);
+      this.surface.marginLabel(`client ${lane}`, y, colour(marked.has(lane) ? 'text' : 'muted'));
     }
   }
 }

@@ -44,9 +44,9 @@ describe('columns of the page', () => {
 
   it('should give back the log lines that were packed', () => {
     const lines: LogLine[] = [
-      { node: 'n1', ms: -3.5, level: 'info', event: 'started', fields: {} },
-      { node: 'n2', ms: 10, level: 'error', event: 'x', fields: { a: [1, { b: null }] } },
-      { node: 'n1', ms: 9, level: 'debug', event: 'started', fields: { a: [1, { b: null }] } },
+      { node: 'n1', ms: -3.5, level: 'info', event: 'started', fields: '' },
+      { node: 'n2', ms: 10, level: 'error', event: 'x', fields: 'a=[1]' },
+      { node: 'n1', ms: 9, level: 'debug', event: 'started', fields: 'a=[1]' },
     ];
     assert.deepEqual(unpackLogs(packLogs(lines)), lines);
   });

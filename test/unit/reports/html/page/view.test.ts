@@ -91,7 +91,7 @@ describe('statistics over time', () => {
   it('should count every completion in exactly one bucket', () => {
     const buckets = toBuckets(completed, 0, 31e9, 62);
     const total = buckets.reduce((sum, { rates }) => sum + (rates.ok + rates.fail + rates.info) * 0.5, 0);
-    assert.equal(Math.round(total), completed.calls.length);
+    assert.equal(Math.round(total), completed.ends.length);
   });
 
   it('should take quantiles by nearest rank, of ok operations only', () => {

@@ -1,0 +1,49 @@
+/**
+ * Makes room on the timeline for the calls that a problem names. True to scale, such a call can be thinner than a
+ * pixel, lie under its neighbour, or be one of hundreds of rows. So marked calls get a least width and tall rows.
+ */
+import type { PlacedCall } from './calls.ts';
+
+/** Rows shrink if there are many, so that about 60 clients fit on a screen. */
+const LANE_HEIGHT = { max: 24, min: 7, shared: 420 } as const;
+/** Pixels that the other rows keep between them, however many rows are marked. */
+const OTHERS_HEIGHT_MIN = 60;
+/** Least width of a marked call, with the gap to the next one. */
+const MARKED_WIDTH = 9;
+/** Room before and after the marked calls, as a share of their period. */
+const PERIOD_MARGIN = 0.12;
+
+/** The period that shows these calls. Of a call that never returned, only the start counts. */
+export function periodOf(calls: readonly PlacedCall[]): [from: number, to: number] {
+  const from = calls.reduce((first, { start }) => Math.min(first, start), Infinity);
+  const to = calls.reduce((last, { start, completion }) => Math.max(last, completion?.time ?? start), from);
+  const margin = to === from ? 1e6 : (to - from) * PERIOD_MARGIN;
+  return [from - margin, to + margin];
+}
+
+/** The height of each row. While calls are marked, all rows together fit on a screen. */
+export function laneHeights(count: number, marked: readonly PlacedCall[]): number[] {
+  const { max, min, shared } = LANE_HEIGHT;
+  const tall = new Set(marked.map(({ lane }) => lane));
+  const tallHeight = Math.min(max, (shared - OTHERS_HEIGHT_MIN) / tall.size);
+  const rest = Math.min(max, (shared - tall.size * tallHeight) / (count - tall.size));
+  const otherHeight = tall.size === 0 ? Math.max(min, rest) : rest;
+  return Array.from({ length: count }, (_, lane) => (tall.has(lane) ? tallHeight : otherHeight));
+}
+
+interface Extent {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Widens the ordered extents of one row, and moves them until they lie side by side between `left` and `right`. */
+export function spreadOut(extents: readonly Extent[], left: number, right: number): Extent[] {
+  const least = Math.min(MARKED_WIDTH, (right - left) / extents.length);
+  let free = left;
+  return extents.map((extent, place) => {
+    const limit = right - (extents.length - 1 - place) * least;
+    const from = Math.min(Math.max(extent.from, free), limit - least);
+    free = Math.min(Math.max(extent.to, from + least), limit);
+    return { from, to: free };
+  });
+}
