@@ -31,19 +31,21 @@ export function pictureOf(job: Job, partition: number | undefined): Partial<Prob
   if (stage !== undefined) {
     const [task] = doubled(stage);
     const workers = commitsOf(task).map(({ worker }) => worker);
+    const subject = capitalized(taskName(task));
     const by = listWords(workers.map((worker) => `by ${worker}`));
     return {
-      sentence: `${capitalized(taskName(task))} of job ${show(job.id)} was committed ${by}, but only one attempt may commit.`,
+      sentence: `${subject} of job ${show(job.id)} was committed ${by}, but only one attempt may commit.`,
       nodes: [...new Set(workers)],
-      figures: [
-        attemptLanes(`${capitalized(taskName(task))} in ${stageName(stage)}`, [task]),
-        stageTable(stages),
-      ],
+      figures: [attemptLanes(`${subject} in ${stageName(stage)}`, [task]), stageTable(stages)],
     };
   }
   const all = tasksOf(job);
   if (all.length === 0) return {};
-  const disturbed = all.filter(isDisturbed).sort((a, b) => commitsOf(b).length - commitsOf(a).length);
+  // A discarded backup is routine, and a task that ran again is not.
+  const runsOf = ({ attempts }: Task): number => attempts.filter(({ state }) => state !== 'discarded').length;
+  const disturbed = all
+    .filter(isDisturbed)
+    .sort((a, b) => commitsOf(b).length - commitsOf(a).length || runsOf(b) - runsOf(a));
   const lanes =
     disturbed.length > 0
       ? attemptLanes('Tasks that did not go as planned', disturbed)

@@ -233,9 +233,8 @@ function problemOf(
     operations: entriesOf(calls),
     kind: `job ${TITLES[kind]}`,
     sentence: `${name} ${SENTENCES[kind]}.`,
-    culprit: calls[calls.length - 1].invoke.index,
     ...(mismatch && { mismatch }),
     figures: [labelledCalls(name, ...labelled)],
-    ...(job && pictureOf(job, partition)),
+    ...(job === undefined ? { culprit: calls[calls.length - 1].invoke.index } : pictureOf(job, partition)),
   };
 }

@@ -31,7 +31,6 @@ export type Move = readonly MoveStep[];
 export interface KeyPlaces {
   /** Such as `shard 7`. */
   readonly rangeOf: (key: Json) => string;
-  /** The oldest move first. */
   readonly movesOf: (key: Json) => readonly Move[];
 }
 
@@ -70,27 +69,36 @@ function withMoves(problem: Problem, places: KeyPlaces, { startedMs }: Sources):
   const { key, figures = [] } = problem;
   const calls = figures.at(0);
   if (key === undefined || startedMs === undefined || calls?.shape !== 'lanes') return problem;
-  const times = calls.lanes
-    .flatMap(({ marks }) => marks.flatMap(({ from, to, look }) => (look === 'state' ? [] : [from, to])))
-    .flatMap((moment) => (typeof moment === 'number' ? [startedMs + moment / NANOS_PER_MS] : []));
-  const moves = movesAround(places.movesOf(key), Math.min(...times), Math.max(...times));
-  const shown = moves.slice(0, MOVES_SHOWN);
+  const marks = calls.lanes.flatMap((lane) => lane.marks);
+  const moves = movesAround(places.movesOf(key), marks, startedMs);
+  const shown = moves.slice(0, MOVES_SHOWN).sort(([a], [b]) => a.time - b.time);
   const owners = [...Map.groupBy(shown.flat(), ({ owner }) => owner)].map(([name, steps]): Lane => ({
     name,
     marks: steps.map(({ time, label, look }) => ({ from: { logged: time }, label, ...(look && { look }) })),
   }));
   const rest =
-    moves.length > shown.length ? `, without ${count(moves.length - shown.length, 'later move')}` : '';
+    moves.length > shown.length ? `, with ${shown.length} of its ${moves.length} moves at that time` : '';
   const title = `The life of key ${show(key)} (${places.rangeOf(key)})${rest}`;
   return { ...problem, figures: figures.with(0, { ...calls, title, lanes: [...calls.lanes, ...owners] }) };
 }
 
-/** The moves during a period, after the one before it if that is nearer: a write can still reach the old owner. */
-function movesAround(moves: readonly Move[], from: number, to: number): Move[] {
-  const begun = moves.filter((move) => move.some(({ time }) => time <= to));
-  const distance = (move: Move): number => Math.min(...move.map(({ time }) => Math.abs(time - from)));
-  const nearest = begun.toSorted((a, b) => distance(a) - distance(b)).at(0);
-  return begun.filter((move) => move === nearest || move.some(({ time }) => time >= from));
+/**
+ * The moves during these calls, those nearest to the last right answer first. The nearest one counts even if it is
+ * earlier than all calls, because a write can still reach the old owner.
+ */
+function movesAround(moves: readonly Move[], marks: readonly Mark[], startedMs: number): Move[] {
+  const timesOf = (some: readonly Mark[]): number[] =>
+    some
+      .flatMap(({ from, to }) => [from, to])
+      .flatMap((moment) => (typeof moment === 'number' ? [startedMs + moment / NANOS_PER_MS] : []));
+  const times = timesOf(marks.filter(({ look }) => look !== 'state'));
+  const [first, last] = [Math.min(...times), Math.max(...times)];
+  const lastRight = Math.max(first, ...timesOf(marks.filter(({ look }) => look === undefined)));
+  const distance = (move: Move): number => Math.min(...move.map(({ time }) => Math.abs(time - lastRight)));
+  return moves
+    .filter((move) => move.some(({ time }) => time <= last))
+    .sort((a, b) => distance(a) - distance(b))
+    .filter((move, place) => place === 0 || move.some(({ time }) => time >= first));
 }
 
 type Range = readonly [name: string, keys: readonly Json[]];

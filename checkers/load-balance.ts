@@ -69,7 +69,7 @@ class Balancer {
     if (load <= bound) return;
     this.#report(backend, `gets request ${load}`, {
       kind: 'overloaded backend',
-      sentence: `Balancer ${this.#name} gave ${backend} ${load} of its ${total} open requests, but the bound is ${bound}.`,
+      sentence: `Balancer ${this.#name} sent ${load} of ${total} open requests to ${backend}; the bound is ${bound}.`,
       mismatch: { expected: `at most ${count(bound, 'request')}`, got: String(load) },
       title: `${backend} was overloaded: ${load} requests, and ${bound} are allowed`,
       explanation:
@@ -85,7 +85,7 @@ class Balancer {
       const load = this.#loadOf(backend);
       this.#report(backend, 'is removed', {
         kind: 'backend removed while busy',
-        sentence: `Balancer ${this.#name} removed ${backend} while ${count(load, 'request')} still waited for its answer.`,
+        sentence: `Balancer ${this.#name} removed ${backend} while ${count(load, 'request')} waited for its answer.`,
         title: `${backend} left with requests in progress: ${load}`,
         explanation:
           `By ${at}, ${backend} was removed from the members when ${load} requests still waited for its answer. A ` +
@@ -100,10 +100,15 @@ class Balancer {
     const now = { logged: this.#now };
     const lanes = [...new Set([backend, ...this.#up])].slice(0, LANES_MAX).map((node): Lane => {
       const oldest = [...this.#open.values()].find((request) => request.backend === node);
+      // The clock may have jumped back since the oldest request.
       const marks: Mark[] = [
         oldest === undefined
           ? { from: now, label: 'no open request', look: 'state' }
-          : { from: { logged: oldest.since }, to: 'open', label: count(this.#loadOf(node), 'open request') },
+          : {
+              from: { logged: Math.min(oldest.since, this.#now) },
+              to: 'open',
+              label: count(this.#loadOf(node), 'open request'),
+            },
       ];
       if (node === backend) marks.push({ from: now, label: step, look: 'wrong' });
       return { name: node, node, marks };

@@ -114,7 +114,7 @@ function disagreements([first, ...others]: readonly Placement[]): Problem[] {
         title: `Different owners in epoch ${first.epoch}: ${nodes}`,
         explanation: `Two placements of one epoch differ for ${told(keys, [first, other])}. ${cause}`,
         kind: 'different owners',
-        sentence: `In epoch ${first.epoch}, ${other.node} gave ${shareOf(keys, first)} other owners than ${first.node} did.`,
+        sentence: `In one epoch, ${other.node} gave ${shareOf(keys, first)} other owners than ${first.node} did.`,
         ...sideBySide(keys, [first, other]),
       },
     ];

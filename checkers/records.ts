@@ -153,7 +153,11 @@ function corrupt(line: Element): Problem {
   const append = line.failed ?? line.begun;
   const appends = append === undefined ? [] : [[append, `append ${record}`] as const];
   return {
-    ...unexpected('Record', line, `the record ${record} of ${count(value.length, 'byte')}`),
+    ...unexpected(
+      'Record',
+      line,
+      `${append === undefined ? 'the corrupt or foreign' : 'the'} record ${record}`,
+    ),
     figures: [
       labelledCalls('A record that cannot be in the file', ...appends, [read, `read with ${record}`]),
     ],

@@ -70,7 +70,7 @@ export function explain({ kind, value, write, read }: LossFound): Problem {
       `later and returned ${show(read.completion.value)}. ${WRONG[kind]}`,
     operations: entriesOf([write, read]),
     ...blame(KINDS[kind], read, `${did}, which had been acknowledged ${earlierWords(write, read)}`),
-    mismatch: { expected: isBack ? `${show(value)} to be gone` : show(value), got },
+    mismatch: { expected: isBack ? `${show(value)} to be gone` : `${show(value)} or a later value`, got },
     figures: [
       labelledCalls(
         'An acknowledged change, and the last read of its key',

@@ -98,7 +98,6 @@ function problemOf(found: Flaw, evidence: Evidence): Problem {
     explanation,
     operations: operationsOf(found, evidence),
     kind: `job ${kind}`,
-    key: id,
     sentence,
     ...(culprit && { culprit: culprit.invoke.index }),
     ...(job && { figures: [jobLanes(drawn, evidence.shifts)] }),

@@ -1,17 +1,15 @@
 /**
- * Draws jobs of a task queue from its records: a lane for each job, with its submission, its attempts and their workers.
+ * Draws jobs of a task queue from its records: a lane for each job, with its attempts and their workers.
  * Times are by the queue's clock, which follows the wall clock of its leader, as the times of log entries do.
  */
 import type { Lane, LanesFigure, Mark } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Attempt, Job } from './records.ts';
 
-const ATTEMPTS_SHOWN = 3;
-
 /** A job to draw. */
 export interface Focus {
   readonly job: Job;
-  /** The numbers of the attempts that are wrong. */
+  /** The numbers of the attempts that are wrong. They are drawn with the neighbours of the first. */
   readonly wrong?: readonly number[];
   /** What the records do not show by themselves, such as a back-off. */
   readonly marks?: readonly Mark[];
@@ -32,9 +30,7 @@ export function jobLanes(jobs: readonly Focus[], shifts: ReadonlyMap<string | nu
     const { id, submitted, attempts, state, ended } = job;
     const centre = wrong.at(0) ?? attempts.length;
     const bars = attempts
-      .toSorted((a, b) => Math.abs(a.attempt - centre) - Math.abs(b.attempt - centre))
-      .filter(({ attempt }, place) => place < ATTEMPTS_SHOWN || wrong.includes(attempt))
-      .sort((a, b) => a.attempt - b.attempt)
+      .filter(({ attempt }) => Math.abs(attempt - centre) <= 1 || wrong.includes(attempt))
       .map((attempt) => barOf(attempt, shifts.get(attempt.token), wrong.includes(attempt.attempt)));
     const death = state === 'dead' && ended !== null ? [{ from: { logged: ended.time }, label: 'dead' }] : [];
     return {

@@ -1,6 +1,6 @@
 /**
  * Reads from the nodes' logs when a key changed its owners, for the figures of a failure. Nodes log their views, and
- * not each key, so this file builds the rings again. It tells nothing if the nodes' rings place the sample keys otherwise.
+ * not each key, so this file builds the rings again. It tells nothing if the nodes' own rings differ from these.
  */
 import type { Locator, Move } from '../../checkers/key-life.ts';
 import type { LogEntry } from '../../harness/history/checker.ts';

@@ -17,7 +17,7 @@ export const locate: Locator = (logs) => {
   const entries = Object.values(logs).flatMap((log) => log.filter(({ event }) => STEPS.has(event)));
   const shards = entries.find(({ event }) => event === 'shard-given-up')?.of;
   if (typeof shards !== 'number') return undefined;
-  entries.sort((a, b) => Number(a.epoch) - Number(b.epoch) || a.time - b.time);
+  entries.sort((a, b) => a.time - b.time);
   const byShard = Map.groupBy(entries, ({ shard }) => shard);
   return {
     rangeOf: (key) => `shard ${shardOf(key, shards)}`,
