@@ -10,12 +10,17 @@ import { plural } from './words.ts';
 
 const SUSPECTS_MAX = 2;
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
+const SPLIT = /(?:^|, )([\w |]+) cut both ways/;
+const REPEATEDLY = ' again and again';
 /** Descriptions of faults that stop a node. */
 const STOPS = /killed|paused|without power|out of memory|restarted|\bdies?\b/;
 /** Descriptions, without their nodes, that continue "n1 was …". */
 const STATES = /^(killed|paused|without power|out of memory|slow by|busy for)/;
 
-/** The faults to name, the likeliest first: those during the scene, or else the last ones before it. */
+/**
+ * The faults to name, the likeliest first: those during the scene. A fault that was over counts only if none was in
+ * force, or if shrinking showed that its family is needed.
+ */
 export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunRecord): FaultRecord[] {
   if (period === undefined) return [];
   const begun = results.faults.filter(({ start, masked }) => start <= period[1] && masked !== true);
@@ -24,13 +29,14 @@ export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunReco
   const weight = (fault: FaultRecord): number =>
     8 * Number(isNeeded(fault)) +
     4 * Number(fault.confirmed) +
-    2 * Number(stopsNodes(fault) || fault.sides !== undefined) +
+    2 * Number(stopsNodes(fault) || fault.family === 'partition') +
     Number(nodes.some((node) => strikes(fault, node)));
   const during = begun.filter((fault) => isDuring(fault, period));
   const before = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => endOf(b) - endOf(a));
-  // The sort is stable, so a fault that is over comes first only if it weighs more.
-  const ranked = [...during.toReversed(), ...before.slice(0, 1)].sort((a, b) => weight(b) - weight(a));
-  return ranked.filter((fault, place) => place === 0 || during.includes(fault)).slice(0, SUSPECTS_MAX);
+  const needed = during.some(isNeeded) ? undefined : before.find(isNeeded);
+  const past = needed ?? (during.length === 0 ? before.at(0) : undefined);
+  const ranked = during.toReversed().sort((a, b) => weight(b) - weight(a));
+  return (past === undefined ? ranked : [past, ...ranked]).slice(0, SUSPECTS_MAX);
 }
 
 /** A few short sentences. Empty if the problem has no time. */
@@ -42,7 +48,7 @@ export function causeWords(scene: Scene, suspects: readonly FaultRecord[], { res
   const more = during.filter((fault) => !suspects.includes(fault)).length;
   return [
     answering === undefined
-      ? `It happened ${nodes.length === 0 ? '' : `on ${listWords(nodes)} `}${periodWords(period)}.`
+      ? `It happened ${nodes.length === 0 ? '' : `on ${listWords(nodes.toSorted())} `}${periodWords(period)}.`
       : `${answering} answered at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
     ...(during.length > 0
       ? []
@@ -72,15 +78,27 @@ export function stopsNodes({ description }: FaultRecord): boolean {
   return STOPS.test(description);
 }
 
+/** Partitions that come and go, and those of the first stored format, have their sides only in the description. */
+function sidesOf({ sides, description }: FaultRecord): FaultRecord['sides'] {
+  return (
+    sides ??
+    SPLIT.exec(description)?.[1]
+      .split(' | ')
+      .map((side) => side.split(' '))
+  );
+}
+
 /** A partition names all nodes, but strikes those that are left without a majority. */
-function strikes({ nodes, sides }: FaultRecord, node: string): boolean {
-  if (sides === undefined) return nodes.includes(node);
+function strikes(fault: FaultRecord, node: string): boolean {
+  const sides = sidesOf(fault);
+  if (sides === undefined) return fault.nodes.includes(node);
   return sides.some((side) => side.includes(node) && 2 * side.length <= sides.flat().length);
 }
 
 /** The fault as seen from these nodes: `n5 was cut off from the other four`, or else its description. */
 export function faultClause(fault: FaultRecord, concerned: readonly string[]): string {
-  const { sides, nodes, description } = fault;
+  const { nodes, description } = fault;
+  const sides = sidesOf(fault);
   const were = (names: readonly string[]): string =>
     `${listWords(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
   if (sides !== undefined && sides.length > 1) {
@@ -90,8 +108,11 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
     const others = sides.filter((one) => one !== side).flat();
     const rest =
       others.length === 1 ? others[0] : `the other ${NUMBERS.at(others.length - 2) ?? others.length}`;
-    return `${were(side)} cut off from ${rest}`;
+    return `${were(side)} cut off from ${rest}${description.endsWith(REPEATEDLY) ? REPEATEDLY : ''}`;
   }
+  const links = description.split(' ');
+  if (links.every((link) => /[↮↛]/.test(link)))
+    return `The ${links.length === 1 ? 'link' : 'links'} ${were(links)} cut`;
   const state = stateOf(fault);
   return state === undefined ? description : `${were(nodes)} ${state}`;
 }

@@ -3,6 +3,7 @@
  */
 import type { Reporter } from '../harness/run/reporter.ts';
 export { capPage } from './html/cap-page.ts';
+import { chromeTrace } from './chrome-trace.ts';
 import { html } from './html/report.ts';
 import { junit } from './junit.ts';
 import { markdown } from './markdown.ts';
@@ -32,4 +33,5 @@ export const reporters: readonly Reporter[] = [
   html,
   junit,
   markdown,
+  chromeTrace,
 ];

@@ -57,7 +57,7 @@ interface Part {
 
 const SCREEN_LINES = 24;
 const CLAIMS_MAX = 4;
-const COMMAND_LINES_MAX = 8;
+const COMMAND_LINES_MAX = 7;
 /** The order in which parts give up lines on a full screen. */
 const SPARED = ['Operations', 'Claims', 'Faults', 'Problem', 'Run', 'Stopped', 'Note', 'Cause', ''];
 const LABEL_WIDTH = 12;
@@ -98,8 +98,8 @@ export function terminalSummary(record: RunRecord, options: TerminalOptions): st
   const parts: Part[] = [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
     text('Cause', failure?.cause.join(' ') ?? '', 6, 1),
-    { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [5, 2] },
-    text('Run', failure === undefined ? '' : run, 2, 1),
+    { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [5, 1] },
+    text('Run', failure === undefined ? '' : run, 2, 0),
     {
       label: 'Claims',
       lines: (most) => claimLines(results, room, most, options.colour),
@@ -229,7 +229,7 @@ export function wrap(text: string, room: number, linesMax: number): string[] {
       lines[lines.length - 1] = `${last} ${word}`;
     else lines.push(cut(word, room));
   }
-  if (lines.length <= linesMax) return lines;
+  if (lines.length <= linesMax || linesMax === 0) return lines.slice(0, linesMax);
   const kept = lines.slice(0, linesMax);
   kept[linesMax - 1] = cut(`${kept[linesMax - 1]} …`, room);
   return kept;

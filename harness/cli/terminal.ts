@@ -17,9 +17,15 @@ export function useColour(): boolean {
   return process.stdout.isTTY && process.env['NO_COLOR'] === undefined;
 }
 
-/** Columns of the terminal; 100 for other outputs. */
+/** Columns of the terminal. Other outputs have a width only if COLUMNS names one. */
+export function knownWidth(): number | undefined {
+  const columns = process.stdout.isTTY ? process.stdout.columns : Number(process.env['COLUMNS']);
+  return Number.isInteger(columns) && columns > 0 ? columns : undefined;
+}
+
+/** Columns for a summary. */
 export function terminalWidth(): number {
-  return process.stdout.isTTY ? process.stdout.columns : 100;
+  return knownWidth() ?? 100;
 }
 
 /** Keeps the control characters of a file away from the terminal. */

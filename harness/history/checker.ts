@@ -68,6 +68,8 @@ export interface LogEntry {
 export interface CheckContext {
   /** Each node's log in order, by node. Empty when a history file is checked on its own. */
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
+  /** Milliseconds since the epoch at time 0 of the history, if known. It places log entries among operations. */
+  readonly startedMs?: number | undefined;
   /** Time limit in milliseconds. A checker should stop by itself before then and answer `unknown`. */
   readonly timeoutMs: number;
 }

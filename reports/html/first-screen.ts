@@ -59,8 +59,12 @@ function belief(story: Story | undefined, record: RunRecord): Child {
 
 function repeat(record: RunRecord): Markup {
   const { command, caveats } = repeatOf(record);
+  // A browser would also break lines at the hyphens of an option.
+  const words = command
+    .split(/( )/)
+    .map((word) => (word.includes('-') ? markup`<span>${word}</span>` : word));
   return markup`<div id="repeat"><h2>Repeat it</h2>
-    <pre id="command">${command}</pre>
+    <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
     ${record.repro === undefined ? '' : download(record.repro)}</div>`;
 }

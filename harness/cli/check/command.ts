@@ -17,6 +17,8 @@ import { optionsOf, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from './question.ts';
 import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from './questions.ts';
 import { requireModel } from './source.ts';
+import { fold } from '../../../reports/terminal.ts';
+import { knownWidth } from '../terminal.ts';
 import { atLength, briefly, runBriefly, summaryOfAll, type Summed } from './words.ts';
 
 const EXAMPLES = `
@@ -176,8 +178,10 @@ interface Style {
 }
 
 function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): Summed {
+  // Programs read the lines about several files, so each stays whole.
+  const width = (isOne ? knownWidth() : undefined) ?? Infinity;
   const write = (value: unknown, text: () => string): void =>
-    void process.stdout.write(`${isJson ? JSON.stringify(value) : text()}\n`);
+    void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {
     const { path, error } = outcome;
     process.stderr.write(`splitbrain: ${error.message}\n`);

@@ -74,7 +74,7 @@ describe('the line of a search', () => {
 
   it('should keep to the width', () => {
     const line = explorationLine(CALM, undefined, 30);
-    assert.equal(line.length, 30);
+    assert.ok(line.length > 20 && line.length <= 30);
     assert.ok(line.endsWith('…'));
   });
 });

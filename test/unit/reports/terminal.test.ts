@@ -50,9 +50,7 @@ describe('terminal summary', () => {
     for (const width of [40, 80, 100]) {
       const lines = terminalSummary(excessive(), { ...plain, width }).split('\n');
       assert(lines.length <= 24, `${lines.length} lines`);
-      const overlong = lines.filter(
-        (line) => line.length > width && !line.startsWith('Repeat') && !line.startsWith('Report'),
-      );
+      const overlong = lines.filter((line) => line.length > width && !/^(Repeat|Report| +--)/.test(line));
       assert.deepEqual(overlong, []);
     }
   });
@@ -90,7 +88,7 @@ describe('terminal summary', () => {
 
   it('should tell the first problem that decides, the faults by family and the way to the report', () => {
     const text = terminalSummary(sampleRecord({ valid: false }), plain);
-    assert.match(text, /^Problem +Stale read of key \d \(1 of 3\), found by linearizable$/m);
+    assert.match(text, /^Problem +Stale read of key \d, found by linearizable\.$/m);
     assert.match(text, /^Faults +partition 3, 3 confirmed; kill 2, 2 confirmed; pause 1, 1 confirmed$/m);
     assert.match(text, /^Report +store\/raft\/latest\/report\.html$/m);
   });

@@ -144,18 +144,18 @@ describe('linearizable', () => {
     assert.equal(problem?.title, 'Key 7 is not linearizable');
     assert.match(
       problem.explanation,
-      /^These \d operations are impossible even without all others: the value 1 was there both before/,
+      /These \d operations are impossible even without all others: the value 1 was there both before/,
     );
-    assert.match(problem.explanation, /process 2's read → 1 \(index 7–8\) has no place\./);
+    assert.match(problem.explanation, /^Process 2's read → 1 \(index 7–8\) is not allowed in the state 2\./);
     assert.match(
       problem.explanation,
-      /The history up to index 8 suffices to show it, and no less does\. In the longest order that was found, /,
+      /The history up to index 8 suffices to show it, and no less does\. The longest order covers /,
     );
     assert.match(
       problem.explanation,
       /ends with process 1's read → 2 \(index 6–9\), and leaves the state 2\./,
     );
-    assert.deepEqual(problem.operations, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    assert.deepEqual(problem.operations, [0, 1, 2, 3, 4, 5, 7, 8]);
     assert.deepEqual(problem.window, [7 * TICK, 8 * TICK]);
   });
 

@@ -30,7 +30,7 @@ describe('report.html', () => {
       const page = await html.render(record);
       assert(page.includes(`<span class="word">${word}</span>`));
       assert(page.includes(`Exit code ${code}.`));
-      assert(page.includes(record.results.summary));
+      assert(page.includes(`<h1>${valid === false ? 'Stale read of key' : record.results.summary}`));
       assert(page.includes(record.plan.command));
     });
   }
@@ -80,7 +80,11 @@ describe('report.html', () => {
     const page = await html.render(sampleRecord({ valid: false }));
     assert.match(page, /1\. Stale read of key/);
     assert.match(page, /3\. Unavailable for 1\.4 s/);
-    assert.equal(page.split('data-operations=').length - 1 - scriptMentions(page), 2);
+    assert.equal(
+      page.split('data-operations=').length - 1 - scriptMentions(page),
+      3,
+      'one is on the first screen',
+    );
     const passed = await html.render({
       ...sampleRecord({ valid: true }),
       results: { ...sampleRecord({ valid: true }).results, checks: [] },
@@ -123,19 +127,19 @@ describe('report.html', () => {
       const problem = { title: 'Odd', explanation: '', operations: history.map(({ index }) => index) };
       const checks = [{ ...check, problems: [problem] }];
       const page = await html.render({ ...record, history, results: { ...record.results, checks } });
-      return page.slice(page.indexOf('<section id="problems"'), page.indexOf('<section id="checks"'));
+      return page.slice(page.indexOf('<section id="problems"'), page.indexOf('<section id="timeline"'));
     };
     const many = await pageWith(30);
     const [shown = '', unfolded = ''] = many.split('<details>');
     assert.match(shown, /The last 12 of the 30 operations to look at/);
     assert.deepEqual(
-      [shown.includes('read-17<'), shown.includes('read-18<'), shown.includes('read-29<')],
+      [shown.includes('read-17 <'), shown.includes('read-18 <'), shown.includes('read-29 <')],
       [false, true, true],
     );
-    assert.match(unfolded, /All 30 operations<[^]*read-0</);
+    assert.match(unfolded, /All 30 operations<[^]*read-0 </);
     assert.deepEqual(shown.match(/more than once: [^<]*/g), ['more than once: 1'], 'of the last read alone');
     const few = await pageWith(5);
-    assert.match(few, /The operations to look at, by start time[^]*read-0<[^]*read-4</);
+    assert.match(few, /The operations to look at, by start time[^]*read-0 <[^]*read-4 </);
     assert.doesNotMatch(few, /<details>/);
   });
 
@@ -173,9 +177,12 @@ describe('report.html', () => {
     const problem = { title: 'Odd', explanation: '', operations: [2, 5], window: [2000, 5000] as const };
     const checks = [{ ...check, problems: [problem] }];
     const page = await html.render({ ...record, history, results: { ...record.results, checks } });
-    const problems = page.slice(page.indexOf('<section id="problems"'), page.indexOf('<section id="checks"'));
+    const problems = page.slice(
+      page.indexOf('<section id="problems"'),
+      page.indexOf('<section id="timeline"'),
+    );
     const shown = ['too-early', 'read', 'meanwhile', 'elsewhere', 'too-late'].filter((f) =>
-      problems.includes(`<td>${f}</td>`),
+      problems.includes(`>${f} </td>`),
     );
     assert.deepEqual(shown, ['read', 'meanwhile']);
     assert.equal(

@@ -1,0 +1,233 @@
+/** The story of a failure, and how the page, the terminal and the Markdown summary tell it. */
+import assert from 'node:assert/strict';
+import { parsers } from 'prettier/plugins/markdown';
+import { firstScreen } from '../../../reports/html/first-screen.ts';
+import { markdown } from '../../../reports/markdown.ts';
+import { problemGroups, reasonsToBelieve, repeatOf, storyOf } from '../../../reports/story.ts';
+import { fold, terminalSummary } from '../../../reports/terminal.ts';
+import { sampleRecord } from '../../fixtures/run-record.ts';
+import { alone, history } from '../checkers/histories.ts';
+
+const SECOND = 1e9;
+const SAMPLE = sampleRecord({ valid: false, operations: 500 });
+/** A write on n1 from 6.0 to 6.1 s, and a read on n5 from 6.2 to 6.3 s. */
+const HISTORY = history(...alone(1, 'write', 5), ...alone(5, 'read', null)).map((entry) => ({
+  ...entry,
+  time: 6 * SECOND + entry.index * 1e8,
+  node: `n${entry.process}`,
+  key: 1,
+}));
+const STALE = {
+  title: 'Key 1 is not linearizable',
+  explanation: 'The read is not allowed in the state 5.',
+  sentence: 'Read on n5 missed write 5, which had finished 100 ms earlier.',
+  mismatch: { expected: '5', got: 'nothing' },
+  operations: [0, 3],
+  culprit: 3,
+};
+
+function fault(family, description, from, to, more = {}) {
+  const nodes = description.match(/n\d/g);
+  return {
+    family,
+    kind: 'one',
+    description,
+    nodes,
+    start: from * SECOND,
+    end: to * SECOND,
+    confirmed: true,
+    ...more,
+  };
+}
+
+const CUT = fault('partition', 'n1 n2 n3 n4 | n5 cut both ways', 5.8, 7.4);
+
+function run({ problems = [STALE], faults = [CUT], replays, plan, repro } = {}) {
+  const checks = [{ checker: 'linearizable', valid: false, summary: '', problems, tookMs: 1 }];
+  const results = { ...SAMPLE.results, startedMs: 1000, checks, faults, replays };
+  return { plan: { ...SAMPLE.plan, ...plan }, results, history: HISTORY, logs: {}, repro };
+}
+
+describe('story of a run', () => {
+  const causeOf = (faults, repro?) => storyOf(run({ faults, repro })).cause.slice(1).join(' ');
+  const earlier = fault('kill', 'n5 killed', 1, 2);
+
+  it('should have none for a pass, though a check that does not count has failed', () => {
+    assert.equal(storyOf(sampleRecord({ valid: true, operations: 500 })), undefined);
+    assert.equal(storyOf(run()).sentence, STALE.sentence);
+  });
+
+  it('should name the node that answered and the fault in force, and no earlier or later fault', () => {
+    assert.deepEqual(storyOf(run({ faults: [earlier, CUT, fault('pause', 'n5 paused', 7, 8)] })).cause, [
+      'n5 answered at 6.3 s.',
+      'n5 was cut off from the other four from 5.8 s to 7.4 s.',
+    ]);
+  });
+
+  it('should put first the faults that struck that node, and count the rest', () => {
+    const faults = [CUT, fault('pause', 'n3 n2 paused', 6, 7), fault('disk', 'disk of n2 slow', 6, 7)];
+    assert.match(
+      causeOf(faults),
+      /^n5 was cut off .* n2 and n3 were paused from 6 s to 7 s\. 1 more fault was/,
+    );
+  });
+
+  it('should say if no fault was in force, or if no probe confirmed it', () => {
+    assert.equal(causeOf([]), 'No fault had begun by then.');
+    assert.equal(causeOf([earlier]), 'No fault was in force then. n5 was killed and down from 1 s to 2 s.');
+    assert.match(causeOf([{ ...CUT, confirmed: false }]), /but no probe confirmed that\.$/);
+  });
+
+  it('should call a fault needed only if shrinking came to its end', () => {
+    const repro = (finished) => ({ shrunk: { faults: ['kill: n1 killed'], finished } });
+    assert.match(
+      causeOf([earlier, CUT], repro(true)),
+      /^n5 was killed .* it needs 1 fault \(kill: n1 killed\)/,
+    );
+    assert.match(causeOf([earlier, CUT], repro(false)), /Shrinking left 1 fault .* fewer may do/);
+  });
+
+  it('should group problems that differ only in values, and count the other keys', () => {
+    const others = [2, 'a', 2].map((key) => ({
+      ...STALE,
+      key,
+      title: `Key ${JSON.stringify(key)} is not linearizable`,
+    }));
+    const record = run({ problems: [STALE, { ...STALE, kind: 'lost write' }, ...others] });
+    assert.deepEqual(
+      problemGroups(record.results).map(({ problems }) => problems.length),
+      [4, 1],
+    );
+    assert.equal(storyOf(record).also, 'Also seen on 2 other keys');
+    assert.equal(storyOf(run()).also, undefined);
+  });
+
+  it('should give as reasons to believe it only what was done', () => {
+    const holds = (parts) => reasonsToBelieve(run(parts), storyOf(run(parts))).map((reason) => reason.holds);
+    const second = (valid) => [{ ...STALE, secondOpinion: { algorithm: 'wgl', valid } }];
+    assert.deepEqual(holds({ faults: [] }), ['unknown', 'unknown', 'unknown']);
+    assert.deepEqual(holds({ problems: second(false), replays: { runs: 1, same: 1 } }), [true, true, true]);
+    const faults = [{ ...CUT, confirmed: false }];
+    assert.deepEqual(holds({ faults, problems: second(true), replays: { runs: 1, same: 0 } }), [
+      false,
+      false,
+      false,
+    ]);
+  });
+
+  it('should check out the commit first, if it is one', () => {
+    const at = (commit, dirty) =>
+      repeatOf(run({ plan: { command: 'go', runtime: 'sim', checkout: { commit, dirty } } }));
+    assert.deepEqual(at('ab'.repeat(20), false), { command: 'git checkout abababababab && go', caveats: [] });
+    assert.equal(at('$(date)', false).command, 'go');
+    assert.match(at('ab'.repeat(20), true).caveats[0], /not committed/);
+  });
+});
+
+describe('figures', () => {
+  const drawn = (figure, faults = []) =>
+    firstScreen(run({ faults, problems: [{ ...STALE, figures: [{ title: 'It', ...figure }] }] })).html;
+  const barsIn = (page) =>
+    [...page.matchAll(/class="mark ([^"]*)"[^>]*>([^<]*)/g)].map(([, place, label]) => `${label}: ${place}`);
+
+  it('should draw the operations of a problem that has no figure, with the fault around them', () => {
+    assert.deepEqual(barsIn(firstScreen(run()).html), [
+      'write 5 on n1: done from-3 to-4',
+      '✗ read → nil on n5: wrong from-5 to-6',
+      'n5 was cut off from the other four: struck begun open from-2 to-7',
+    ]);
+  });
+
+  it('should place logged moments in the test, and mark a crash in the lane of its node only', () => {
+    const lanes = [
+      { name: 'coordinator', node: 'n1', marks: [{ from: { logged: 2000 }, label: 'committed' }] },
+      {
+        name: 'participant',
+        node: 'n2',
+        marks: [{ from: { logged: 900_000 }, to: 'open', label: 'aborted' }],
+      },
+    ];
+    const page = drawn({ shape: 'lanes', lanes }, [fault('kill', 'n1 killed', 2, 3)]);
+    assert.deepEqual(barsIn(page), [
+      'committed: done event from-2 to-3',
+      'killed: struck from-4 to-5',
+      'aborted: done open from-6 to-7',
+    ]);
+    assert.match(page, /own clocks/);
+  });
+
+  it('should keep the wrong bar of a figure that is too large, and say what it leaves out', () => {
+    const marks = Array.from({ length: 100 }, (_, from) => ({
+      from,
+      label: 'x',
+      look: from === 0 ? 'wrong' : undefined,
+    }));
+    assert.match(drawn({ shape: 'lanes', lanes: [{ name: 'a', marks }] }), /✗ x[^]*Left out: 52 bars/);
+  });
+
+  it('should keep text as text in every shape', () => {
+    const text = '"><img src=x>';
+    const mark = { from: 1, to: 2, label: text };
+    for (const figure of [
+      { shape: 'lanes', lanes: [{ name: text, marks: [mark] }], overlap: mark },
+      { shape: 'ring', members: [{ name: text, lines: [text], arrow: text, reason: text }] },
+      { shape: 'table', columns: [text], rows: [[text, { wrong: text }]] },
+    ]) {
+      const page = drawn({ ...figure, title: text });
+      assert.ok(page.includes('&lt;img') && !page.includes('<img'), figure.shape);
+    }
+  });
+});
+
+describe('story in the terminal', () => {
+  const summaryOf = (record) => terminalSummary(record, { colour: false, width: 80 });
+
+  it('should name the broken claim, then the sentence and the cause', () => {
+    assert.deepEqual(summaryOf(run()).split('\n').slice(0, 7), [
+      'FAIL        Broken claim: linearizable',
+      '            Read on n5 missed write 5, which had finished 100 ms earlier.',
+      '            Expected 5, got nothing.',
+      'Cause       n5 answered at 6.3 s. n5 was cut off from the other four from 5.8 s',
+      '            to 7.4 s.',
+      'Problem     Key 1 is not linearizable, found by linearizable.',
+      '            The read is not allowed in the state 5.',
+    ]);
+  });
+
+  it('should break and shorten text only between words, and pass on no control characters', () => {
+    for (let length = 3; length < 30; length++) {
+      const word = 'q'.repeat(length);
+      const explanation = `\u001b[2J ${`${word} `.repeat(200)}`;
+      for (const text of [summaryOf(run({ problems: [{ ...STALE, explanation }] })), fold(explanation, 80)]) {
+        assert.deepEqual(new Set(text.match(/q+/g)), new Set([word]));
+        assert.ok(!text.includes('\u001b') && text.split('\n').every((line) => line.length <= 80));
+      }
+    }
+  });
+});
+
+describe('summary.md', () => {
+  /** The elements that a Markdown parser finds. */
+  async function elementsOf(record) {
+    const types = ({ type, children = [] }) => (type === 'text' ? [] : [type, ...children.flatMap(types)]);
+    return types(await parsers.markdown.parse(markdown.render(record), {}));
+  }
+
+  it('should tell the story of a failure, and none for a pass', () => {
+    const text = markdown.render(run());
+    assert.match(text, /^## FAIL: raft.*\n\nBroken claim: linearizable\n\n\*\*Read on n5 missed write 5/);
+    assert.match(text, /\| ✗ read → nil \| 1 \| n5 \|[^]*n5 was cut off[^]*```\nnpx splitbrain test raft/);
+    const passed = markdown.render(sampleRecord({ valid: true, operations: 500 }));
+    assert.ok(passed.startsWith('## PASS') && !passed.includes('Cause'));
+  });
+
+  it('should make no element of text from a target', async () => {
+    const text =
+      '**a** | ![b](c) <i>\n# d\n```\nhttps://example.test www.example.test a@example.test $x$ ~~y~~ z';
+    const hostile = run({
+      problems: [{ ...STALE, sentence: text }],
+      plan: { command: text, targetName: text },
+    });
+    assert.deepEqual(await elementsOf(hostile), await elementsOf(run()));
+  });
+});
