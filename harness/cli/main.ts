@@ -12,6 +12,7 @@ import { jobCommand } from './job/command.ts';
 import { listCommand } from './list.ts';
 import { replayCommand } from './replay.ts';
 import { reportCommand } from './report.ts';
+import { serveCommand } from './serve/command.ts';
 import { shrinkCommand } from './shrink.ts';
 import { testCommand } from './test.ts';
 import { upCommand } from './up.ts';
@@ -25,6 +26,7 @@ Examples:
   splitbrain cap raft                                   whom it serves under each fault, and what it keeps
   splitbrain replay store/latest --trace                repeat a simulated run, with every message in its report
   splitbrain check history.edn --model cas-register     check a history that another tool recorded
+  splitbrain serve                                      browse the runs, and watch a running test
   splitbrain up dfs                                     a cluster to try by hand, until Ctrl-C
   splitbrain job run word-count book.txt                a batch job on a cluster of its own
   splitbrain faults                                     which runtime can do which fault, and how
@@ -48,6 +50,7 @@ function program(): Command {
     replayCommand(),
     shrinkCommand(),
     reportCommand(),
+    serveCommand(),
     upCommand(),
     dfsCommand(),
     jobCommand(),

@@ -1,53 +1,70 @@
-/** `splitbrain report`: writes the reports of a run again, from the files in its directory. */
+/** `splitbrain report`: writes the reports of a run again from its directory, or the suite page of a whole store. */
 import { spawn } from 'node:child_process';
-import { join, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { Command } from 'commander';
-import { UsageError, didYouMean } from '../errors.ts';
+import { HarnessError, UsageError, didYouMean } from '../errors.ts';
 import type { Reporter } from '../run/reporter.ts';
-import { writeRunFile } from '../store/directory.ts';
-import { loadRun } from '../store/load.ts';
+import { isRunDirectory } from '../store/directory.ts';
+import { listStore } from '../store/list.ts';
+import { troubleWords, writeReports } from '../store/save.ts';
+import { finishRun } from './recheck.ts';
+import { reporters } from './registry.ts';
 
 const EXAMPLES = `
 Examples:
-  splitbrain report store/latest                 write report.html and junit.xml of the newest run
+  splitbrain report store/latest                 write the reports of the newest run
   splitbrain report store/latest --open          and open the page in the browser
   splitbrain report store/raft/20260301T120000Z-1 --format junit
+  splitbrain report store                        write index.html and summary.md, with all runs of the store
 
-A run that was killed has a report too, with the verdict UNKNOWN.`;
+A run that was killed is checked first. Its verdict is FAIL if it shows a violation, and otherwise UNKNOWN.`;
 
 interface ReportOptions {
   readonly format?: string;
+  readonly baseline?: string;
   readonly open?: boolean;
 }
 
 export function reportCommand(): Command {
   return new Command('report')
-    .description("write a run's reports again from its directory")
-    .argument('<run>', "the run's directory, such as store/latest")
+    .description("write a run's reports again, or the suite page of a store")
+    .argument('<run>', "the run's directory, such as store/latest, or a store")
     .option('--format <names>', 'names of reports, separated by commas (default: all)')
+    .option('--baseline <store>', 'a failure is new if this store lacks it (default: earlier commits)')
     .option('--open', 'open the page in the browser')
     .addHelpText('after', EXAMPLES)
-    .action(writeReports);
+    .action((path: string, options: ReportOptions) => {
+      const isStore = !isRunDirectory(path) && listStore(path).length > 0;
+      return isStore ? reportStore(path, options) : reportRun(path, options);
+    });
 }
 
-async function writeReports(run: string, options: ReportOptions): Promise<void> {
-  const { reporters } = await import('../../reports/index.ts');
-  const chosen = chooseReporters(reporters, options.format);
+async function reportStore(store: string, { format, baseline, open }: ReportOptions): Promise<void> {
+  if (format !== undefined) throw new UsageError(`--format is for a single run, and ${store} is a store`);
+  const { writeSuite } = await import('./suite.ts');
+  const { page, summary } = await writeSuite(store, baseline);
+  process.stdout.write(`${page}\n${summary}\n`);
+  if (open === true) await openInBrowser(page);
+}
+
+async function reportRun(run: string, options: ReportOptions): Promise<void> {
+  if (options.baseline !== undefined)
+    throw new UsageError(`--baseline is for a store with runs, and ${run} is none`);
+  const chosen = chooseReporters(options.format);
   const page = chosen.find((reporter) => reporter.file.endsWith('.html'));
   if (options.open === true && page === undefined) {
     throw new UsageError('--open needs the page; add html to --format');
   }
-  const record = await loadRun(resolve(run));
-  for (const note of record.notes) process.stderr.write(`note: ${note}\n`);
-  if (!record.complete) process.stderr.write(`note: ${record.results.summary}\n`);
-  for (const reporter of chosen) {
-    writeRunFile(record.directory, reporter.file, await reporter.render(record));
-    process.stdout.write(`${join(record.directory, reporter.file)}\n`);
-  }
-  if (options.open === true && page !== undefined) await openInBrowser(join(record.directory, page.file));
+  const record = await finishRun(resolve(run), (line) => process.stderr.write(`· ${line}\n`));
+  const { paths, notes, problems } = await writeReports(record.directory, record, chosen);
+  for (const note of [...record.notes, ...notes]) process.stderr.write(`note: ${note}\n`);
+  for (const path of paths) process.stdout.write(`${path}\n`);
+  const written = paths.find((path) => basename(path) === page?.file);
+  if (options.open === true && written !== undefined) await openInBrowser(written);
+  if (problems.length > 0) throw new HarnessError(troubleWords({ notes: [], problems }).join('\n'));
 }
 
-function chooseReporters(reporters: readonly Reporter[], format: string | undefined): readonly Reporter[] {
+function chooseReporters(format: string | undefined): readonly Reporter[] {
   if (format === undefined) return reporters;
   return format.split(',').map((name) => {
     const reporter = reporters.find((candidate) => candidate.name === name.trim());

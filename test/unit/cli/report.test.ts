@@ -1,11 +1,12 @@
 /** `splitbrain report`: what it writes, what it prints, what it refuses. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { reportCommand } from '../../../harness/cli/report.ts';
 import { UsageError } from '../../../harness/errors.ts';
 import { sampleRecord } from '../../fixtures/run-record.ts';
+import { storeRun } from '../../fixtures/store.ts';
 
 describe('splitbrain report', () => {
   let directory = '';
@@ -36,6 +37,26 @@ describe('splitbrain report', () => {
     const printed = await quietly(() => run(directory, '--format', 'junit'));
     assert.deepEqual(written(), ['junit.xml']);
     assert.equal(printed, `${join(directory, 'junit.xml')}\n`);
+  });
+
+  it('should write the other reports if one cannot be written, and then fail', async () => {
+    mkdirSync(join(directory, 'report.html'));
+    await assert.rejects(
+      quietly(() => run(directory)),
+      { name: 'HarnessError', message: /The report html could not be written/ },
+    );
+    assert.ok(existsSync(join(directory, 'junit.xml')));
+  });
+
+  it('should write the suite page for a store', async () => {
+    const store = join(directory, 'store');
+    storeRun(store, 1, true);
+    assert.equal(
+      await quietly(() => run(store)),
+      `${join(store, 'index.html')}\n${join(store, 'summary.md')}\n`,
+    );
+    await assert.rejects(run(store, '--format', 'junit'), /--format is for a single run/);
+    await assert.rejects(run(directory, '--baseline', store), /--baseline is for a store/);
   });
 
   it('should say where the page is when nothing here can open it', async () => {

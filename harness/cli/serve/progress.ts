@@ -1,0 +1,102 @@
+/**
+ * Follows a test that another process runs, through the files that it writes anyway. So a test needs no server, and a
+ * reader cannot hold it up. Each byte of the history is read once, and only counts and the latest operations are kept.
+ */
+import { createReadStream, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { StringDecoder } from 'node:string_decoder';
+import { z } from 'zod';
+import { RATE_SECONDS, type Progress } from '../../../reports/suite/run-view.ts';
+import type { Operation } from '../../history/operation.ts';
+import { RUN_FILES } from '../../store/directory.ts';
+import { parseLine, readFacts } from '../../store/shapes.ts';
+
+const LATEST_MAX = 12;
+const NANOS_PER_SECOND = 1e9;
+
+const entryShape = z.object({
+  time: z.number().min(0),
+  type: z.enum(['invoke', 'ok', 'fail', 'info']),
+  f: z.string(),
+  node: z.string().optional(),
+});
+
+export class ProgressReader {
+  readonly #directory: string;
+  readonly #history: Tail;
+  readonly #log: Tail;
+  readonly #counts = { ok: 0, fail: 0, info: 0 };
+  readonly #bySecond = new Map<number, { ok: number; all: number }>();
+  readonly #latest: Operation[] = [];
+  #phase = 'starting';
+  #elapsedNs = 0;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+    this.#history = new Tail(join(directory, RUN_FILES.history));
+    this.#log = new Tail(join(directory, RUN_FILES.log));
+  }
+
+  async read(): Promise<Progress> {
+    await this.#log.read((line) => (this.#phase = line.replace(/^\S+Z /, '')));
+    await this.#history.read((line) => this.#take(line));
+    const now = Math.floor(this.#elapsedNs / NANOS_PER_SECOND);
+    const length = Math.min(now, RATE_SECONDS);
+    return {
+      phase: this.#phase,
+      elapsedNs: this.#elapsedNs,
+      counts: { ...this.#counts },
+      rates: Array.from({ length }, (_, place) => this.#rateIn(now - length + place)),
+      faults: Object.values(readFacts(this.#directory).faults ?? {}),
+      latest: this.#latest.toReversed(),
+    };
+  }
+
+  #take(line: string): void {
+    const entry = parseLine(line, isEntry);
+    if (entry === undefined) return;
+    this.#elapsedNs = entry.time;
+    if (entry.process === 'nemesis' || entry.type === 'invoke') return;
+    this.#counts[entry.type]++;
+    const second = Math.floor(entry.time / NANOS_PER_SECOND);
+    const { ok, all } = this.#rateIn(second);
+    this.#bySecond.set(second, { ok: ok + Number(entry.type === 'ok'), all: all + 1 });
+    if (this.#latest.push(entry) > LATEST_MAX) this.#latest.shift();
+  }
+
+  #rateIn(second: number): Progress['rates'][number] {
+    return this.#bySecond.get(second) ?? { ok: 0, all: 0 };
+  }
+}
+
+function isEntry(value: unknown): value is Operation {
+  return entryShape.safeParse(value).success;
+}
+
+/** The lines of a growing file. A line counts once its end is written. */
+class Tail {
+  readonly #path: string;
+  readonly #decoder = new StringDecoder();
+  #offset = 0;
+  #torn = '';
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  async read(take: (line: string) => void): Promise<void> {
+    // Stops at the present end, because a simulated run may write faster than this reads.
+    const end = (statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) - 1;
+    if (end < this.#offset) return;
+    for await (const piece of createReadStream(this.#path, {
+      start: this.#offset,
+      end,
+    }) as AsyncIterable<Buffer>) {
+      this.#offset += piece.length;
+      const lines = this.#decoder.write(piece).split('\n');
+      lines[0] = this.#torn + lines[0];
+      [this.#torn] = lines.splice(-1);
+      for (const line of lines) take(line);
+    }
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Two runs side by side. Each topic is a function from one run to named facts, and one table lays the facts of both
+ * runs beside each other and marks the differences.
+ */
+import type { History, Operation } from '../../harness/history/operation.ts';
+import { spanWords } from '../../harness/history/words.ts';
+import type { RunRecord } from '../../harness/run/reporter.ts';
+import { markup, tableHead, type Markup } from '../html/markup.ts';
+import { placeCalls } from '../html/page/calls.ts';
+import { QUANTILES, byCompletion, toBuckets } from '../html/page/stats.ts';
+import { storyOf } from '../story.ts';
+import { claimWords, claimsInOrder, faultsByFamily, formatCount, outcomeWords } from '../words.ts';
+import { reportLink, serverLink, startedWords, type SuiteRun } from './runs.ts';
+import { originWords } from './suite.ts';
+import { section, type View } from './view.ts';
+
+export interface Side {
+  readonly run: SuiteRun;
+  readonly record: RunRecord;
+}
+
+type Facts = readonly (readonly [name: string, value: string])[];
+
+/** Fields of `test.json` that differ between any two runs, or that the faults and the history show better. */
+const NO_SETTINGS = new Set(['runId', 'started', 'command', 'schedule', 'operations']);
+
+export function compareView(a: Side, b: Side): View {
+  const topic = (
+    id: string,
+    title: string,
+    facts: (record: RunRecord) => Facts,
+    only?: 'differences',
+  ): Markup => section(id, title, pairTable(facts(a.record), facts(b.record), only));
+  return {
+    title: 'two runs',
+    regions: {
+      verdicts: markup`<h1 class="visually-hidden">Two runs side by side</h1>
+        <div class="columns">${verdictCard('A', a)}${verdictCard('B', b)}</div>`,
+      claims: topic('claims', 'Claims', claimFacts),
+      settings: topic('settings', 'Settings that differ', settingFacts, 'differences'),
+      faults: topic('faults', 'Faults', faultFacts),
+      counts: topic('counts', 'Operations', countFacts),
+      latencies: topic('latencies', 'Latency of operations that succeeded', latencyFacts),
+      histories: section(
+        'histories',
+        'First difference of the histories',
+        firstDifference(a.record.history, b.record.history),
+      ),
+    },
+  };
+}
+
+function verdictCard(letter: string, { run, record }: Side): Markup {
+  const story = run.state === 'fail' ? storyOf(record) : undefined;
+  return section(
+    `side-${letter}`,
+    `${letter}: ${run.target}`,
+    markup`<p class="hint"><span class="badge is-${run.state}">${run.state.toUpperCase()}</span>
+      ${originWords(run)}, ${startedWords(run)}</p>
+    <p><strong>${story?.sentence ?? run.sentence}</strong></p><p>${story?.cause.join(' ')}</p>
+    <a href="${reportLink(run, true)}">Report</a> · <a href="${serverLink('run', run.path)}">Files</a>`,
+  );
+}
+
+function pairTable(a: Facts, b: Facts, only?: 'differences'): Markup {
+  const [left, right] = [new Map(a), new Map(b)];
+  const rows = [...new Set([...left.keys(), ...right.keys()])].flatMap((name) => {
+    const cells = [left, right].map((facts) => markup`<td>${facts.get(name) ?? '–'}</td>`);
+    if (left.get(name) !== right.get(name)) {
+      return [markup`<tr class="differs"><th scope="row">${name} ≠</th>${cells}</tr>`];
+    }
+    return only === 'differences' ? [] : [markup`<tr><th scope="row">${name}</th>${cells}</tr>`];
+  });
+  if (rows.length === 0) return markup`<p class="hint">None.</p>`;
+  return markup`<table class="pair">${tableHead('Name', 'A', 'B')}<tbody>${rows}</tbody></table>`;
+}
+
+function claimFacts({ results }: RunRecord): Facts {
+  return claimsInOrder(results).map((claim) => {
+    const { word, note } = claimWords(claim);
+    return [claim.property, note === '' ? word : `${word} (${note})`];
+  });
+}
+
+function settingFacts({ plan: { settings, ...plan } }: RunRecord): Facts {
+  return fieldsOf({ ...plan, ...settings }).filter(([name]) => !NO_SETTINGS.has(name));
+}
+
+function fieldsOf(object: object): Facts {
+  return Object.entries(object).map(([name, value]) => [name, JSON.stringify(value)]);
+}
+
+function faultFacts({ results }: RunRecord): Facts {
+  return [...faultsByFamily(results.faults)].map(([family, { injected, confirmed }]) => [
+    family,
+    `${injected} injected, ${confirmed} confirmed`,
+  ]);
+}
+
+function countFacts({ results }: RunRecord): Facts {
+  return Object.entries(results.counts).map(([f, counts]) => [f, outcomeWords(counts).join(', ')]);
+}
+
+function latencyFacts({ history, plan }: RunRecord): Facts {
+  const end = (history.at(-1)?.time ?? 0) + 1;
+  const functions = Map.groupBy(placeCalls(history, plan.concurrency), ({ invoke }) => invoke.f);
+  return [...functions].map(([f, calls]) => {
+    const [{ latencies }] = toBuckets(byCompletion(calls), 0, end, 1);
+    const name = (quantile: number): string => (quantile === 1 ? 'max' : `p${100 * quantile}`);
+    return [
+      f,
+      latencies?.map((nanos, place) => `${name(QUANTILES[place])} ${spanWords(nanos)}`).join(', ') ?? '–',
+    ];
+  });
+}
+
+/** Ignores times, because they differ from the first entry on unless both runs are simulated. */
+function firstDifference(a: History, b: History): Markup {
+  const untimed = (entry: Operation): string => JSON.stringify({ ...entry, time: 0 });
+  let same = 0;
+  while (same < a.length && same < b.length && untimed(a[same]) === untimed(b[same])) same++;
+  if (same === a.length && same === b.length) {
+    const times = a.every(({ time }, index) => time === b[index].time) ? 'the same' : 'different';
+    return markup`<p>None: both have the same ${formatCount(same)} entries, at ${times} times.</p>`;
+  }
+  const [left, right] = [a, b].map((history) => fieldsOf(history.at(same) ?? { ended: true }));
+  return markup`<p>Apart from their times, the histories first differ at index ${same}.</p>${pairTable(left, right)}`;
+}

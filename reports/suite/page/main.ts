@@ -1,0 +1,31 @@
+/** The script of the suite page and of the server's pages: the theme, the filters, and the changes that are pushed. */
+import { watchTheme } from '../../html/page/buttons.ts';
+import { element } from '../../html/page/dom.ts';
+import { SuitePage } from './suite-page.ts';
+
+const { mode } = element('view', HTMLElement).dataset;
+const suite = document.getElementById('suite-data') === null ? undefined : new SuitePage(mode !== 'file');
+let events: EventSource | undefined;
+
+/** A hidden tab gives up its connection, because a browser opens only six to one server. */
+function listen(): void {
+  events?.close();
+  if (document.hidden) return;
+  const lost = element('lost', HTMLElement);
+  events = new EventSource(location.href);
+  events.addEventListener('error', () => (lost.hidden = false));
+  events.addEventListener('message', ({ data }: MessageEvent<string>) => {
+    lost.hidden = true;
+    // The server makes regions with `markup`, which escapes all text.
+    for (const [name, html] of JSON.parse(data) as [string, string][]) {
+      element(`region-${name}`, HTMLElement).innerHTML = html;
+    }
+    suite?.load();
+  });
+}
+
+watchTheme(() => undefined);
+if (mode === 'live') {
+  document.addEventListener('visibilitychange', listen);
+  listen();
+}

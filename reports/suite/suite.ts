@@ -1,0 +1,150 @@
+/**
+ * What a store says as a whole: its runs, and its distinct failures. Runs fail in the same way if target, variant,
+ * checker and kind of the deciding problem are equal. The faults are no part of that: each seed draws others, and one
+ * bug would be listed once for each seed. Nothing here needs a history.
+ */
+import { PROGRESS } from '../../harness/history/progress.ts';
+import type { RunRepro } from '../../harness/run/reporter.ts';
+import type { RunResults, TestPlan } from '../../harness/run/results.ts';
+import { problemGroups, sentenceOf } from '../story.ts';
+import { plural } from '../words.ts';
+import { NO_FAULTS, byTarget, tallyOf, type SuiteRun } from './runs.ts';
+
+/** A run with the facts that only the list of failures needs. */
+export interface ListedRun extends SuiteRun {
+  readonly variant?: string | undefined;
+  /** `stored`: the directory has it as `repro.json`. Otherwise only the run's report offers it. */
+  readonly repro?: { readonly shrunk: RunRepro['shrunk']; readonly stored: boolean } | undefined;
+}
+
+export interface Telling {
+  readonly sentence: string;
+  readonly cause: readonly string[];
+}
+
+export interface DistinctFailure {
+  readonly name: string;
+  readonly count: number;
+  readonly first: ListedRun;
+  /** The run with the smallest repro, or else the first. */
+  readonly example: ListedRun;
+  readonly isNew: boolean;
+  /** The evidence for `isNew`, in words. */
+  readonly novelty: string;
+}
+
+export interface Suite {
+  /** The newest first. */
+  readonly runs: readonly ListedRun[];
+  readonly failures: readonly (DistinctFailure & Telling)[];
+  /** The columns of the table. */
+  readonly families: readonly string[];
+}
+
+export function targetLabel(name: string, variant: string | undefined): string {
+  return variant === undefined ? name : `${name} / ${variant}`;
+}
+
+export function planFacts(
+  plan: TestPlan,
+): Pick<ListedRun, 'target' | 'variant' | 'started' | 'seed' | 'runtime' | 'commit'> {
+  const { targetName, variant, started, seed, runtime, checkout } = plan;
+  const commit = checkout && `${checkout.commit.slice(0, 10)}${checkout.dirty ? '+' : ''}`;
+  return { target: targetLabel(targetName, variant), variant, started, seed, runtime, commit };
+}
+
+export function resultFacts(
+  results: RunResults,
+): Pick<SuiteRun, 'state' | 'sentence' | 'families' | 'failure'> {
+  // The test of progress takes nodes away after every run, whichever faults were requested.
+  const faults = results.faults.filter(({ family }) => family !== PROGRESS);
+  const confirmed = new Set(faults.filter((fault) => fault.confirmed).map(({ family }) => family));
+  const facts = { families: faults.length === 0 ? [NO_FAULTS] : [...confirmed], sentence: results.summary };
+  if (results.valid !== false) return { ...facts, state: results.valid === true ? 'pass' : 'unknown' };
+  const group = problemGroups(results).find(({ valid, decides }) => valid === false && decides);
+  if (group === undefined) return { ...facts, state: 'fail', failure: 'no problem named' };
+  const failure = `${group.foundBy}: ${group.kind}`;
+  return { ...facts, state: 'fail', sentence: sentenceOf(group.problems[0]), failure };
+}
+
+/** The registered families, and after them the families that only the runs know. */
+export function familiesOf(runs: readonly SuiteRun[], registered: readonly string[]): string[] {
+  return [...new Set([NO_FAULTS, ...registered, ...runs.flatMap(({ families }) => families)])];
+}
+
+/** Takes runs with the newest first. Failures of correct targets precede those of variants, and new ones old ones. */
+export function distinctFailures(
+  runs: readonly ListedRun[],
+  baseline?: readonly SuiteRun[],
+): DistinctFailure[] {
+  const before = baseline && byTarget(baseline.filter(isDecided));
+  const targets = Map.groupBy(runs.filter(isDecided), ({ target }) => target);
+  const failures = [...targets].flatMap(([target, own]) =>
+    [...Map.groupBy(own, ({ failure }) => failure)].flatMap(([name, alike]) => {
+      if (name === undefined) return [];
+      const age = before ? againstBaseline(name, before.get(target) ?? []) : againstCommits(name, own);
+      const example = alike.reduce((best, run) => (reproSize(run) <= reproSize(best) ? run : best));
+      return [{ name, count: alike.length, first: alike[alike.length - 1], example, ...age }];
+    }),
+  );
+  const rank = ({ first, isNew }: DistinctFailure): number =>
+    (first.variant === undefined ? 0 : 2) + (isNew ? 0 : 1);
+  return failures.sort((left, right) => rank(left) - rank(right));
+}
+
+function isDecided({ state }: SuiteRun): boolean {
+  return state === 'pass' || state === 'fail';
+}
+
+function reproSize({ repro }: ListedRun): number {
+  if (repro === undefined) return Infinity;
+  return repro.shrunk === undefined ? Number.MAX_VALUE : repro.shrunk.operations + repro.shrunk.faults.length;
+}
+
+type Age = Pick<DistinctFailure, 'isNew' | 'novelty'>;
+
+function againstBaseline(name: string, earlier: readonly SuiteRun[], where = 'in the baseline'): Age {
+  if (earlier.length === 0) return { isNew: false, novelty: `unknown: the target has no verdict ${where}` };
+  if (earlier.some(({ failure }) => failure === name)) return { isNew: false, novelty: `no: seen ${where}` };
+  return { isNew: true, novelty: `yes: not seen in ${plural(earlier.length, 'run')} ${where}` };
+}
+
+/** The commit of the target's newest run is the present one. Its runs at all other commits are the baseline. */
+function againstCommits(name: string, runs: readonly SuiteRun[]): Age {
+  const present = runs[0].commit;
+  if (present === undefined) return { isNew: false, novelty: 'unknown: the newest run names no commit' };
+  const earlier = runs.filter(({ commit }) => commit !== present);
+  const age = againstBaseline(name, earlier, 'at an earlier commit');
+  const persists = runs.some(({ commit, failure }) => commit === present && failure === name);
+  return persists ? age : { ...age, novelty: `${age.novelty}, and not at ${present}` };
+}
+
+/** The verdict of the whole store, and a sentence. Only a store in which every run passed is a pass. */
+export function headlineOf({ runs, failures }: Suite): {
+  state: SuiteRun['state'];
+  counts: string;
+  found: string;
+} {
+  const { state, words } = tallyOf(runs);
+  if (state === 'untested') return { state: 'unknown', counts: 'No test has run yet', found: '' };
+  const fresh = failures.filter(({ isNew }) => isNew).length;
+  const wanted = failures.filter(({ first }) => first.variant !== undefined).length;
+  const found = [
+    `${plural(failures.length, 'distinct failure')} in ${plural(byTarget(runs).size, 'target')}`,
+    ...(fresh === 0 ? [] : [`${fresh} new`]),
+    ...(wanted === 0 ? [] : [`${wanted} of variants that are wrong on purpose`]),
+  ];
+  return { state, counts: words, found: `${found.join(', ')}.` };
+}
+
+/** `seed 7, commit 6287a86f00`. */
+export function originWords({ seed, commit }: SuiteRun): string {
+  return `seed ${seed ?? 'not recorded'}, commit ${commit ?? 'not recorded'}`;
+}
+
+export function reproWords({ repro }: ListedRun): string {
+  if (repro === undefined) return 'none';
+  if (repro.shrunk === undefined) return 'not known to be shrunk';
+  const { operations, faults, nodes } = repro.shrunk;
+  return [plural(operations, 'operation'), plural(faults.length, 'fault'), plural(nodes, 'node')].join(', ');
+}

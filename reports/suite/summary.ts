@@ -1,0 +1,70 @@
+/**
+ * The suite as Markdown, for the page of a CI job. That page cannot link into an artefact, so the summary names
+ * directories. It is narrow, so families that no run had are named below the table instead of in it.
+ */
+import { escaped } from '../markdown.ts';
+import { plural } from '../words.ts';
+import { NOT_TESTED, NO_FAULTS, SIGNS, byTarget, tallyOf, under } from './runs.ts';
+import { headlineOf, originWords, reproWords, type Suite } from './suite.ts';
+import { SIGNATURE } from './view.ts';
+
+/** How many failures, and how many runs without a verdict, the summary names. */
+const NAMED_MAX = 20;
+
+export function suiteSummary(suite: Suite): string {
+  const { state, counts, found } = headlineOf(suite);
+  const undecided = suite.runs
+    .filter((run) => run.state === 'unknown')
+    .map(({ path, sentence }) => `- ${escaped(path)}: ${escaped(sentence)}`);
+  const blocks = [
+    `## ${state.toUpperCase()}: ${counts}`,
+    found,
+    ...list('Distinct failures', suite.failures.map(failureItem)),
+    ...list('Runs without a verdict', undecided),
+    ...matrix(suite),
+    SIGNATURE,
+  ];
+  return `${blocks.join('\n\n')}\n`;
+}
+
+function list(title: string, items: readonly string[]): string[] {
+  if (items.length === 0) return [];
+  const rest = items.length > NAMED_MAX ? [`index.html has ${items.length - NAMED_MAX} more.`] : [];
+  return [`### ${title}`, items.slice(0, NAMED_MAX).join('\n'), ...rest];
+}
+
+function failureItem({
+  name,
+  count,
+  first,
+  example,
+  novelty,
+  sentence,
+  cause,
+}: Suite['failures'][number]): string {
+  const facts = [
+    ...cause,
+    `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty}.`,
+    `Smallest repro: ${reproWords(example)}. Run: ${example.path}`,
+  ];
+  return [
+    `- **${escaped(first.target)}**: ${escaped(sentence)}`,
+    ...facts.map((fact) => `  - ${escaped(fact)}`),
+  ].join('\n');
+}
+
+function matrix({ runs, families }: Suite): string[] {
+  const tested = families.filter((family) => under(family, runs).length > 0);
+  const untested = families.filter((family) => family !== NO_FAULTS && !tested.includes(family));
+  const head = ['Target / variant', 'all runs', ...tested.map(escaped)];
+  const rows = [...byTarget(runs)].map(([target, own]) => [
+    escaped(target),
+    ...[undefined, ...tested].map((family) => tallyOf(under(family, own)).signs),
+  ]);
+  return [
+    '### Targets and faults',
+    [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n'),
+    `${SIGNS.fail} failed, ${SIGNS.unknown} unknown, ${SIGNS.pass} passed, ${SIGNS.running} running, ${NOT_TESTED} not tested.`,
+    ...(untested.length === 0 ? [] : [`Not tested in any run: ${escaped(untested.join(', '))}.`]),
+  ];
+}
