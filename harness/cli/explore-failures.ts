@@ -1,25 +1,26 @@
 /**
  * Writes the run directories of a search: one for each failure, with `repro.json` and its test. Both files are written
- * before shrinking and again after it, so they exist even if the user stops the command early.
+ * before shrinking and again after it, so they exist even if the user stops the command early. The reports are
+ * written again as well.
  */
 import { join } from 'node:path';
 import { messageOf } from '../errors.ts';
-import type { Evaluator, Failure } from '../explore/evaluate.ts';
+import type { Evaluator } from '../explore/evaluate.ts';
 import type { Exploration, Found } from '../explore/explore.ts';
-import { CRASH, RUN_AWAY } from '../explore/pool.ts';
-import { writeRepro } from '../explore/repro.ts';
+import { isFatal } from '../explore/pool.ts';
 import type { Scenario } from '../explore/scenario.ts';
-import { shrink, type Shrunk, type ShrinkProgress } from '../explore/shrink.ts';
 import { drawScenario } from '../explore/swarm.ts';
-import { writeRun } from '../explore/write-run.ts';
-import { UnfinishedRun } from '../run/run.ts';
+import { writeRun, type WriteRunOptions, type WrittenRun } from '../explore/write-run.ts';
+import { UnfinishedRun, createRun } from '../run/run.ts';
 import { fromHere, quoted } from '../shell.ts';
-import { createRunDirectory, linkLatest } from '../store/directory.ts';
-import { formatDuration } from '../time.ts';
+import { noteFacts } from '../store/running.ts';
+import { saveRun, troubleWords } from '../store/save.ts';
 import type { ExplorationReport } from '../../reports/index.ts';
 import type { ExploreOptions, PreparedExploration } from './explore-plan.ts';
+import { commandOf } from './explore-words.ts';
+import { amendRun, keepRepro, showing, shrinkInto } from './failed-run.ts';
+import { finishRun } from './recheck.ts';
 import { reporters } from './registry.ts';
-import { liveShrinking } from './shrink-words.ts';
 import type { Watch } from './cluster-steps.ts';
 import { version } from '../version.ts';
 
@@ -34,6 +35,10 @@ export interface Keeping {
 
 /** How many kinds of failures get a directory. Others are only counted. */
 const KEPT_MAX = 3;
+/** A checker that hangs must be ended before the pool takes its process for a run-away. */
+const CHECK_APART_MS = 30_000;
+const WRITING = 'writing its run directory';
+const PAGE = 'report.html';
 
 /** Writes and shrinks the first failures, one after another. */
 export async function keepFailures(found: readonly Found[], keeping: Keeping): Promise<Kept[]> {
@@ -50,40 +55,32 @@ export async function keepFailures(found: readonly Found[], keeping: Keeping): P
   return kept;
 }
 
-async function keep({ scenario, failure, after }: Found, shrinkMs: number, keeping: Keeping): Promise<Kept> {
+async function keep(found: Found, shrinkMs: number, keeping: Keeping): Promise<Kept> {
+  const { scenario, failure, after } = found;
   const { options, watch } = keeping;
-  const isFatal = failure.kind === CRASH || failure.kind === RUN_AWAY;
-  const written = isFatal ? emptyDirectory(scenario, keeping) : await writeDirectory(scenario, keeping);
-  const { path, failsAgain, report } = written;
-  const directory = fromHere(path);
-  const repro = writeRepro(path, { scenario, failure });
+  const write = isFatal(failure.kind) ? writeApart : writeHere;
+  const { directory, record } = await showing(WRITING, watch, () => write(scenario, keeping));
+  const repro = keepRepro(directory, { scenario, failure });
   const base = {
     kind: failure.kind,
     summary: failure.summary,
     seed: scenario.seed,
     after,
-    directory,
-    ...(report === undefined ? {} : { report: fromHere(report) }),
+    directory: fromHere(directory),
+    ...(record === undefined ? {} : { report: fromHere(join(directory, PAGE)) }),
     command: `npx splitbrain replay ${quoted(fromHere(repro))}`,
   };
-  if (!failsAgain) return { ...base, unrepeatable: true };
-  if (!options.shrink || watch.signal.aborted) return base;
-  const shrunk = await shrinkIt(scenario, failure, shrinkMs, keeping);
-  if (shrunk === undefined) return base;
-  writeRepro(path, { scenario: shrunk.scenario, failure: shrunk.outcome.failure ?? failure });
-  const { outcome, tried, finished, tookMs } = shrunk;
-  const { faults, nodes } = shrunk.scenario;
-  const size = { operations: outcome.operations, faults: faults.length, nodes: nodes.length };
-  return {
-    ...base,
-    shrunk: { ...size, broken: outcome.faults, tried, tookMs, finished },
-    ...(finished ? {} : { further: `npx splitbrain shrink ${quoted(fromHere(repro))}` }),
-  };
+  if (!isFatal(failure.kind) && record?.results.valid !== false) return { ...base, unrepeatable: true };
+  const shrunk =
+    options.shrink && !watch.signal.aborted ? await shrinkIt(directory, found, shrinkMs, keeping) : {};
+  // The run of the search is the other one of the two.
+  if (record !== undefined) await amendRun({ directory, record }, [[failure.kind]]);
+  return { ...base, ...shrunk };
 }
 
 /**
  * Writes the report of a run without a verdict if it is the only run: a user who asks for a single seed wants to know
- * more about it. A run that could not finish gets a directory with the nodes' logs instead.
+ * more about it. For a run that could not finish, the summary names the directory with the nodes' logs.
  */
 export async function keepUnjudged(
   { runs, unjudged }: Exploration,
@@ -93,76 +90,77 @@ export async function keepUnjudged(
   if (seed === undefined || runs > 1 || keeping.watch.signal.aborted) return {};
   try {
     const scenario = drawScenario(keeping.prepared.space, seed);
-    const { path, report } = await writeDirectory(scenario, keeping);
-    if (report === undefined) return { kept: fromHere(path) };
-    return { kept: fromHere(report), goOn: `npx splitbrain replay ${quoted(fromHere(path))} --trace` };
+    const { directory, record } = await showing(WRITING, keeping.watch, () => writeHere(scenario, keeping));
+    const path = fromHere(directory);
+    if (record === undefined) return { kept: path };
+    return { kept: join(path, PAGE), goOn: `npx splitbrain replay ${quoted(path)} --trace` };
   } catch (error) {
     keeping.watch.observer.phase(`not written: ${messageOf(error)}`);
     return {};
   }
 }
 
-/** A run's directory. */
-interface Written {
-  readonly path: string;
-  readonly failsAgain: boolean;
-  readonly report?: string;
+/** Without a record if the run could not be made. */
+type Written = Pick<WrittenRun, 'directory'> & Partial<WrittenRun>;
+
+/** The run's command is the search with this seed alone, which needs no file from the store. */
+function choicesFor(
+  { target, seed }: Scenario,
+  { options }: Keeping,
+): Pick<WriteRunOptions, 'store' | 'version' | 'command'> {
+  const command = commandOf(target, options, { seeds: `${seed}..${seed}` });
+  return { store: options.out, version: version(), command };
 }
 
 /** Does the run again, and writes it with its report. */
-async function writeDirectory(
-  scenario: Scenario,
-  { prepared: { testbed }, options, watch }: Keeping,
-): Promise<Written> {
-  const begun = performance.now();
-  watch.observer.phase('writing its run directory');
-  watch.observer.watch((columns) => {
-    const took = formatDuration(performance.now() - begun);
-    return `running it once more, checking it and writing its report: ${took}`.slice(0, columns);
-  });
+async function writeHere(scenario: Scenario, keeping: Keeping): Promise<Written> {
   try {
-    const choices = { store: options.out, version: version(), reporters };
-    const { directory, record } = await writeRun(scenario, testbed, choices);
-    const report = join(directory, 'report.html');
-    return { path: directory, failsAgain: record.results.valid === false, report };
+    return await writeRun(scenario, keeping.prepared.testbed, {
+      ...choicesFor(scenario, keeping),
+      reporters,
+    });
   } catch (error) {
     if (!(error instanceof UnfinishedRun)) throw error;
-    return { path: error.directory, failsAgain: false };
-  } finally {
-    watch.observer.end();
+    return { directory: error.directory };
   }
 }
 
-/** An empty directory, for a run that would crash or block this process as well. */
-function emptyDirectory({ seed }: Scenario, { prepared: { testbed }, options }: Keeping): Written {
-  const path = createRunDirectory(options.out, testbed.target.name, new Date(), seed);
-  linkLatest(options.out, path);
-  return { path, failsAgain: true };
+/** The same for a run that would crash or block this process. Another process records it until it dies. */
+async function writeApart(scenario: Scenario, keeping: Keeping): Promise<Written> {
+  const { prepared, options, evaluator, watch } = keeping;
+  const run = createRun(options.out, prepared.testbed.target.name, scenario.seed);
+  const { directory } = run;
+  try {
+    const written = { ...choicesFor(scenario, keeping), run, checkLimitMs: CHECK_APART_MS };
+    const { failure } = await evaluator.evaluate(scenario, { written });
+    if (failure !== undefined && isFatal(failure.kind)) noteFacts(directory, { fatal: failure });
+    const record = await finishRun(directory);
+    for (const line of troubleWords(await saveRun(directory, record, reporters))) watch.observer.phase(line);
+    return { directory, record };
+  } catch (error) {
+    watch.observer.phase(`no report: ${messageOf(error)}`);
+    return { directory };
+  }
 }
 
-/** Undefined if the user stopped it too early, or if the run did not fail again in other processes. */
+/** Empty if the user stopped it too early, or if the run did not fail again in other processes. */
 async function shrinkIt(
-  scenario: Scenario,
-  failure: Failure,
+  directory: string,
+  found: Found,
   budgetMs: number,
-  { prepared, evaluator, watch }: Keeping,
-): Promise<(Shrunk & { readonly tookMs: number }) | undefined> {
-  const begun = performance.now();
-  let state: ShrinkProgress | undefined;
-  watch.observer.phase(`shrinking it for ${formatDuration(budgetMs)} at most`);
-  watch.observer.watch((columns) => liveShrinking(state, performance.now() - begun).slice(0, columns));
+  { prepared: { testbed }, evaluator, watch }: Keeping,
+): Promise<Pick<Kept, 'shrunk' | 'further'>> {
   try {
-    const shrunk = await shrink(scenario, failure, evaluator, {
-      testbed: prepared.testbed,
-      budgetMs,
-      signal: watch.signal,
-      progress: (now) => (state = now),
-    });
-    return { ...shrunk, tookMs: performance.now() - begun };
+    const shrunk = await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch });
+    const { outcome, tried, finished, tookMs, file } = shrunk;
+    const { faults, nodes } = shrunk.scenario;
+    const size = { operations: outcome.operations, faults: faults.length, nodes: nodes.length };
+    return {
+      shrunk: { ...size, broken: outcome.faults, tried, tookMs, finished },
+      ...(finished ? {} : { further: `npx splitbrain shrink ${quoted(fromHere(file))}` }),
+    };
   } catch (error) {
     if (!watch.signal.aborted) watch.observer.phase(`not shrunk: ${messageOf(error)}`);
-    return undefined;
-  } finally {
-    watch.observer.end();
+    return {};
   }
 }

@@ -1,12 +1,13 @@
 /** Turns the result of a search into the data that reports show. */
 import type { Exploration } from '../explore/explore.ts';
 import type { Validity } from '../history/checker.ts';
+import { targetInCommand } from '../run/checkout.ts';
 import { quoted } from '../shell.ts';
 import type { ExplorationReport, ExplorationState } from '../../reports/index.ts';
 import { BUDGET, type ExploreOptions, type PreparedExploration } from './explore-plan.ts';
 
 /** The command for a search with the same scenarios: all options that scenarios depend on, and then `rest`. */
-function commandOf(
+export function commandOf(
   target: string,
   options: ExploreOptions,
   rest: { readonly seeds?: string | undefined; readonly budget?: string | undefined },
@@ -26,7 +27,7 @@ function commandOf(
     sim,
     ...rest,
   }).flatMap(([name, value]) => (value === undefined ? [] : [`--${name} ${quoted(value)}`]));
-  return ['npx splitbrain explore', quoted(target), ...given].join(' ');
+  return ['npx splitbrain explore', quoted(targetInCommand(target)), ...given].join(' ');
 }
 
 /** Commands for the next step, if there is one: repeat a run without a verdict, or continue the search. */

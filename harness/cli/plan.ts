@@ -33,6 +33,9 @@ export interface TestOptions {
   readonly timeLimit: string;
   readonly operationTimeout: string;
   readonly progressLimit?: string;
+  readonly checkLimit?: string;
+  /** Real time for shrinking a failure. */
+  readonly shrink?: string;
   readonly seed?: string;
   readonly variant?: string;
   /** Settings of the simulator, as text. */
@@ -186,6 +189,9 @@ export async function prepare(reference: string, options: TestOptions): Promise<
       timeLimitMs: duration('--time-limit', options.timeLimit),
       operationTimeoutMs: duration('--operation-timeout', options.operationTimeout),
       progressLimitMs: progressLimitOf(options, { target, workload, runtime }),
+      ...(options.checkLimit === undefined
+        ? {}
+        : { checkLimitMs: duration('--check-limit', options.checkLimit) }),
       ...(options.failFast === true ? { failFast: true } : {}),
       ...(options.claims === undefined ? {} : { claims: options.claims }),
       versions: { splitbrain: version(), node: process.versions.node },
@@ -249,6 +255,7 @@ export function commandOf(plan: Prepared['plan'], options: TestOptions, seed: st
     '--operation-timeout',
     options.operationTimeout,
     ...progressWords(plan, options),
+    ...(options.checkLimit === undefined ? [] : ['--check-limit', options.checkLimit]),
     ...(plan.failFast === true ? ['--fail-fast'] : []),
     ...(plan.claims === undefined ? [] : ['--claims', plan.claims]),
     ...(options.sim === undefined ? [] : ['--sim', quoted(options.sim)]),

@@ -1,13 +1,21 @@
 /**
  * Checks a run again from its directory, with the checkers of its workload and target. That is useful after a checker
- * was repaired, or if the run was killed before it was checked. Nothing in the directory changes.
+ * was repaired, or if the run was killed before it was checked.
  */
+import { UsageError } from '../errors.ts';
+import { CRASH, isFatal } from '../explore/pool.ts';
+import { reproIn } from '../explore/run-repro.ts';
 import type { Validity } from '../history/checker.ts';
-import { checkRun, withErrorsExplained } from '../run/check-run.ts';
+import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../run/check-run.ts';
+import { locateTarget } from '../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../run/load-target.ts';
 import type { CheckResult } from '../run/results.ts';
-import { judgeRun } from '../run/verdicts.ts';
-import { loadRun } from '../store/load.ts';
+import { type Evidence, judgeRun, resultsOf } from '../run/verdicts.ts';
+import { isRunning, loadRun, type LoadedRun } from '../store/load.ts';
+import { areWhole } from '../store/node-logs.ts';
+import { releaseRoom } from '../store/running.ts';
+import { saveRun, troubleWords } from '../store/save.ts';
+import { readFacts } from '../store/shapes.ts';
 import { STANDARD_CHECKERS, targets } from './registry.ts';
 
 export interface Rechecked {
@@ -18,31 +26,92 @@ export interface Rechecked {
   readonly notes: readonly string[];
 }
 
-/** Throws a UsageError if the directory holds no run, or if the run's target does not exist any more. */
+/** Changes nothing. Throws a UsageError if the directory holds no run, or if the run's target cannot be loaded. */
 export async function recheck(directory: string, timeoutMs: number): Promise<Rechecked> {
-  const { plan, results, history, logs, notes } = await loadRun(directory);
-  const targetModule = targetModuleOf(plan.target, targets);
+  const run = await loadRun(directory);
+  const evidence = await evidenceOf(run, timeoutMs);
+  const judged = judgeRun(evidence);
+  return {
+    directory,
+    valid: judged.valid,
+    checks: evidence.checks,
+    notes: [
+      ...run.notes,
+      ...judged.problems.map(({ title, explanation }) => `${title}: ${explanation}`),
+      ...judged.doubts,
+    ],
+  };
+}
+
+/**
+ * Loads a run like `loadRun`. If it was killed or interrupted before its checks, they are made now, and its results are
+ * written. Such a run fails if it shows a violation, and never passes. It stays unchecked, with a note, while its
+ * harness is alive or its target cannot be loaded.
+ */
+export async function finishRun(directory: string, say?: (line: string) => void): Promise<LoadedRun> {
+  // Asked first, because a run that ends while it is loaded would look like a killed one.
+  const running = isRunning(directory);
+  const run = await loadRun(directory);
+  const { plan, history, notes } = run;
+  if (run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS) return run;
+  if (running) return withNote(run, 'The run is still going on.');
+  releaseRoom(directory);
+  say?.(`checking the ${history.length} entries of history that were recorded`);
+  try {
+    const evidence = await evidenceOf(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
+    const checked = { ...run, results: resultsOf({ ...evidence, plan }, run.results), complete: true };
+    const trouble = troubleWords(await saveRun(directory, checked, []));
+    return { ...checked, ...reproIn(directory, checked), notes: [...notes, ...trouble] };
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return withNote(run, `The history was not checked: ${error.message}`);
+  }
+}
+
+/** The note is for the terminal and for the reports. */
+function withNote({ results, notes, ...run }: LoadedRun, note: string): LoadedRun {
+  return {
+    ...run,
+    results: { ...results, notes: [note, ...(results.notes ?? [])] },
+    notes: [...notes, note],
+  };
+}
+
+async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
+  const { plan, history, logs } = run;
+  const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
+  const targetModule = targetModuleOf(locateTarget(plan), targets);
   const target = await loadTarget(targetModule);
   const checks = await checkRun({
     targetModule,
     workload: findWorkload(target, plan.workload).name,
     standardModule: STANDARD_CHECKERS,
     history,
-    logs: withErrorsExplained(logs, results.faults),
+    logs: withErrorsExplained(logs, faults),
+    startedMs: run.results.startedMs,
+    gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
     timeoutMs,
   });
-  const { faults, stopped, harnessProblems } = results;
-  const judged = judgeRun({ plan, target, history, checks, faults, stopped, problems: harnessProblems });
-  return {
-    directory,
-    valid: judged.valid,
-    checks,
-    notes: [
-      ...notes,
-      ...judged.problems.map(({ title, explanation }) => `${title}: ${explanation}`),
-      ...judged.doubts,
-    ],
-  };
+  return { plan, target, history, checks: [...fatalChecks(run), ...checks], faults, stopped, problems };
+}
+
+/** A simulated node that ended the harness's process, as a failed check. No checker can find that in a history. */
+function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
+  const { fatal } = readFacts(directory);
+  if (fatal === undefined) return results.checks.filter(({ checker }) => isFatal(checker));
+  const { kind, summary } = fatal;
+  const title =
+    kind === CRASH ? 'The simulation crashed its process' : 'Code in the simulation never returned';
+  const window = [results.durationNs, results.durationNs] as const;
+  return [
+    {
+      checker: kind,
+      valid: false,
+      summary,
+      problems: [{ title, explanation: summary, kind, window }],
+      tookMs: 0,
+    },
+  ];
 }
 
 /** A line for each checker, and the first problems. */

@@ -11,10 +11,13 @@ import { compareHistories, type Earlier } from '../explore/replay.ts';
 import type { Scenario } from '../explore/scenario.ts';
 import { judge, simulate } from '../explore/simulate.ts';
 import { writeRun, type WriteRunOptions, type WrittenRun } from '../explore/write-run.ts';
-import type { Validity } from '../history/checker.ts';
 import { formatLine } from '../history/jsonl.ts';
+import type { RunResults } from '../run/results.ts';
+import { createRun } from '../run/run.ts';
 import { fromHere, quoted } from '../shell.ts';
+import { loadRun } from '../store/load.ts';
 import { terminalSummary } from '../../reports/index.ts';
+import { amendRun, failedChecks, keepRepro } from './failed-run.ts';
 import { reporters } from './registry.ts';
 import {
   comparisonWords,
@@ -25,6 +28,7 @@ import {
   type RealRun,
   type Repeated,
 } from './replay-words.ts';
+import { reportRunAways } from './run-away-report.ts';
 import type { Watch } from './cluster-steps.ts';
 import { terminalWidth, useColour } from './terminal.ts';
 import { exitCodeOf } from './test.ts';
@@ -54,6 +58,16 @@ export interface Replay {
   readonly watch: Watch;
 }
 
+/** The verdict of a run, and the checks that failed in it. */
+interface Judged {
+  readonly valid: RunResults['valid'];
+  readonly failed: readonly string[];
+}
+
+function briefly({ valid, checks }: Pick<RunResults, 'valid' | 'checks'>): Judged {
+  return { valid, failed: failedChecks(checks) };
+}
+
 const say = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
@@ -66,14 +80,17 @@ export async function replaySimulated(replay: Replay): Promise<number> {
     await verify(earlier.scenario, replay.testbed, watch);
     if (watch.signal.aborted) return EXIT.unknown;
   }
-  const run = await write(replay, earlier.scenario, { trace });
-  const { record } = run;
+  const command = earlier.command ?? `npx splitbrain replay ${quoted(fromHere(earlier.path))}`;
+  const first = await write(replay, earlier.scenario, { trace, command });
   // An interrupted run cannot be compared with the recorded one.
   const cut = watch.signal.aborted;
   const comparison =
-    cut || earlier.history === undefined ? undefined : compareHistories(earlier, record.history);
-  const verdicts = [record.results.valid];
-  const repeated = times === 1 || cut ? undefined : await repeat(replay, run, verdicts);
+    cut || earlier.history === undefined ? undefined : compareHistories(earlier, first.record.history);
+  const judged = [briefly(first.record.results)];
+  const repeated = times === 1 || cut ? undefined : await repeat(replay, first, judged);
+  const run = await withOthers(first, earlier, judged.slice(1));
+  const { record } = run;
+  const verdicts = judged.map(({ valid }) => valid);
   if (options.json === true) {
     sayJson(run, { comparison, repeated });
   } else {
@@ -88,24 +105,37 @@ export async function replaySimulated(replay: Replay): Promise<number> {
   return exitCodeOf(verdicts, !watch.signal.aborted && record.results.harnessProblems.length > 0);
 }
 
-/** Does the other runs in memory, and adds their verdicts to `verdicts`. */
+/** Adds to the reports of a failing run how the earlier run and these others ended, and the shrunk repro. */
+function withOthers(
+  run: WrittenRun,
+  { failure, repro }: Earlier,
+  others: readonly Judged[],
+): Promise<WrittenRun> {
+  if (repro?.shrunk !== undefined && repro.failure.kind === decisive(run.record.results, false)?.kind)
+    keepRepro(run.directory, repro);
+  // An earlier run that did not fail may have run other code.
+  const before = failure === undefined ? [] : [[failure.kind]];
+  return amendRun(run, [...before, ...others.map(({ failed }) => failed)]);
+}
+
+/** Does the other runs in memory, and adds them to `judged`. */
 async function repeat(
   { earlier, testbed, times, watch }: Replay,
   first: WrittenRun,
-  verdicts: Validity[],
+  judged: Judged[],
 ): Promise<Repeated> {
   const textOf = (history: WrittenRun['record']['history']): string => history.map(formatLine).join('');
   const text = textOf(first.record.history);
   let same = true;
   const stopped = (): boolean => watch.signal.aborted;
   watch.observer.phase(`the same in memory, ${times - 1} times`);
-  while (verdicts.length < times && !stopped()) {
+  while (judged.length < times && !stopped()) {
     const run = await simulate(earlier.scenario, testbed, { signal: watch.signal });
     if (stopped()) break;
-    verdicts.push((await judge(run, testbed, CHECK_MS)).valid);
+    judged.push(briefly(await judge(run, testbed, CHECK_MS)));
     same &&= textOf(run.history) === text;
   }
-  return { runs: verdicts.length, failed: verdicts.filter((valid) => valid === false).length, same };
+  return { runs: judged.length, failed: judged.filter(({ valid }) => valid === false).length, same };
 }
 
 /** Does the same operations and faults on another runtime. Returns the exit code. */
@@ -114,6 +144,7 @@ export async function replayElsewhere(replay: Replay): Promise<number> {
   requireAble(earlier, testbed, runtime);
   const scenario = await written(replay);
   const runs: RealRun[] = [];
+  const judged = new Map<string, Judged>();
   let harnessFailed = false;
   const stopped = (): boolean => watch.signal.aborted;
   while (runs.length < times && !harnessFailed && !stopped()) {
@@ -124,11 +155,17 @@ export async function replayElsewhere(replay: Replay): Promise<number> {
       });
       if (stopped()) break;
       runs.push(sayRun(run, runs.length + 1, replay));
+      judged.set(run.directory, briefly(run.record.results));
     } catch (error) {
       if (!(error instanceof HarnessError)) throw error;
       process.stderr.write(`splitbrain: ${error.message}\n`);
       harnessFailed = true;
     }
+  }
+  for (const [directory, own] of judged) {
+    const others = [...judged.values()].filter((other) => other !== own);
+    if (own.valid === false)
+      await withOthers({ directory, record: await loadRun(directory) }, earlier, others);
   }
   if (options.json !== true) say(shareWords(earlier.failure, runs, runtime.name));
   const verdicts = runs.map(({ valid }) => valid);
@@ -184,7 +221,10 @@ function write(
   scenario: Scenario,
   more: Partial<WriteRunOptions>,
 ): Promise<WrittenRun> {
+  const run = createRun(options.out, testbed.target.name, scenario.seed);
+  reportRunAways(run.directory);
   return writeRun(scenario, testbed, {
+    run,
     store: options.out,
     version: version(),
     reporters,

@@ -1,16 +1,14 @@
 /** `splitbrain shrink`: makes a failing simulated run small, and writes the rest as a `repro.json` with a test. */
-import { statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { EXIT } from '../errors.ts';
-import type { Evaluator, Failure, Outcome } from '../explore/evaluate.ts';
-import type { Testbed } from '../explore/testbed.ts';
+import type { Outcome } from '../explore/evaluate.ts';
 import type { Earlier } from '../explore/replay.ts';
-import type { Scenario } from '../explore/scenario.ts';
-import type { ShrinkProgress, Shrunk } from '../explore/shrink.ts';
+import { isRunDirectory } from '../store/directory.ts';
 import { duration, outDirectory, wholeNumber } from './plan.ts';
-import { interruptedWords, liveShrinking, nothingToShrink, shrunkJson, shrunkWords } from './shrink-words.ts';
-import { terminalObserver, type TerminalObserver } from './terminal.ts';
+import { interruptedWords, nothingToShrink, shrunkJson, shrunkWords } from './shrink-words.ts';
+import { terminalObserver } from './terminal.ts';
 
 const EXAMPLES = `
 Examples:
@@ -20,7 +18,7 @@ Examples:
 
 Operations, faults, nodes, clients, times and delays are removed or made smaller while the same checker still fails. The
 result is a repro.json, which "splitbrain replay" repeats, and a test for mocha that fails until the bug is fixed. Both
-are written into the run's directory, or beside the given repro.json.
+are written into the run's directory, or beside the given repro.json. The run's report then has the new repro.
 
 Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 it fails, and was shrunk, 2 it has no verdict,
             254 bad usage or configuration, 255 the harness failed.`;
@@ -53,6 +51,8 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
   const { testbedFor, readEarlier } = await import('../explore/replay.ts');
   const { poolEvaluator } = await import('../explore/pool.ts');
   const { interruptibly } = await import('./cluster-steps.ts');
+  const { amendRun, shrinkInto } = await import('./failed-run.ts');
+  const { loadRun } = await import('../store/load.ts');
   const earlier = await readEarlier(path);
   const testbed = await testbedFor(earlier);
   const directory = directoryFor(earlier.path, options.out);
@@ -68,8 +68,13 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
         const { failure } = before;
         if (failure === undefined) return passedOver(before, earlier, quiet);
         if (signal.aborted) return interruptedBefore(earlier, quiet);
-        const work = { testbed, evaluator, failure, budgetMs, signal, directory, quiet, observer };
-        return await shrinkAndWrite(earlier.scenario, work);
+        const shrinking = { testbed, evaluator, budgetMs, watch: { observer, signal } };
+        const shrunk = await shrinkInto(directory, { scenario: earlier.scenario, failure }, shrinking);
+        const isOwn = isRunDirectory(directory) && realpathSync(directory) === dirname(earlier.file);
+        if (isOwn) await amendRun({ directory, record: await loadRun(directory) });
+        const about = { ...shrunk, failure: shrunk.outcome.failure ?? failure };
+        say(quiet ? shrunkJson(shrunk, about) : shrunkWords(shrunk, about));
+        return EXIT.invalid;
       },
     );
   } finally {
@@ -80,44 +85,6 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
 function directoryFor(path: string, out: string | undefined): string {
   if (out !== undefined) return outDirectory(out);
   return statSync(path).isDirectory() ? path : dirname(path);
-}
-
-interface Work {
-  readonly testbed: Testbed;
-  readonly evaluator: Evaluator;
-  readonly failure: Failure;
-  readonly budgetMs: number;
-  readonly signal: AbortSignal;
-  readonly directory: string;
-  readonly quiet: boolean;
-  readonly observer: TerminalObserver;
-}
-
-async function shrinkAndWrite(scenario: Scenario, work: Work): Promise<number> {
-  const { writeRepro } = await import('../explore/repro.ts');
-  const begun = performance.now();
-  const shrunk = await shrinkVisibly(scenario, work);
-  const failure = shrunk.outcome.failure ?? work.failure;
-  const file = writeRepro(work.directory, { scenario: shrunk.scenario, failure });
-  const about = { failure, file, tookMs: performance.now() - begun };
-  say(work.quiet ? shrunkJson(shrunk, about) : shrunkWords(shrunk, about));
-  return EXIT.invalid;
-}
-
-/** Shrinks, with a live line of progress. */
-async function shrinkVisibly(
-  scenario: Scenario,
-  { failure, evaluator, observer, ...work }: Work,
-): Promise<Shrunk> {
-  const { shrink } = await import('../explore/shrink.ts');
-  const begun = performance.now();
-  let state: ShrinkProgress | undefined;
-  observer.watch((columns) => liveShrinking(state, performance.now() - begun).slice(0, columns));
-  try {
-    return await shrink(scenario, failure, evaluator, { ...work, progress: (now) => (state = now) });
-  } finally {
-    observer.end();
-  }
 }
 
 function passedOver(outcome: Outcome, { scenario, path }: Earlier, quiet: boolean): number {

@@ -7,7 +7,15 @@ import { Command, Option } from 'commander';
 import { EXIT, HarnessError, UsageError } from '../errors.ts';
 import { type Validity, worst } from '../history/checker.ts';
 import type { RunRecord } from '../run/reporter.ts';
-import { type Prepared, type TestOptions, commandOf, outDirectory, prepare, wholeNumber } from './plan.ts';
+import {
+  type Prepared,
+  type TestOptions,
+  commandOf,
+  duration,
+  outDirectory,
+  prepare,
+  wholeNumber,
+} from './plan.ts';
 import type { Watch } from './cluster-steps.ts';
 import { terminalObserver, terminalWidth, useColour } from './terminal.ts';
 
@@ -21,6 +29,7 @@ Examples:
   splitbrain test raft --variant no-dedup --test-count 5        a broken Raft, five seeds, to see it caught
   splitbrain test ./my-target.ts --runtime process --seed 7     your own system, as processes, repeatable
   splitbrain test raft --runtime sim --verify-determinism       simulated, after a check that its runs are repeatable
+  splitbrain test raft --runtime sim --shrink 20s               a failure is shrunk; its report has the repro
   splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results for machines
 
 In the simulator, a node whose code never returns ends the command with exit code 1. A node that uses real time,
@@ -66,6 +75,7 @@ export function testCommand(): Command {
       'after the faults, only a majority stays connected, and must make progress within this time; ' +
         '0 turns this off (default: 10s in the simulator, otherwise 0)',
     )
+    .option('--check-limit <duration>', 'real time for all checks of a run together (default: 2m)')
     .option('--seed <seed>', 'the same seed gives the same operations and faults (default: a random one)')
     .option('--variant <name>', 'a broken version of the target')
     .option(
@@ -79,6 +89,11 @@ export function testCommand(): Command {
       '--verify-determinism',
       'simulator only: first run it twice; if the runs differ, name the first difference and exit with 254',
     )
+    .addOption(
+      new Option('--shrink [budget]', 'simulator only: shrink a failing run for this much real time').preset(
+        '60s',
+      ),
+    )
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print a JSON object a line for each run')
     .addHelpText('after', EXAMPLES)
@@ -91,7 +106,8 @@ async function runTests(reference: string, options: TestOptions): Promise<number
   const count = wholeNumber('--test-count', options.testCount, 1);
   const prepared = await prepare(reference, options);
   outDirectory(options.out);
-  if (options.verifyDeterminism === true) requireSimulator(prepared);
+  if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', prepared);
+  if (shrinkBudget(options) !== undefined) requireSimulator('--shrink', prepared);
   const { interruptibly, reapLeftovers, requireRuntime } = await import('./cluster-steps.ts');
   const observer = terminalObserver(options.json === true);
   const say = (line: string): void => observer.phase(line);
@@ -100,9 +116,13 @@ async function runTests(reference: string, options: TestOptions): Promise<number
   return interruptibly(say, (signal) => runSuite(prepared, options, count, { observer, signal }));
 }
 
-function requireSimulator({ runtime }: Prepared): void {
+function shrinkBudget({ shrink }: TestOptions): number | undefined {
+  return shrink === undefined ? undefined : duration('--shrink', shrink);
+}
+
+function requireSimulator(option: string, { runtime }: Prepared): void {
   if (runtime.name === 'sim') return;
-  throw new UsageError(`--verify-determinism works only in the simulator: add --runtime sim`);
+  throw new UsageError(`${option} works only in the simulator: add --runtime sim`);
 }
 
 /** Runs the test once for each seed, until a run fails with --fail-fast, or the harness fails. */
@@ -154,7 +174,7 @@ export interface FinishedRun {
   readonly record: RunRecord;
 }
 
-/** Runs the prepared test once, with this seed, in a run directory of its own. */
+/** Runs the prepared test once, with this seed, in a directory of its own. Follows up a simulated failure. */
 export async function runOnce(
   prepared: Prepared,
   options: TestOptions,
@@ -165,10 +185,14 @@ export async function runOnce(
   const { scheduleFor } = await import('../run/schedule.ts');
   const { ableFamilies } = await import('../run/nemesis-spec.ts');
   const { STANDARD_CHECKERS, faults, reporters } = await import('./registry.ts');
+  const { originOf, targetInCommand } = await import('../run/checkout.ts');
+  const { reportRunAways } = await import('./run-away-report.ts');
   const { target, targetModule, workload, runtime, nemesis } = prepared;
   const { directory, runId, started } = createRun(options.out, target.name, seed);
-  const command = commandOf(prepared.plan, options, seed);
-  const plan = { ...prepared.plan, seed, runId, started: started.toISOString(), command };
+  const reference = prepared.plan.target;
+  const command = commandOf({ ...prepared.plan, target: targetInCommand(reference) }, options, seed);
+  const plan = { ...prepared.plan, seed, runId, started, command, ...originOf(reference) };
+  reportRunAways(directory);
   try {
     const record = await runTest({
       plan,
@@ -186,7 +210,9 @@ export async function runOnce(
       signal,
       observer,
     });
-    return { directory, record };
+    if (runtime.simulates !== true || record.results.valid !== false) return { directory, record };
+    const { followUp } = await import('./failed-run.ts');
+    return await followUp({ directory, record }, shrinkBudget(options), { observer, signal });
   } finally {
     observer.end();
   }

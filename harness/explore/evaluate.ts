@@ -7,25 +7,23 @@ import { type History, isClient } from '../history/operation.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { isJsonObject, type Json } from '../json.ts';
 import { NANOS_PER_MS } from '../time.ts';
-import { decides } from '../run/results.ts';
+import { decides, decisive, type Failure } from '../run/results.ts';
 import { operationsOf } from '../run/operations.ts';
 import { Behaviours } from './behaviours.ts';
 import type { Testbed } from './testbed.ts';
 import type { Scenario } from './scenario.ts';
 import { judge, simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from './trial.ts';
+import type { WriteRunOptions } from './write-run.ts';
 
-/** Two failures of the same kind are taken for the same bug. */
-export interface Failure {
-  /** Name of the checker that found the failure, or `run-away` for a node that does not give way. */
-  readonly kind: string;
-  readonly summary: string;
-}
+export { decisive, type Failure };
 
 export interface Outcome {
   readonly valid: Validity;
   /** Present unless the run is valid. */
   readonly failure?: Failure;
+  /** The checks that failed or gave no verdict, if any. */
+  readonly notPassed?: readonly string[];
   /** Why the verdict is `unknown`. */
   readonly unknown?: string;
   /**
@@ -39,6 +37,8 @@ export interface Outcome {
   readonly operations: number;
   /** The faults in words: `n2 killed`. */
   readonly faults: readonly string[];
+  /** The family of each of these faults, where it is known. */
+  readonly families?: readonly string[];
   readonly simulatedMs: number;
   readonly checksum: string;
   /** Hashes of the behaviours of the run; empty unless asked for. */
@@ -57,6 +57,8 @@ export interface Extras {
   readonly recorded?: boolean;
   readonly timed?: boolean;
   readonly trial?: boolean;
+  /** Only for a pool: the process records the run into a directory, so that its history outlives the process. */
+  readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'version' | 'command' | 'checkLimitMs'>;
 }
 
 /** Evaluates scenarios, several at a time. */
@@ -101,15 +103,6 @@ export function timedOf({
   return { ...scenario, faults };
 }
 
-/** The first deciding check with this verdict. */
-export function decisive(
-  { checks, claims }: Pick<Judgement, 'checks' | 'claims'>,
-  valid: Validity,
-): { readonly kind: string; readonly summary: string } | undefined {
-  const found = checks.find((check) => check.valid === valid && decides(check.checker, claims));
-  return found === undefined ? undefined : { kind: found.checker, summary: found.summary };
-}
-
 /** Why a run is `unknown`: a problem of the harness, an undecided check, or a fault without confirmation. */
 function whyUnknown({ checks, claims, problems, doubts }: Judgement): string | undefined {
   const undecided = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
@@ -141,14 +134,18 @@ export function outcomeOf(
   const timed = extras.timed === true ? timedOf(run) : undefined;
   const unknown = judgement.valid === 'unknown' ? whyUnknown(judgement) : undefined;
   const harnessFailed = judgement.valid === 'unknown' && judgement.problems.length > 0;
+  const faults = run.faults.filter(({ family }) => family !== PROGRESS);
+  const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
     valid: judgement.valid,
+    ...(notPassed.length === 0 ? {} : { notPassed }),
     ...(failure === undefined ? {} : { failure }),
     ...(unknown === undefined ? {} : { unknown }),
     ...(isThin(run.history, judgement) ? { thin: true } : {}),
     ...(harnessFailed ? { harnessFailed } : {}),
     operations: run.history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
-    faults: run.faults.flatMap(({ family, description }) => (family === PROGRESS ? [] : [description])),
+    faults: faults.map(({ description }) => description),
+    families: faults.map(({ family }) => family),
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,
     features,

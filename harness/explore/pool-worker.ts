@@ -4,25 +4,33 @@
  */
 import { onRunAway } from '../cluster/sim/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../errors.ts';
-import { evaluatorHere, type Evaluator } from './evaluate.ts';
-import { loadTestbed } from './testbed.ts';
+import { evaluatorHere, type Evaluator, type Extras } from './evaluate.ts';
+import { loadTestbed, type Testbed } from './testbed.ts';
 import type { Answer, Question } from './pool.ts';
 
-let evaluator: Promise<Evaluator> | undefined;
+let testbed: Promise<Testbed> | undefined;
 
 async function answerTo(question: Question): Promise<Answer | undefined> {
   if (question.kind === 'load') {
-    evaluator = loadTestbed(question.modules).then(evaluatorHere);
-    await evaluator.catch(() => undefined);
+    testbed = loadTestbed(question.modules);
+    await testbed.catch(() => undefined);
     return { kind: 'loaded' };
   }
+  if (testbed === undefined) return undefined;
   try {
-    const outcome = await (await evaluator)?.evaluate(question.scenario, question.extras);
-    return outcome === undefined ? undefined : { kind: 'outcome', outcome };
+    const { scenario, extras } = question;
+    const evaluator = await evaluatorFor(await testbed, extras);
+    return { kind: 'outcome', outcome: await evaluator.evaluate(scenario, extras) };
   } catch (error) {
     const kind = error instanceof UsageError ? 'usage' : 'harness';
     return { kind: 'error', error: kind, message: wordsFor(error) };
   }
+}
+
+async function evaluatorFor(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
+  if (written === undefined) return evaluatorHere(loaded);
+  const { evaluatorOn } = await import('./real-evaluator.ts');
+  return evaluatorOn(loaded, { ...written, reporters: [] });
 }
 
 /** The message of an error; with its place in the code if it was not written for users. */

@@ -20,6 +20,11 @@ import type { Scenario } from './scenario.ts';
 export const CRASH = 'crash';
 export const RUN_AWAY = 'run-away';
 
+/** Whether a failure of this kind ends the process that simulates it. */
+export function isFatal(kind: string): boolean {
+  return kind === CRASH || kind === RUN_AWAY;
+}
+
 export interface PoolOptions {
   /** Number of processes; default: one per core. */
   readonly jobs?: number;
@@ -95,7 +100,8 @@ class Pool implements Evaluator {
   evaluate(scenario: Scenario, extras: Extras = {}): Promise<Outcome> {
     if (this.#closed) return Promise.reject(closedError());
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ scenario, extras, again: false, resolve, reject });
+      // A directory holds one run, so a run that is written gets no second try.
+      this.#waiting.push({ scenario, extras, again: extras.written !== undefined, resolve, reject });
       this.#feed();
     });
   }

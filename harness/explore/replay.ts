@@ -12,17 +12,16 @@ import { UsageError } from '../errors.ts';
 import { formatLine } from '../history/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import type { TestPlan } from '../run/results.ts';
-import type { TestRequest } from '../run/run.ts';
-import { operationsOf } from '../run/operations.ts';
+import { locateTarget } from '../run/checkout.ts';
 import { asksForFaults } from '../run/verdicts.ts';
 import { RUN_FILES } from '../store/directory.ts';
-import { loadRun, type LoadedRun } from '../store/load.ts';
-import { NANOS_PER_MS } from '../time.ts';
+import { loadRun } from '../store/load.ts';
 import { decisive, type Failure } from './evaluate.ts';
 import type { Testbed } from './testbed.ts';
 import { findTestbed } from './testbed.ts';
-import { readRepro } from './repro.ts';
-import { parseScenario, type Scenario } from './scenario.ts';
+import { readRepro, type Repro } from './repro.ts';
+import { storedRepro } from './run-repro.ts';
+import { scenarioOf, type Scenario } from './scenario.ts';
 
 /** The parts of an earlier run that a repetition needs. */
 export interface Earlier {
@@ -34,6 +33,10 @@ export interface Earlier {
   readonly versions: TestPlan['versions'];
   /** The recorded failure, if any. */
   readonly failure?: Failure;
+  /** The `repro.json` itself, or the one in the run's directory. */
+  readonly repro?: Repro;
+  /** The command that made a simulated run. */
+  readonly command?: string;
   /** The faults as the plan described them; absent when they were given one by one. */
   readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>;
   /** The history file of a simulated run: a repetition must give the same text. */
@@ -57,8 +60,9 @@ export async function readEarlier(path: string): Promise<Earlier> {
   const real = realpathSync(path);
   if (statSync(real).isDirectory()) return ofRun(real);
   if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
-  const { scenario, failure, versions } = readRepro(real);
-  return { path: real, file: real, scenario, failure, versions, complete: true, notes: [] };
+  const repro = readRepro(real);
+  const { scenario, failure, versions } = repro;
+  return { path: real, file: real, scenario, failure, versions, repro, complete: true, notes: [] };
 }
 
 async function ofRun(directory: string): Promise<Earlier> {
@@ -67,15 +71,17 @@ async function ofRun(directory: string): Promise<Earlier> {
   const file = join(directory, RUN_FILES.plan);
   const simulated = plan.runtime === simRuntime.name;
   const failure = decisive(results, false);
+  const repro = storedRepro(directory);
   return {
     path: directory,
     file,
-    scenario: scenarioOf(run, file, simulated),
+    scenario: { ...scenarioOf(plan, file, run.history), target: locateTarget(plan) },
     versions: plan.versions,
     ...(failure === undefined ? {} : { failure }),
     ...(asksForFaults(plan) ? { asked: askedBy(plan) } : {}),
-    ...(simulated ? { history: historyIn(directory) } : {}),
-    complete,
+    ...(simulated ? { history: historyIn(directory), command: plan.command } : {}),
+    ...(repro === undefined ? {} : { repro }),
+    complete: complete && results.gaps?.includes('history') !== true,
     notes: simulated ? notes : [...notes, elsewhere(plan.runtime)],
   };
 }
@@ -89,43 +95,6 @@ function elsewhere(runtime: string): string {
     `it was recorded on ${runtime}: its operations and faults are done again, ` +
     'but its messages and delays are not on record'
   );
-}
-
-/**
- * The plan as a scenario. A simulated run generates the same operations again; other runs take them from their history.
- */
-function scenarioOf(run: LoadedRun, file: string, simulated: boolean): Scenario {
-  const plan: TestPlan & Partial<Pick<TestRequest, 'schedule' | 'operations' | 'final'>> = run.plan;
-  const { schedule, final = true, progressLimitMs = 0, concurrency, timeLimitMs } = plan;
-  const { target, variant, workload, seed, nodes, spares, rate, operationTimeoutMs } = plan;
-  const { failFast, claims, localClients } = plan;
-  if (schedule === undefined)
-    throw new UsageError(
-      `${file}: schedule: is missing, so its faults cannot be repeated; run the test again`,
-    );
-  const operations = simulated
-    ? plan.operations
-    : operationsOf(run.history, concurrency, timeLimitMs * NANOS_PER_MS);
-  const value = {
-    target,
-    variant,
-    workload,
-    seed,
-    nodes,
-    ...(spares === undefined ? {} : { spares }),
-    concurrency,
-    ...(operations === undefined ? { rate } : { operations }),
-    timeLimitMs,
-    operationTimeoutMs,
-    settings: simulated ? (plan.settings ?? {}) : {},
-    faults: schedule,
-    final,
-    progressLimitMs,
-    ...(failFast === undefined ? {} : { failFast }),
-    ...(claims === undefined ? {} : { claims }),
-    ...(localClients === undefined ? {} : { localClients }),
-  };
-  return parseScenario(value, file, { faults: 'schedule' });
 }
 
 function historyIn(directory: string): string {

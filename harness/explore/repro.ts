@@ -4,22 +4,26 @@
  */
 import { readFileSync } from 'node:fs';
 import module from 'node:module';
-import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../errors.ts';
 import { version } from '../version.ts';
 import { isPath } from '../run/load-target.ts';
-import { writeRunFile } from '../store/directory.ts';
-import type { Failure } from './evaluate.ts';
+import { targetFrom } from '../run/checkout.ts';
+import type { RunRepro } from '../run/reporter.ts';
+import type { Failure } from '../run/results.ts';
+import { RUN_FILES, writeRunFile } from '../store/directory.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
 
-const REPRO_FILE = 'repro.json';
+const REPRO_FILE = RUN_FILES.repro;
+/** The command that repeats the file in the working directory. */
+export const REPEAT = `npx splitbrain replay ${REPRO_FILE}`;
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
 const VERSION = 1;
 
-export interface Repro {
+export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
   readonly failure: Failure;
   readonly versions: { readonly splitbrain: string; readonly node: string };
@@ -29,19 +33,19 @@ const shape = z.looseObject({
   splitbrainRepro: z.number(),
   failure: z.object({ checker: z.string(), summary: z.string() }),
   versions: z.object({ splitbrain: z.string(), node: z.string() }),
+  shrunk: z
+    .object({ operations: z.int(), nodes: z.int(), faults: z.array(z.string()), finished: z.boolean() })
+    .optional(),
   scenario: z.unknown(),
 });
 
 /** Writes `repro.json` and its test into the directory; returns the path of the first. */
-export function writeRepro(
-  directory: string,
-  { scenario, failure }: Pick<Repro, 'scenario' | 'failure'>,
-): string {
+export function writeRepro(directory: string, { scenario, ...found }: Omit<Repro, 'versions'>): string {
   const home = resolve(directory);
   // Relative to the file, so that both can be moved and committed with the project.
-  const target = isPath(scenario.target) ? relativePath(home, resolve(scenario.target)) : scenario.target;
+  const target = isPath(scenario.target) ? targetFrom(home, resolve(scenario.target)) : scenario.target;
   const versions = { splitbrain: version(), node: process.versions.node };
-  const repro = { scenario: { ...scenario, target }, failure, versions };
+  const repro = { ...found, scenario: { ...scenario, target }, versions };
   const file = join(home, REPRO_FILE);
   writeRunFile(home, REPRO_FILE, reproText(repro));
   const test = testNameBeside(file);
@@ -81,6 +85,7 @@ export function readRepro(file: string): Repro {
     scenario: { target: isPath(target) ? resolve(dirname(file), target) : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions: data.versions,
+    ...(data.shrunk === undefined ? {} : { shrunk: data.shrunk }),
   };
 }
 
@@ -93,19 +98,15 @@ function parseJson(file: string): unknown {
   }
 }
 
-function relativePath(from: string, path: string): string {
-  const found = relative(from, path).split(sep).join('/');
-  return found.startsWith('.') ? found : `./${found}`;
-}
-
-function reproText({ scenario, failure, versions }: Repro): string {
+export function reproText({ scenario, failure, shrunk, versions }: Repro): string {
   const { operations, faults, ...rest } = scenario;
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
     '{',
     `  "splitbrainRepro": ${VERSION},`,
     `  "failure": ${JSON.stringify({ checker: failure.kind, summary: failure.summary })},`,
-    `  "repeat": "npx splitbrain replay ${REPRO_FILE}",`,
+    `  "repeat": "${REPEAT}",`,
+    ...(shrunk === undefined ? [] : [`  "shrunk": ${JSON.stringify(shrunk)},`]),
     `  "versions": ${JSON.stringify(versions)},`,
     '  "scenario": {',
     [...Object.entries(rest).map(field), ...Object.entries(lists).map(list)].join(',\n'),
@@ -131,7 +132,7 @@ function testText({ scenario, failure, versions }: Repro, name: string): string 
   return `/**
  * Fails until it is mended: ${commented(failure.summary)}
  * Found by splitbrain ${versions.splitbrain}.
- * Run it with \`npx mocha ${name}\`; \`npx splitbrain replay ${REPRO_FILE}\` shows more.
+ * Run it with \`npx mocha ${name}\`; \`${REPEAT}\` shows more.
  */
 import { assertMended } from 'splitbrain/explore';
 

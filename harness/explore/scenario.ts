@@ -4,13 +4,15 @@
  */
 import { z } from 'zod';
 import { UsageError } from '../errors.ts';
+import type { History } from '../history/operation.ts';
 import type { Json, JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
 import { parseSettings, type SimSettings } from '../cluster/sim/options.ts';
 import type { TestPlan } from '../run/results.ts';
 import type { ScheduledFault } from '../run/schedule.ts';
-import type { ScheduledOperation } from '../run/operations.ts';
+import { operationsOf, type ScheduledOperation } from '../run/operations.ts';
 import { triggerShape } from '../run/triggers.ts';
+import { NANOS_PER_MS } from '../time.ts';
 
 export interface Scenario {
   /** Registered name, or path of the user's module. */
@@ -138,4 +140,47 @@ export function planOf(
     intervalMs: 0,
     settings: settings,
   };
+}
+
+/** The content of `test.json`. */
+type StoredPlan = TestPlan &
+  Partial<Pick<Scenario, 'operations' | 'final'> & { schedule: Scenario['faults'] }>;
+
+/**
+ * A stored plan as a scenario. A simulated run generates the same operations again; other runs take them from their
+ * history, if it is given. Throws like `parseScenario`.
+ */
+export function scenarioOf(plan: StoredPlan, file: string, history?: History): Scenario {
+  const simulated = plan.runtime === 'sim';
+  const { schedule, final = true, progressLimitMs = 0, concurrency, timeLimitMs } = plan;
+  const { target, variant, workload, seed, nodes, spares, rate, operationTimeoutMs } = plan;
+  const { failFast, claims, localClients } = plan;
+  if (schedule === undefined)
+    throw new UsageError(
+      `${file}: schedule: is missing, so its faults cannot be repeated; run the test again`,
+    );
+  const operations =
+    simulated || history === undefined
+      ? plan.operations
+      : operationsOf(history, concurrency, timeLimitMs * NANOS_PER_MS);
+  const value = {
+    target,
+    variant,
+    workload,
+    seed,
+    nodes,
+    ...(spares === undefined ? {} : { spares }),
+    concurrency,
+    ...(operations === undefined ? { rate } : { operations }),
+    timeLimitMs,
+    operationTimeoutMs,
+    settings: simulated ? (plan.settings ?? {}) : {},
+    faults: schedule,
+    final,
+    progressLimitMs,
+    ...(failFast === undefined ? {} : { failFast }),
+    ...(claims === undefined ? {} : { claims }),
+    ...(localClients === undefined ? {} : { localClients }),
+  };
+  return parseScenario(value, file, { faults: 'schedule' });
 }

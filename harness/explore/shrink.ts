@@ -5,10 +5,13 @@
  */
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
+import { PROGRESS } from '../history/progress.ts';
 import type { Evaluator, Failure, Outcome } from './evaluate.ts';
 import type { Testbed } from './testbed.ts';
 import type { Scenario } from './scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
+import type { Repro } from './repro.ts';
+import { withFaults } from './simplify/faults.ts';
 import { isSimpler } from './size.ts';
 
 /** Progress of shrinking. */
@@ -24,6 +27,8 @@ export interface ShrinkProgress {
 export interface Shrunk extends ShrinkProgress {
   /** Whether shrinking ended because no simpler scenario fails, rather than because the time was over. */
   readonly finished: boolean;
+  /** Whether it finished, and the failing check then passed without each single one of the remaining faults. */
+  readonly needsEachFault: boolean;
 }
 
 export interface ShrinkOptions {
@@ -67,7 +72,27 @@ export async function shrink(
   }
   await search.end();
   await search.time();
-  return { ...search.state, finished };
+  const needsEachFault = finished && (await search.needsEachFault());
+  return { ...search.state, finished, needsEachFault };
+}
+
+/** The content of `repro.json` after this failure was shrunk. */
+export function reproOf(
+  { scenario, outcome, needsEachFault }: Shrunk,
+  failure: Failure,
+): Omit<Repro, 'versions'> {
+  const { faults, families } = outcome;
+  const named = families?.map((family, place) => `${family}: ${faults[place]}`) ?? faults;
+  // This fault is in no schedule. Without it, a report would say that a failure of progress needs no fault.
+  const alone = scenario.progressLimitMs > 0 ? [`${PROGRESS}: a majority left alone at the end`] : [];
+  const shrunk = {
+    // A process that died has counted no operations.
+    operations: outcome.operations || (scenario.operations?.length ?? 0),
+    nodes: scenario.nodes.length,
+    faults: [...named, ...alone],
+    finished: needsEachFault,
+  };
+  return { scenario, failure: outcome.failure ?? failure, shrunk };
 }
 
 /** Moves to ever simpler failing scenarios; returns false when it was stopped before the end. */
@@ -163,6 +188,20 @@ class Search {
     if (timed !== undefined) await this.fails(timed);
   }
 
+  /**
+   * Tries the smallest scenario without each of its faults, and drops those that it fails without. The search alone
+   * proves less: it also passes over a candidate that could not be run or judged, and `time` changes its result.
+   */
+  async needsEachFault(): Promise<boolean> {
+    const { scenario } = this.state;
+    for (const place of scenario.faults.keys()) {
+      const without = withFaults(scenario, scenario.faults.toSpliced(place, 1));
+      if (await this.fails(without)) return this.needsEachFault();
+      if (this.aborted || !this.#isGone(await this.#outcomeOf(without))) return false;
+    }
+    return true;
+  }
+
   /** Waits for the evaluations under way. */
   async end(): Promise<void> {
     if (!this.aborted) await Promise.all(this.#underWay);
@@ -170,6 +209,13 @@ class Search {
 
   #isFailure({ valid, failure }: Outcome): boolean {
     return valid === false && failure?.kind === this.#failure.kind;
+  }
+
+  /** Whether the run was made as planned, and the check that had failed passed in it. */
+  #isGone(outcome: Outcome | undefined): boolean {
+    if (outcome === undefined || outcome.harnessFailed === true) return false;
+    const { valid, thin = false, notPassed } = outcome;
+    return notPassed === undefined ? valid === true || thin : !notPassed.includes(this.#failure.kind);
   }
 
   #outcomeOf(scenario: Scenario): Promise<Outcome | undefined> {

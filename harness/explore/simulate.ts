@@ -139,10 +139,10 @@ export interface Judgement {
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
   const checkers = checkersOf(testbed, findWorkload(testbed.target, run.scenario.workload));
-  const logs = withErrorsExplained(run.logs, run.faults);
+  const context = { logs: withErrorsExplained(run.logs, run.faults), startedMs: run.startedMs, timeoutMs };
   const checks: CheckResult[] = [];
   for (const checker of applicable(checkers, run.history))
-    checks.push(await runChecker(checker, run.history, { logs, timeoutMs }));
+    checks.push(await runChecker(checker, run.history, context));
   const { plan, history, faults, stopped } = run;
   const judged = judgeRun({
     plan,

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { Runtime } from '../cluster/cluster.ts';
 import { SimCluster } from '../cluster/sim/cluster.ts';
 import { simRuntime } from '../cluster/sim/runtime.ts';
+import { originOf } from '../run/checkout.ts';
 import type { RunObserver } from '../run/drive.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { ableFamilies, familiesIn } from '../run/nemesis-spec.ts';
@@ -22,6 +23,8 @@ import { TraceWriter } from './trace-writer.ts';
 export interface WriteRunOptions {
   /** The store in which the run directory is made. */
   readonly store: string;
+  /** The run's directory, if the caller has made it. */
+  readonly run?: NewRun;
   /** Version of splitbrain. */
   readonly version: string;
   readonly reporters: readonly Reporter[];
@@ -31,6 +34,7 @@ export interface WriteRunOptions {
   readonly command?: string;
   /** The description of the faults in the plan of an earlier run that this one repeats. */
   readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>;
+  readonly checkLimitMs?: number;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;
   readonly signal?: AbortSignal;
@@ -49,7 +53,7 @@ export async function writeRun(
   options: WriteRunOptions,
 ): Promise<WrittenRun> {
   const { runtime = simRuntime, observer = SILENT, signal = new AbortController().signal } = options;
-  const run = createRun(options.store, testbed.target.name, scenario.seed);
+  const run = options.run ?? createRun(options.store, testbed.target.name, scenario.seed);
   const { directory } = run;
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
   const { faults: schedule, operations, final } = scenario;
@@ -81,7 +85,7 @@ const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
 function planFor(
   scenario: Scenario,
   testbed: Testbed,
-  { command, asked, version }: WriteRunOptions,
+  { command, asked, version, checkLimitMs }: WriteRunOptions,
   { directory, runId, started }: NewRun,
   runtime: string,
 ): TestPlan {
@@ -91,12 +95,13 @@ function planFor(
     targetName: testbed.target.name,
     ...(mistake === undefined ? {} : { mistake }),
     runtime,
-    started: started.toISOString(),
+    started,
     command: command ?? `npx splitbrain replay ${quoted(fromHere(directory))}`,
     versions: { splitbrain: version, node: process.versions.node },
   });
   const own = runtime === simRuntime.name && settings !== undefined ? { settings } : {};
-  return { ...plan, ...own, ...asked };
+  const limit = checkLimitMs === undefined ? {} : { checkLimitMs };
+  return { ...plan, ...own, ...asked, ...limit, ...originOf(scenario.target) };
 }
 
 /** The simulator, with this observer in each of its clusters. */

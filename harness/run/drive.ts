@@ -20,6 +20,7 @@ import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { type Json, type JsonObject, canonical, isJsonObject } from '../json.ts';
 import { createRandom } from '../random.ts';
+import type { RunFacts } from '../store/running.ts';
 import { Bell, NANOS_PER_MS, type Time, fromNow } from '../time.ts';
 import type { Follower } from './follow.ts';
 import { type OperationSink, interpret } from './interpreter.ts';
@@ -78,6 +79,8 @@ export interface DriveRequest {
   readonly simulated?: boolean;
   /** Sees each entry, and ends the clients' work when it finds a violation. */
   readonly follower?: Follower;
+  /** Receives parts of the outcome as soon as they are known, in case the test does not come to its end. */
+  readonly note?: (facts: RunFacts) => void;
   readonly signal: AbortSignal;
   readonly observer: RunObserver;
 }
@@ -158,6 +161,7 @@ class Drive {
       ledger: this.#ledger,
       time: this.#time,
       abilities,
+      changed: (place, record) => request.note?.({ faults: { [place]: record } }),
     });
     const lookMs = request.simulated === true ? LOOK_MS.simulated : LOOK_MS.real;
     this.#triggers = new Triggers(schedule, cluster, this.#time, lookMs);
@@ -187,7 +191,8 @@ class Drive {
   }
 
   async run(): Promise<DriveOutcome> {
-    const { signal, follower } = this.#request;
+    const { signal, follower, note } = this.#request;
+    note?.({ startedMs: this.#startedMs });
     const stopEarly = (): void => this.#stopEarly();
     follower?.signal.addEventListener('abort', stopEarly);
     const watched = watchRuntime(this.#cluster, this.#stopped, (error) => {

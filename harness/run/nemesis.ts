@@ -51,6 +51,8 @@ export interface NemesisOptions {
   readonly time: Time;
   /** What the runtime can do, and how. */
   readonly abilities: Abilities;
+  /** Called when a record is new or has changed, with its place in `records`. */
+  readonly changed?: (place: number, record: FaultRecord) => void;
 }
 
 export class Nemesis {
@@ -121,6 +123,7 @@ export class Nemesis {
       if (record.healed || record.end === undefined) continue;
       record.healed = true;
       record.healEvidence += '; at the end of the test every node answered and every link carried';
+      this.#tell(record);
     }
   }
 
@@ -137,13 +140,19 @@ export class Nemesis {
     this.#inForce.set(id, { fault, record });
     this.#records.push(record);
     this.#plans.push(fault.named ?? scheduled.plan);
+    this.#tell(record);
     await fault.inject();
     const lasts =
       (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
     const over = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
     const { confirmed, masked, evidence } = await confirmTwice(fault, () => time.now() < over);
     Object.assign(record, { confirmed, evidence, ...(masked === true ? { masked } : {}) });
+    this.#tell(record);
     return { value: `${fault.description} (${told(record)})` };
+  }
+
+  #tell(record: MutableRecord): void {
+    this.#options.changed?.(this.#records.lastIndexOf(record), record);
   }
 
   #recordOf({ plan, trigger }: Planned, family: Aimed, fault: Fault): MutableRecord {
@@ -174,6 +183,7 @@ export class Nemesis {
     const { confirmed, evidence } = await healTwice(held.fault);
     Object.assign(held.record, { end: this.#options.time.now(), healed: confirmed, healEvidence: evidence });
     this.#inForce.delete(id);
+    this.#tell(held.record);
     return { value: `healed: ${held.fault.description} (${told({ confirmed, evidence })})` };
   }
 

@@ -35,5 +35,7 @@ export interface Reporter {
   readonly name: string;
   /** File name in the run's directory. */
   readonly file: string;
+  /** Whether a run writes this report by itself; default: yes. `splitbrain report` writes it in any case. */
+  wanted?(record: RunRecord): boolean;
   render(record: RunRecord): string | Promise<string>;
 }

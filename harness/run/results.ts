@@ -39,6 +39,8 @@ export interface TestPlan {
   readonly operationTimeoutMs: number;
   /** Time in which a majority that is left alone must make progress; 0 or absent: the run does not test progress. */
   readonly progressLimitMs?: number;
+  /** Time limit for all checks together, if it is not the default. */
+  readonly checkLimitMs?: number;
   readonly seed: string;
   /** Whether checks follow the run and stop it at the first violation. */
   readonly failFast?: boolean;
@@ -52,6 +54,8 @@ export interface TestPlan {
   readonly started: string;
   /** Command that repeats this run. */
   readonly command: string;
+  /** The directory in which the command ran. Plans of older versions lack it. */
+  readonly cwd?: string;
   readonly versions: { readonly splitbrain: string; readonly node: string };
   /** The commit of the project in which the command ran, and whether files differed from it. Absent without git. */
   readonly checkout?: { readonly commit: string; readonly dirty: boolean };
@@ -80,6 +84,22 @@ export interface ClaimResult {
 export function decides(checker: string, claims: readonly ClaimResult[]): boolean {
   const resting = claims.filter((claim) => claim.checker === checker);
   return resting.length === 0 || resting.some((claim) => claim.claimed === 'yes');
+}
+
+/** Two failures of the same kind are taken for the same bug. */
+export interface Failure {
+  /** Name of the checker that found the failure, or `run-away` for a node that does not give way. */
+  readonly kind: string;
+  readonly summary: string;
+}
+
+/** The first deciding check with this verdict. */
+export function decisive(
+  { checks, claims }: Pick<RunResults, 'checks' | 'claims'>,
+  valid: Validity,
+): Failure | undefined {
+  const found = checks.find((check) => check.valid === valid && decides(check.checker, claims));
+  return found === undefined ? undefined : { kind: found.checker, summary: found.summary };
 }
 
 /** One fault, from its injection to its healing. Times are in nanoseconds since the start of the test. */
@@ -122,6 +142,9 @@ export interface EarlyStop {
   readonly why: string;
 }
 
+/** `history`: the run was cut short. `logs`: the nodes' logs are missing, or were not read to their end. */
+export type Gap = 'history' | 'logs';
+
 export interface RunResults {
   readonly valid: Validity;
   /** One sentence that makes sense to a person who did not write the test. */
@@ -146,6 +169,8 @@ export interface RunResults {
   readonly notes?: readonly string[];
   /** Failures outside the target: a cluster that did not heal, a container engine that went away. */
   readonly harnessProblems: readonly Problem[];
+  /** The incomplete parts of the record, if any. */
+  readonly gaps?: readonly Gap[];
   /** Present if a failing run was repeated: how often, and how many of those runs failed the same check. */
   readonly replays?: { readonly runs: number; readonly same: number };
 }

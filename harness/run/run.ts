@@ -9,20 +9,31 @@
  * - reports are written (reports/).
  *
  * A verdict that is known stands: a report that cannot be written, or logs that cannot be collected, are listed in the
- * results as problems of the harness.
+ * results as problems of the harness. A run that cannot go on is still checked as far as it came, and gets its reports.
  */
 import { randomInt } from 'node:crypto';
-import { appendFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Cluster, Runtime } from '../cluster/cluster.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
-import { HarnessError, UsageError, messageOf } from '../errors.ts';
-import type { Problem } from '../history/checker.ts';
+import { ownMark } from '../cluster/owner.ts';
+import { HarnessError, messageOf } from '../errors.ts';
+import { reproIn } from '../explore/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';
-import { type History, countOutcomes } from '../history/operation.ts';
+import type { History } from '../history/operation.ts';
 import { RUN_FILES, createRunDirectory, linkLatest, writeRunFile, writeRunJson } from '../store/directory.ts';
-import { readNodeLogs, traceIn } from '../store/load.ts';
-import { checkRun, unfinished, withErrorsExplained } from './check-run.ts';
+import { traceIn } from '../store/load.ts';
+import { areWhole, readNodeLogs } from '../store/node-logs.ts';
+import { releaseRoom, reserveRoom } from '../store/running.ts';
+import { saveRun, troubleWords } from '../store/save.ts';
+import {
+  ALL_CHECKERS,
+  CHECK_LIMIT_MS,
+  type CheckRequest,
+  checkRun,
+  unfinished,
+  withErrorsExplained,
+} from './check-run.ts';
 import { requireWhole } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { type DriveOutcome, type RunObserver, drive } from './drive.ts';
@@ -31,14 +42,14 @@ import { type NemesisPart, abilitiesOf } from './nemesis-spec.ts';
 import { followable } from './online-checks.ts';
 import type { ScheduledOperation } from './operations.ts';
 import type { Reporter, RunRecord } from './reporter.ts';
-import type { CheckResult, RunResults, TestPlan } from './results.ts';
+import type { CheckResult, Gap, TestPlan } from './results.ts';
+import { RunLog } from './run-log.ts';
 import type { ScheduledFault } from './schedule.ts';
 import { scheduleText } from './schedule-file.ts';
 import type { Target, Workload } from './target.ts';
-import { judgeRun, summarize } from './verdicts.ts';
+import { resultsOf } from './verdicts.ts';
 
-/** Time limit for all checks of a run together. */
-const CHECK_LIMIT_MS = 120_000;
+const LOGS_LOST = 'Logs could not be collected';
 
 /** Everything that one test needs. */
 export interface TestRequest {
@@ -75,7 +86,7 @@ export interface TraceSink {
   close(): void;
 }
 
-/** A run that could not begin, or not go on. Its directory has the nodes' logs and all else that was recorded. */
+/** A run that could not begin, or not go on. Its directory has its reports and all else that was recorded. */
 export class UnfinishedRun extends HarnessError {
   readonly directory: string;
 
@@ -89,7 +100,8 @@ export class UnfinishedRun extends HarnessError {
 export interface NewRun {
   readonly directory: string;
   readonly runId: string;
-  readonly started: Date;
+  /** ISO 8601. */
+  readonly started: string;
 }
 
 /** Makes the directory of a run in this store. The id is unique also among harnesses that start at the same moment. */
@@ -98,49 +110,75 @@ export function createRun(store: string, targetName: string, seed: string): NewR
   const directory = createRunDirectory(resolve(store), targetName, started, seed);
   linkLatest(resolve(store), directory);
   const unique = `${started.getTime().toString(36)}-${process.pid}-${randomInt(0x10000).toString(16)}`;
-  return { directory, runId: `${targetName}-${unique}`, started };
+  return { directory, runId: `${targetName}-${unique}`, started: started.toISOString() };
 }
 
 /**
  * Runs one test and writes its directory. Rejects with an UnfinishedRun when the test could not begin, or not go on
- * (its history cannot be written, its generator is stuck), and with a UsageError when the target itself is wrong.
+ * (its history cannot be written, its generator is stuck), unless it had shown a violation by then. Rejects with a
+ * UsageError when the target itself is wrong.
  */
 export async function runTest(request: TestRequest): Promise<RunRecord> {
-  const { plan, directory, schedule, operations, final } = request;
+  const { directory, target, schedule, operations, final, signal } = request;
   const log = new RunLog(directory, request.observer);
-  const given = { schedule, ...(operations === undefined ? {} : { operations }), final };
-  writeRunJson(directory, RUN_FILES.plan, { ...plan, ...given });
+  const plan = { ...request.plan, schedule, ...(operations === undefined ? {} : { operations }), final };
+  log.note({ owner: ownMark() });
+  writeRunJson(directory, RUN_FILES.plan, plan);
 
-  const { history, notes, ...outcome } = await recordHistory(request, log);
-  await log.attempt('The faults that happened could not be written', () =>
-    writeRunFile(directory, RUN_FILES.faults, scheduleText(outcome.happened)),
-  );
+  const recorded = await recordHistory(request, log);
+  const { history, faults, startedMs, error } = recorded;
+  const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
+  const gaps: Gap[] = error !== undefined || signal.aborted ? ['history'] : [];
+  if (!areWhole(logs) || log.problems.some(({ title }) => title === LOGS_LOST)) gaps.push('logs');
+  if (gaps.length === 0) log.note({ recorded: true });
 
   log.phase(`checking ${history.length} entries of history`);
-  for (const note of notes) log.phase(note);
-  const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
-  const checks = await check(request, history, withErrorsExplained(logs, outcome.faults));
+  for (const note of recorded.notes) log.phase(note);
+  const checks = await check(request, { history, logs: withErrorsExplained(logs, faults), startedMs, gaps });
 
-  const problems = [...outcome.problems, ...log.problems];
-  const results = judge(request, history, checks, { ...outcome, problems }, notes);
+  // The checks of an interrupted run cannot confirm the violation at which it was stopped.
+  const stopped = signal.aborted ? undefined : recorded.stopped;
+  const problems = [...recorded.problems, ...log.problems];
+  const results = resultsOf(
+    { plan, target, history, checks, faults, stopped, problems },
+    { ...recorded, gaps },
+  );
   if (results.valid === true) discardDisks(directory, plan.nodes);
-  return writeReports({ plan, results, history, logs, ...traceIn(directory) }, request, log);
+  const more = { ...traceIn(directory), ...reproIn(directory, { plan, results, history }) };
+  const record = await save({ plan: request.plan, results, history, logs, ...more }, request, log);
+  if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);
+  return record;
+}
+
+interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'stopped'> {
+  readonly startedMs?: number;
+  readonly history: History;
+  readonly notes: readonly string[];
+  /** Why the test could not begin, or not go on. */
+  readonly error?: HarnessError;
 }
 
 /** Runs the cluster and the clients, with every operation in the run's directory before its request is sent. */
-async function recordHistory(
-  request: TestRequest,
-  log: RunLog,
-): Promise<DriveOutcome & { readonly history: History; readonly notes: readonly string[] }> {
-  const recorder = openRecorder(join(request.directory, RUN_FILES.history));
-  const follower = await follow(request, recorder.operations);
+async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorded> {
+  const { directory } = request;
+  const recorder = openRecorder(join(directory, RUN_FILES.history));
+  const history = recorder.operations;
+  const follower = await follow(request, history);
+  reserveRoom(directory);
   try {
     const outcome = await withCluster(request, recorder, follower, log);
-    return { ...outcome, history: recorder.operations, notes: follower?.notes ?? [] };
+    await log.attempt('The faults that happened could not be written', () =>
+      writeRunFile(directory, RUN_FILES.faults, scheduleText(outcome.happened)),
+    );
+    return { ...outcome, history, notes: follower?.notes ?? [] };
   } catch (error) {
     log.phase(`failed: ${messageOf(error)}`);
-    throw error instanceof HarnessError ? new UnfinishedRun(error, request.directory) : error;
+    if (!(error instanceof HarnessError)) throw error;
+    const problems = [{ title: 'The run did not end', explanation: error.message }];
+    return { ...log.noted, problems, history, notes: [], error };
   } finally {
+    // The nodes are gone and cannot take the room. The end of the history may need a little of it.
+    releaseRoom(directory);
     await follower?.close();
     await log.attempt('The history could not be written to its end', () => recorder.close());
   }
@@ -182,11 +220,11 @@ async function withCluster(
     await requireWhole(cluster);
     trace?.begin(cluster.time.now());
     const { abilities, simulates = false } = runtime;
-    const driven = { ...request, observer: log, abilities, simulated: simulates };
+    const driven = { ...request, observer: log, note: log.note.bind(log), abilities, simulated: simulates };
     return await drive(follower === undefined ? driven : { ...driven, follower }, cluster, recorder);
   } finally {
     log.phase('collecting logs, stopping the cluster');
-    await log.attempt('Logs could not be collected', () => cluster.collect({ disks: true }));
+    await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));
     await log.attempt('The cluster could not be stopped', () => cluster.stop());
     await log.attempt('The trace could not be written to its end', () => trace?.close());
     log.throwRefusal();
@@ -216,44 +254,15 @@ async function startOrStop(cluster: Cluster, signal: AbortSignal): Promise<void>
 
 /** Every check's result. An interrupted run is not checked. */
 async function check(
-  { targetModule, workload, standardModule, signal }: TestRequest,
-  history: History,
-  logs: RunRecord['logs'],
+  { plan, targetModule, workload, standardModule, signal }: TestRequest,
+  recorded: Pick<CheckRequest, 'history' | 'logs' | 'startedMs' | 'gaps'>,
 ): Promise<readonly CheckResult[]> {
   if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
-    return [unfinished('checkers', why, 0)];
+    return [unfinished(ALL_CHECKERS, why, 0)];
   }
-  const timeoutMs = CHECK_LIMIT_MS;
-  return checkRun(
-    { targetModule, workload: workload.name, standardModule, history, logs, timeoutMs },
-    signal,
-  );
-}
-
-function judge(
-  { plan, target, signal }: TestRequest,
-  history: History,
-  checks: readonly CheckResult[],
-  { faults, startedMs, stopped, problems }: DriveOutcome,
-  notes: readonly string[],
-): RunResults {
-  // The checks of an interrupted run cannot confirm the violation at which it was stopped.
-  const confirmable = signal.aborted ? undefined : stopped;
-  const judged = judgeRun({ plan, target, history, checks, faults, stopped: confirmable, problems });
-  const results = {
-    valid: judged.valid,
-    claims: judged.claims,
-    checks,
-    faults,
-    counts: countOutcomes(history),
-    startedMs,
-    durationNs: history.at(-1)?.time ?? 0,
-    ...(stopped === undefined ? {} : { stopped }),
-    ...(notes.length === 0 ? {} : { notes }),
-    harnessProblems: judged.problems,
-  };
-  return { ...results, summary: summarize(plan, results, judged.doubts) };
+  const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
+  return checkRun({ targetModule, workload: workload.name, standardModule, ...recorded, timeoutMs }, signal);
 }
 
 /** Disks help to find out what went wrong; after a pass they only take room. */
@@ -261,65 +270,14 @@ function discardDisks(directory: string, nodes: readonly string[]): void {
   for (const node of nodes) rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
 }
 
-/** Writes results and reports. The verdict stands even if they cannot be written. */
-async function writeReports(
+/** Writes results and reports. Returns the record with a problem for each file that could not be written. */
+async function save(
   record: RunRecord,
   { directory, reporters }: TestRequest,
   log: RunLog,
 ): Promise<RunRecord> {
-  const before = log.problems.length;
-  await log.attempt('The results could not be written', () =>
-    writeRunJson(directory, RUN_FILES.results, record.results),
-  );
-  for (const reporter of reporters) {
-    await log.attempt(`The report ${reporter.name} could not be written`, async () =>
-      writeRunFile(directory, reporter.file, await reporter.render(record)),
-    );
-  }
-  log.throwRefusal();
-  const harnessProblems = [...record.results.harnessProblems, ...log.problems.slice(before)];
+  const saved = await saveRun(directory, record, reporters);
+  for (const line of troubleWords(saved)) log.phase(line);
+  const harnessProblems = [...record.results.harnessProblems, ...saved.problems];
   return { ...record, results: { ...record.results, harnessProblems } };
-}
-
-/** The run's own log, for the person watching and in `harness.log`; it also keeps what goes wrong with the harness. */
-class RunLog implements RunObserver {
-  readonly problems: Problem[] = [];
-  readonly live: RunObserver['live'];
-  readonly #file: string;
-  readonly #observer: RunObserver;
-  #refusal: UsageError | undefined;
-
-  constructor(directory: string, observer: RunObserver) {
-    this.#file = join(directory, RUN_FILES.log);
-    this.#observer = observer;
-    this.live = (read) => observer.live(read);
-  }
-
-  phase(line: string): void {
-    try {
-      appendFileSync(this.#file, `${new Date().toISOString()} ${line}\n`);
-    } catch {
-      // A full disk must not keep the cluster from being stopped; the recorder of the history reports it.
-    }
-    this.#observer.phase(line);
-  }
-
-  /** Does this; a failure becomes a problem with that title, and the run goes on. */
-  async attempt(title: string, action: () => Promise<void> | void): Promise<void> {
-    try {
-      await action();
-    } catch (error) {
-      if (error instanceof UsageError) {
-        this.#refusal ??= error;
-        return;
-      }
-      this.problems.push({ title, explanation: messageOf(error) });
-      this.phase(`${title}: ${messageOf(error)}`);
-    }
-  }
-
-  /** Throws if an action failed because the target is wrong: that outranks everything that came of it. */
-  throwRefusal(): void {
-    if (this.#refusal !== undefined) throw this.#refusal;
-  }
 }

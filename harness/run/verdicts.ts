@@ -5,12 +5,13 @@
  * problem of the harness. The summary says all this in a sentence.
  */
 import { type Problem, type Validity, worst } from '../history/checker.ts';
-import { isClient, type History } from '../history/operation.ts';
+import { countOutcomes, isClient, type History } from '../history/operation.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { formatDuration, NANOS_PER_MS } from '../time.ts';
 import { familiesIn } from './nemesis-spec.ts';
 import {
   decides,
+  decisive,
   type CheckResult,
   type ClaimResult,
   type EarlyStop,
@@ -60,6 +61,30 @@ export function judgeRun(evidence: Evidence): Judgement {
   const deciding = checks.filter((check) => decides(check.checker, claims)).map((check) => check.valid);
   const isCertain = problems.length === 0 && doubts.length === 0;
   return { valid: worst([...deciding, isCertain ? true : 'unknown']), claims, problems, doubts };
+}
+
+/** The results of a run: its verdict, its evidence, and the facts in `more`. */
+export function resultsOf(
+  evidence: Evidence & { readonly plan: TestPlan },
+  more: Pick<RunResults, 'startedMs' | 'stopped' | 'notes' | 'gaps'>,
+): RunResults {
+  const { plan, history, checks, faults } = evidence;
+  const { valid, claims, problems, doubts } = judgeRun(evidence);
+  const { startedMs, stopped, notes = [], gaps = [] } = more;
+  const results = {
+    valid,
+    claims,
+    checks,
+    faults,
+    counts: countOutcomes(history),
+    ...(startedMs === undefined ? {} : { startedMs }),
+    durationNs: history.at(-1)?.time ?? 0,
+    ...(stopped === undefined ? {} : { stopped }),
+    ...(notes.length === 0 ? {} : { notes }),
+    ...(gaps.length === 0 ? {} : { gaps }),
+    harnessProblems: problems,
+  };
+  return { ...results, summary: summarize(plan, results, doubts) };
 }
 
 /**
@@ -183,7 +208,12 @@ export function summarize(
     case true:
       return kept(name, plan.variant !== undefined, results);
     case false:
-      return `${name} ${broken(results)} ${through(results)}${early(results)}. ${decisive(results) ?? ''}`.trimEnd();
+      return [
+        `${name} ${broken(results)} ${through(results)}${early(results)}.`,
+        decisive(results, false)?.summary,
+      ]
+        .join(' ')
+        .trimEnd();
     case 'unknown':
       return `No verdict on ${name}: ${whyUnknown(results, doubts)}`;
   }
@@ -229,15 +259,10 @@ function early({ stopped }: Pick<RunResults, 'stopped'>): string {
   return stopped === undefined ? '' : ` and was stopped after ${formatDuration(stopped.time / NANOS_PER_MS)}`;
 }
 
-/** The summary of the first deciding check that has the run's verdict. */
-function decisive({ valid, checks, claims }: Omit<RunResults, 'summary'>): string | undefined {
-  return checks.find((check) => check.valid === valid && decides(check.checker, claims))?.summary;
-}
-
 function whyUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
   const problem = results.harnessProblems.at(0);
   if (problem !== undefined) return `${problem.title}: ${problem.explanation}`;
-  const undecided = decisive(results);
+  const undecided = decisive(results, 'unknown')?.summary;
   if (undecided !== undefined) return undecided;
   const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
   return `${doubts.at(0) ?? 'the checks do not say why'}${more}.`;

@@ -14,6 +14,9 @@ export const RUN_FILES = {
   faults: 'faults.json',
   trace: 'trace.jsonl',
   log: 'harness.log',
+  repro: 'repro.json',
+  running: 'running.jsonl',
+  reserve: '.reserve',
 } as const;
 
 function full(action: string, path: string, error: unknown): HarnessError {
@@ -80,12 +83,15 @@ export function linkLatest(store: string, directory: string): void {
   }
 }
 
-/** Writes a file of the run. Throws a HarnessError with a remedy if the disk is full. */
+/** Writes a file of the run, whole or not at all. Throws a HarnessError with a remedy if the disk is full. */
 export function writeRunFile(directory: string, name: string, text: string): void {
   const path = join(directory, name);
+  const aside = join(dirname(path), `.${basename(path)}.${process.pid}`);
   try {
-    writeFileSync(path, text);
+    writeFileSync(aside, text);
+    renameSync(aside, path);
   } catch (error) {
+    if (existsSync(aside)) rmSync(aside);
     throw full('write', path, error);
   }
 }

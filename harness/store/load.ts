@@ -4,21 +4,29 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
-import { UsageError, messageOf } from '../errors.ts';
-import type { LogEntry } from '../history/checker.ts';
+import { isAlive } from '../cluster/owner.ts';
+import { UsageError } from '../errors.ts';
+import { reproIn } from '../explore/run-repro.ts';
 import { readHistory, type ReadHistory } from '../history/read.ts';
 import { HistorySource } from '../history/source.ts';
-import { isJsonObject, type Json } from '../json.ts';
+import { isJsonObject } from '../json.ts';
 import type { RunRecord } from '../run/reporter.ts';
-import type { RunResults, TestPlan, TraceEntry } from '../run/results.ts';
-
-import { RUN_FILES } from './directory.ts';
+import type { RunResults, TraceEntry } from '../run/results.ts';
+import { RUN_FILES, isRunDirectory } from './directory.ts';
+import { readNodeLogs } from './node-logs.ts';
+import { parseLine, readFacts, readPlan, readResults } from './shapes.ts';
 import { unfinishedResults } from './unfinished.ts';
+
+/** The small files of a run. */
+export interface RunOutline extends Pick<RunRecord, 'plan' | 'repro'> {
+  readonly directory: string;
+  /** Absent while the run goes on, and after it was killed. */
+  readonly results?: RunResults;
+}
 
 export interface LoadedRun extends RunRecord {
   readonly directory: string;
-  /** False if the run ended before it wrote its results. Its verdict is then `unknown`. */
+  /** False if the run has written no results. Its verdict is then `unknown`. */
   readonly complete: boolean;
   /** What a reader should know about the files, one sentence each: a torn last line, a missing history, … */
   readonly notes: readonly string[];
@@ -29,50 +37,38 @@ export interface LoadedRun extends RunRecord {
  * the error names the file and the field.
  */
 export async function loadRun(directory: string): Promise<LoadedRun> {
-  const planPath = join(directory, RUN_FILES.plan);
-  if (!existsSync(planPath)) {
+  const { plan, results: written } = planAndResults(directory);
+  const { history, notes } = await readHistoryOf(directory);
+  const results = written ?? unfinishedResults(directory, plan, history);
+  const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
+  const record = { plan, results, history, logs, ...traceIn(directory) };
+  return { ...record, ...reproIn(directory, record), directory, complete: written !== undefined, notes };
+}
+
+/** Like `loadRun`, without history, logs and trace: cheap enough for every run of a store. */
+export function loadOutline(directory: string): RunOutline {
+  const { plan, results } = planAndResults(directory);
+  if (results === undefined) return { directory, plan };
+  return { directory, plan, results, ...reproIn(directory, { plan, results }) };
+}
+
+/** Whether a harness on this machine is alive and has yet to write the results of this run. */
+export function isRunning(directory: string): boolean {
+  const { owner, fatal } = readFacts(directory);
+  return owner !== undefined && fatal === undefined && isAlive(owner);
+}
+
+function planAndResults(directory: string): Pick<RunOutline, 'plan' | 'results'> {
+  if (!isRunDirectory(directory)) {
     throw new UsageError(
       `${directory}: not the directory of a run, because it has no ${RUN_FILES.plan}; ` +
         'name one such as store/latest or store/<target>/<time>-<seed>',
     );
   }
-  const plan = readJson(planPath, planShape) as TestPlan;
-  const { history, notes } = await readHistoryOf(directory);
-  const resultsPath = join(directory, RUN_FILES.results);
-  const complete = existsSync(resultsPath);
-  const results = complete
-    ? (readJson(resultsPath, resultsShape) as RunResults)
-    : unfinishedResults(directory, plan, history);
-  const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
-  return { plan, results, history, logs, ...traceIn(directory), directory, complete, notes };
-}
-
-/** The log of each node, empty if the node left none. Lines that are not log entries become `output` entries. */
-export function readNodeLogs(directory: string, nodes: readonly string[]): Record<string, LogEntry[]> {
-  return Object.fromEntries(nodes.map((node) => [node, readLog(join(directory, 'nodes', node, 'node.log'))]));
-}
-
-function readLog(path: string): LogEntry[] {
-  if (!existsSync(path)) return [];
-  const lines = readFileSync(path, 'utf8')
-    .split('\n')
-    .filter((line) => line !== '')
-    .map((text) => ({ text, entry: parseEntry(text, isLogEntry) }));
-  // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.
-  let time = lines.find(({ entry }) => entry !== undefined)?.entry?.time ?? statSync(path).mtimeMs;
-  return lines.map(({ text, entry }) => {
-    time = entry?.time ?? time;
-    return entry ?? { time, level: 'info', event: 'output', text };
-  });
-}
-
-const LEVELS: ReadonlySet<unknown> = new Set(['debug', 'info', 'warn', 'error']);
-
-function isLogEntry(value: unknown): value is LogEntry {
-  if (!isJsonObject(value)) return false;
-  return (
-    typeof value['time'] === 'number' && typeof value['event'] === 'string' && LEVELS.has(value['level'])
-  );
+  const plan = readPlan(directory);
+  return existsSync(join(directory, RUN_FILES.results))
+    ? { plan, results: readResults(directory) }
+    : { plan };
 }
 
 async function readHistoryOf(directory: string): Promise<Pick<ReadHistory, 'history' | 'notes'>> {
@@ -100,7 +96,7 @@ function* entriesOf(path: string): Generator<TraceEntry, void> {
   for (const line of source.lines()) {
     number++;
     if (unreadable !== undefined) break;
-    const entry = parseEntry(line, isTraceEntry);
+    const entry = parseLine(line, isTraceEntry);
     if (entry === undefined) unreadable = number;
     else yield entry;
   }
@@ -111,112 +107,3 @@ function* entriesOf(path: string): Generator<TraceEntry, void> {
 function isTraceEntry(value: unknown): value is TraceEntry {
   return isJsonObject(value) && typeof value['time'] === 'number' && typeof value['what'] === 'string';
 }
-
-/** The entry on this line. Undefined for other output, and for a line that was torn when its writer died. */
-function parseEntry<T>(line: string, isEntry: (value: unknown) => value is T): T | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return isEntry(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Reads a JSON file and checks its shape. Keeps fields that the shape does not mention. */
-function readJson(path: string, shape: z.ZodType): unknown {
-  let value: Json;
-  try {
-    value = JSON.parse(readFileSync(path, 'utf8')) as Json;
-  } catch (error) {
-    throw new UsageError(`${path}: not readable as JSON: ${messageOf(error)}`, { cause: error });
-  }
-  const issue = shape.safeParse(value).error?.issues[0];
-  if (issue === undefined) return value;
-  const field = issue.path.length === 0 ? 'the whole' : issue.path.join('.');
-  throw new UsageError(
-    `${path}: ${field}: ${issue.message}; the file was not written by this version of splitbrain`,
-  );
-}
-
-const validity = z.union([z.boolean(), z.literal('unknown')]);
-
-const problem = z.object({
-  title: z.string(),
-  explanation: z.string(),
-  operations: z.array(z.number()).optional(),
-  window: z.tuple([z.number(), z.number()]).optional(),
-});
-
-/** The shape of TestPlan, without the fields that reports do not read. */
-const planShape = z.object({
-  runId: z.string(),
-  targetName: z.string(),
-  variant: z.string().optional(),
-  mistake: z.string().optional(),
-  runtime: z.string(),
-  workload: z.string(),
-  nemesis: z.string(),
-  intervalMs: z.number(),
-  nodes: z.array(z.string()),
-  spares: z.array(z.string()).optional(),
-  scheduleFile: z.string().optional(),
-  concurrency: z.number().int().positive(),
-  rate: z.number().optional(),
-  timeLimitMs: z.number(),
-  seed: z.string(),
-  failFast: z.boolean().optional(),
-  claims: z.literal('all').optional(),
-  localClients: z.boolean().optional(),
-  started: z.iso.datetime(),
-  command: z.string(),
-  versions: z.object({ splitbrain: z.string(), node: z.string() }),
-});
-
-/** The shape of RunResults. */
-const resultsShape = z.object({
-  valid: validity,
-  summary: z.string(),
-  claims: z.array(
-    z.object({
-      property: z.string(),
-      checker: z.string(),
-      valid: validity,
-      claimed: z.enum(['yes', 'no']),
-      untested: z.literal(true).optional(),
-    }),
-  ),
-  checks: z.array(
-    z.object({
-      checker: z.string(),
-      valid: validity,
-      summary: z.string(),
-      problems: z.array(problem),
-      tookMs: z.number(),
-    }),
-  ),
-  faults: z.array(
-    z.object({
-      family: z.string(),
-      kind: z.string(),
-      description: z.string(),
-      nodes: z.array(z.string()),
-      way: z.object({ means: z.enum(['native', 'emulated']), how: z.string() }).optional(),
-      trigger: z.string().optional(),
-      errors: z.array(z.string()).optional(),
-      sides: z.array(z.array(z.string())).optional(),
-      masked: z.literal(true).optional(),
-      start: z.number(),
-      end: z.number().optional(),
-      confirmed: z.boolean(),
-      evidence: z.string(),
-      healed: z.boolean(),
-      healEvidence: z.string(),
-    }),
-  ),
-  counts: z.record(z.string(), z.object({ ok: z.number(), fail: z.number(), info: z.number() })),
-  startedMs: z.number().optional(),
-  durationNs: z.number(),
-  stopped: z.object({ operation: z.number(), time: z.number(), why: z.string() }).optional(),
-  notes: z.array(z.string()).optional(),
-  harnessProblems: z.array(problem),
-});

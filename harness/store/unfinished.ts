@@ -1,18 +1,21 @@
 /**
- * Makes results for a run that wrote none, because it was stopped or killed. Its faults are found in the history: the
- * nemesis writes two entries for each action, first the request with the fault's number and then the outcome in words.
+ * Makes results for a run that wrote none, because it was stopped or killed. Its faults are in `running.jsonl`. Runs of
+ * older versions lack that file, and their faults are found in the history: the nemesis writes two entries for each
+ * action, first the request with the fault's number and then the outcome in words.
  */
 import { countOutcomes, type History } from '../history/operation.ts';
 import { isJsonObject } from '../json.ts';
 import type { FaultRecord, RunResults, TestPlan } from '../run/results.ts';
 import { RUN_FILES } from './directory.ts';
+import { readFacts } from './shapes.ts';
 
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 
 const UNTOLD = 'known only from the history: the run left no results';
 
-/** Results that say what is missing, with the faults and counts that the history shows. */
+/** Results that say what is missing, with the faults and counts that were recorded. */
 export function unfinishedResults(directory: string, plan: TestPlan, history: History): RunResults {
+  const { faults, startedMs, recorded = false } = readFacts(directory);
   return {
     valid: 'unknown',
     summary:
@@ -20,14 +23,16 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
       `To check what was recorded, run: splitbrain check ${directory}`,
     claims: [],
     checks: [],
-    faults: faultsOf(history),
+    faults: faults === undefined ? faultsOf(history) : Object.values(faults),
+    ...(startedMs === undefined ? {} : { startedMs }),
+    ...(recorded ? {} : { gaps: ['history', 'logs'] }),
     counts: countOutcomes(history),
     durationNs: history.at(-1)?.time ?? 0,
     harnessProblems: [
       {
         title: 'The run did not end',
         explanation:
-          `There is no ${RUN_FILES.results}: the harness was stopped or killed while the test ran. ` +
+          `The harness was stopped or killed before it wrote ${RUN_FILES.results}. ` +
           `${RUN_FILES.log} shows how far it got.`,
       },
     ],

@@ -15,8 +15,13 @@ const INSTEAD_MAX = 6;
 /** Leaves out faults. */
 export const fewerFaults: Pass = function* (scenario, from, { partsMax }) {
   for (const { kept, cursor } of withoutParts(scenario.faults, from, partsMax))
-    yield { scenario: { ...scenario, faults: kept.map((fault, id) => ({ ...fault, id })) }, cursor };
+    yield { scenario: withFaults(scenario, kept), cursor };
 };
+
+/** The scenario with only these faults, numbered anew. */
+export function withFaults(scenario: Scenario, kept: readonly ScheduledFault[]): Scenario {
+  return { ...scenario, faults: kept.map((fault, id) => ({ ...fault, id })) };
+}
 
 /** Replaces a fault by a simpler one of its family: one isolated node in place of a ring. */
 export const simplerKinds: Pass = function* (scenario, [first = 0], { families }) {

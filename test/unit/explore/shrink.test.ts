@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Evaluator, Failure, Outcome } from '../../../harness/explore/evaluate.ts';
 import type { Scenario } from '../../../harness/explore/scenario.ts';
-import { shrink, type ShrinkOptions, type ShrinkProgress } from '../../../harness/explore/shrink.ts';
+import { reproOf, shrink, type ShrinkOptions, type ShrinkProgress } from '../../../harness/explore/shrink.ts';
 import { faults } from '../../../nemesis/index.ts';
 import raft from '../../../targets/raft/target.ts';
 import { judgedBy, madeUp, outcomeOf } from './scenarios.ts';
@@ -50,6 +50,24 @@ describe('shrink', () => {
     assert.equal(outcome.operations, 2);
     assert.equal(finished, true);
   });
+
+  for (const [without, changes, expected] of [
+    ['passes', {}, true],
+    ['leaves another check undecided', { valid: 'unknown', notPassed: ['stats'] }, true],
+    ['leaves the failing check undecided', { valid: 'unknown', notPassed: [FAILURE.kind] }, false],
+    ['cannot be made', { valid: 'unknown', harnessFailed: true }, false],
+  ] as const) {
+    it(`should ${expected ? '' : 'not '}call a fault needed if the run without it ${without}`, async () => {
+      const evaluate = (scenario: Scenario) =>
+        Promise.resolve(
+          scenario.faults.length > 0
+            ? outcomeOf(scenario, FAILURE.kind)
+            : { ...outcomeOf(scenario, undefined), ...changes },
+        );
+      const shrunk = await shrink(madeUp('1'), FAILURE, { ...judgedBy(needed), evaluate }, OPTIONS);
+      assert.deepEqual([shrunk.finished, reproOf(shrunk, FAILURE).shrunk.finished], [true, expected]);
+    });
+  }
 
   it('should write out operations later if the whole run does not fail with them', async () => {
     const { operations = [], ...generated } = madeUp('1');

@@ -42,12 +42,11 @@ describe('checkRun', () => {
     );
   });
 
-  it('should keep earlier verdicts if a checker ends the thread, and return unknown for the others', async () => {
-    assert.deepEqual(await check('fine+leaving+timed'), [
-      'fine true: fine',
-      'leaving unknown: the check ended early: its thread exited with code 0',
-      'timed unknown: the check ended early: its thread exited with code 0',
-    ]);
+  it('should keep earlier verdicts if a checker ends the thread, and give later checkers their turn', async () => {
+    const [fine, leaving, timed] = await check('fine+leaving+timed');
+    assert.equal(fine, 'fine true: fine');
+    assert.equal(leaving, 'leaving unknown: the check ended early: its thread exited with code 0');
+    assert.match(timed, /^timed true/);
   });
 
   it('should not wait for a verdict that never comes', async () => {

@@ -214,7 +214,7 @@ describe('runTest', () => {
     cluster.states.set('n2', 'down');
     await assert.rejects(run(), { name: 'HarnessError', message: /before the test began n2 did not answer/ });
     assert.equal(cluster.stopped, true);
-    assert.ok(!existsSync(join(directory, 'results.json')));
+    assert.match(readFileSync(join(directory, 'results.json'), 'utf8'), /No verdict.*n2 did not answer/);
   });
 
   it('should keep the verdict if a report fails, and write the other reports', async () => {
@@ -241,10 +241,7 @@ describe('runTest', () => {
     const stopped = run({ workload: { ...workload, generator: () => broken } });
     await assert.rejects(stopped, /^HarnessError: out of ideas\n {2}what there is of the run: /);
     assert.equal(cluster.stopped, true);
-    assert.deepEqual(
-      [existsSync(join(directory, 'test.json')), lines.at(-1)],
-      [true, 'failed: out of ideas'],
-    );
+    assert.ok(existsSync(join(directory, 'test.json')) && lines.includes('failed: out of ideas'));
   });
 
   it('should stop the cluster if its logs cannot be collected, and report that', async () => {

@@ -6,7 +6,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { UsageError } from '../../../harness/errors.ts';
-import { loadRun, readNodeLogs } from '../../../harness/store/load.ts';
+import { loadRun } from '../../../harness/store/load.ts';
+import { areWhole, readNodeLogs } from '../../../harness/store/node-logs.ts';
 import { reporters } from '../../../reports/index.ts';
 import { sampleRecord } from '../../fixtures/run-record.ts';
 
@@ -60,7 +61,8 @@ describe('loading a run', () => {
     assert.deepEqual(loaded.results.counts, record.results.counts);
     for (const reporter of reporters) {
       const text = await reporter.render(loaded);
-      assert(reporter.name === 'html' ? text.includes('UNKNOWN') : text.includes('<error'), reporter.name);
+      const sign = { html: 'UNKNOWN', junit: '<error' }[reporter.name] ?? 'No verdict';
+      assert(text.includes(sign), reporter.name);
     }
   });
 
@@ -122,6 +124,19 @@ describe('loading a run', () => {
       write(file, JSON.stringify(whole));
     }
     await loadRun(directory);
+  });
+
+  it('should count binary output, shorten long output, and say where it stopped reading a huge log', () => {
+    write('nodes/n1/node.log', `\0\0\n\0\n${'x'.repeat(20_000)}\n{"time":5,"level":"info","event":"up"}\n`);
+    const logs = readNodeLogs(directory, ['n1']);
+    const [binary, long, entry] = logs.n1;
+    assert.deepEqual([binary.bytes, entry.event, areWhole(logs)], [4, 'up', true]);
+    assert.match(long.text, /x … and 10000 more bytes$/);
+    for (const max of [
+      { bytes: 100, lines: 100 },
+      { bytes: 100_000, lines: 3 },
+    ])
+      assert.equal(areWhole(readNodeLogs(directory, ['n1'], max)), false);
   });
 
   it('should keep output that is not an entry, with the time of the previous entry', () => {

@@ -1,0 +1,45 @@
+/**
+ * Where a run came from: the directory of its command, and the commit. A run that failed in CI is repeated in another
+ * checkout, so commands and repros name a user's target relative to that directory.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { relative, resolve, sep } from 'node:path';
+import { isPath } from './load-target.ts';
+import type { TestPlan } from './results.ts';
+
+const GIT_LIMIT_MS = 2000;
+
+/** The fields of a plan that tell where this command runs. */
+export function originOf(target: string, cwd = process.cwd()): Pick<TestPlan, 'cwd' | 'checkout'> {
+  const git = (...words: string[]): string | undefined => {
+    const options = { cwd, encoding: 'utf8', timeout: GIT_LIMIT_MS } as const;
+    const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...words], options);
+    return status === 0 ? stdout.trim() : undefined;
+  };
+  const commit = git('rev-parse', '--verify', 'HEAD');
+  if (commit === undefined) return { cwd };
+  // Untracked files do not count, because the store may be one. An untracked target is missing from the commit, though.
+  const lacksTarget = isPath(target) && git('ls-files', '--error-unmatch', '--', target) === undefined;
+  const dirty = lacksTarget || git('status', '--porcelain', '--untracked-files=no') !== '';
+  return { cwd, checkout: { commit, dirty } };
+}
+
+/** A target's path relative to a directory. A registered name stays as it is. */
+export function targetFrom(directory: string, target: string): string {
+  if (!isPath(target)) return target;
+  const path = relative(directory, resolve(directory, target)).split(sep).join('/');
+  return path.startsWith('../') ? path : `./${path}`;
+}
+
+/** The target as a command names it: a file below the working directory gets a path that holds in every checkout. */
+export function targetInCommand(target: string): string {
+  const path = targetFrom(process.cwd(), target);
+  return path.startsWith('../') ? target : path;
+}
+
+/** Finds the target of a stored run, also from another directory or in another checkout. */
+export function locateTarget({ target, cwd }: TestPlan): string {
+  if (cwd === undefined || !isPath(target)) return target;
+  return [target, targetFrom(cwd, target), resolve(cwd, target)].find((path) => existsSync(path)) ?? target;
+}

@@ -1,0 +1,62 @@
+/**
+ * The run's own log, for the person watching and in `harness.log`. It also keeps what goes wrong with the harness, and
+ * the facts that a report needs if the run does not come to its end.
+ */
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { UsageError, messageOf } from '../errors.ts';
+import type { Problem } from '../history/checker.ts';
+import { RUN_FILES } from '../store/directory.ts';
+import { noteFacts, type RunFacts } from '../store/running.ts';
+import type { RunObserver } from './drive.ts';
+import type { FaultRecord } from './results.ts';
+
+export class RunLog implements RunObserver {
+  readonly problems: Problem[] = [];
+  readonly live: RunObserver['live'];
+  /** Also in memory, because a full disk loses the lines of the file. */
+  readonly noted: { startedMs?: number; readonly faults: FaultRecord[] } = { faults: [] };
+  readonly #directory: string;
+  readonly #observer: RunObserver;
+  #refusal: UsageError | undefined;
+
+  constructor(directory: string, observer: RunObserver) {
+    this.#directory = directory;
+    this.#observer = observer;
+    this.live = (read) => observer.live(read);
+  }
+
+  phase(line: string): void {
+    try {
+      appendFileSync(join(this.#directory, RUN_FILES.log), `${new Date().toISOString()} ${line}\n`);
+    } catch {
+      // A full disk must not keep the cluster from being stopped; the recorder of the history reports it.
+    }
+    this.#observer.phase(line);
+  }
+
+  note(facts: RunFacts): void {
+    if (facts.startedMs !== undefined) this.noted.startedMs = facts.startedMs;
+    Object.assign(this.noted.faults, facts.faults);
+    noteFacts(this.#directory, facts);
+  }
+
+  /** Does this; a failure becomes a problem with that title, and the run goes on. */
+  async attempt(title: string, action: () => Promise<void> | void): Promise<void> {
+    try {
+      await action();
+    } catch (error) {
+      if (error instanceof UsageError) {
+        this.#refusal ??= error;
+        return;
+      }
+      this.problems.push({ title, explanation: messageOf(error) });
+      this.phase(`${title}: ${messageOf(error)}`);
+    }
+  }
+
+  /** Throws if an action failed because the target is wrong: that outranks everything that came of it. */
+  throwRefusal(): void {
+    if (this.#refusal !== undefined) throw this.#refusal;
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * Reads the nodes' logs. A broken node may print anything, in any amount, and its run needs a report all the more. So
+ * binary output is only counted, long lines of output are shortened, and only the beginning of a huge log is read.
+ */
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { LogEntry } from '../history/checker.ts';
+import { isJsonObject } from '../json.ts';
+import { parseLine } from './shapes.ts';
+
+/** For all nodes together. The entries must fit into the heap of the harness, and into that of the checkers. */
+const LOGS_MAX = { bytes: 500 * 2 ** 20, lines: 4_000_000 };
+const OUTPUT_BYTES_MAX = 10_000;
+/** A line is binary if more than this share of it is unprintable. */
+const UNPRINTABLE_SHARE = 0.25;
+const UNPRINTABLE = /[^\P{Cc}\t\r]|\uFFFD/gu;
+const NEWLINE = 0x0a;
+const BRACE = 0x7b;
+/** The event of the entry that stands for the unread rest of a log. */
+const UNREAD = 'rest-of-log-not-read';
+
+/** The log of each node, empty if the node left none. Lines that are not log entries become `output` entries. */
+export function readNodeLogs(
+  directory: string,
+  nodes: readonly string[],
+  max = LOGS_MAX,
+): Record<string, LogEntry[]> {
+  const share = { bytes: Math.floor(max.bytes / nodes.length), lines: max.lines / nodes.length };
+  return Object.fromEntries(
+    nodes.map((node) => [node, readLog(join(directory, 'nodes', node, 'node.log'), share)]),
+  );
+}
+
+/** Whether every log was read to its end. */
+export function areWhole(logs: Readonly<Record<string, readonly LogEntry[]>>): boolean {
+  return Object.values(logs).every((log) => log.at(-1)?.event !== UNREAD);
+}
+
+/** A line of a log: an entry, other text, or a number of binary bytes. */
+type Line = LogEntry | string | number;
+
+function readLog(path: string, max: typeof LOGS_MAX): LogEntry[] {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return [];
+  const { lines, end } = linesOf(beginningOf(path, Math.min(stats.size, max.bytes)), max.lines);
+  // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.
+  let time = lines.find((line) => typeof line === 'object')?.time ?? stats.mtimeMs;
+  const entries = lines.map((line): LogEntry => {
+    if (typeof line === 'number') return { time, level: 'info', event: 'binary-output', bytes: line };
+    if (typeof line === 'string') return { time, level: 'info', event: 'output', text: line };
+    time = line.time;
+    return line;
+  });
+  if (end < stats.size) entries.push({ time, level: 'warn', event: UNREAD, bytes: stats.size - end });
+  return entries;
+}
+
+function beginningOf(path: string, length: number): Buffer {
+  const file = openSync(path, 'r');
+  try {
+    const bytes = Buffer.allocUnsafe(length);
+    return bytes.subarray(0, readSync(file, bytes));
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** The first lines that are not empty, with binary neighbours joined, and the offset after them. */
+function linesOf(bytes: Buffer, linesMax: number): { lines: Line[]; end: number } {
+  const lines: Line[] = [];
+  let start = 0;
+  for (let count = 0; start < bytes.length && count < linesMax; count++) {
+    const newline = bytes.indexOf(NEWLINE, start);
+    const end = newline < 0 ? bytes.length : newline;
+    const line = lineOf(bytes.subarray(start, end));
+    const last = lines.at(-1);
+    if (typeof line === 'number' && typeof last === 'number') lines[lines.length - 1] = last + 1 + line;
+    else if (line !== '') lines.push(line);
+    start = Math.min(end + 1, bytes.length);
+  }
+  return { lines, end: start };
+}
+
+function lineOf(bytes: Buffer): Line {
+  const entry = bytes[0] === BRACE ? parseLine(bytes.toString(), isLogEntry) : undefined;
+  if (entry !== undefined) return entry;
+  const text = bytes.toString('utf8', 0, OUTPUT_BYTES_MAX);
+  const unprintable = text.length - text.replaceAll(UNPRINTABLE, '').length;
+  if (unprintable > text.length * UNPRINTABLE_SHARE) return bytes.length;
+  return bytes.length > OUTPUT_BYTES_MAX
+    ? `${text} … and ${bytes.length - OUTPUT_BYTES_MAX} more bytes`
+    : text;
+}
+
+const LEVELS: ReadonlySet<unknown> = new Set(['debug', 'info', 'warn', 'error']);
+
+function isLogEntry(value: unknown): value is LogEntry {
+  if (!isJsonObject(value)) return false;
+  return (
+    typeof value['time'] === 'number' && typeof value['event'] === 'string' && LEVELS.has(value['level'])
+  );
+}

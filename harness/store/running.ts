@@ -1,0 +1,54 @@
+/**
+ * The two files that a run has only until its results are written. Both make sure that it gets a report.
+ *
+ * `running.jsonl` has the facts that are in no other file until then: the harness that owns the run, the start of its
+ * clock, and its faults with their probes. Each fact is appended when it is known, so it survives SIGKILL.
+ *
+ * `.reserve` occupies room on the disk, and gives it up to the reports.
+ */
+import { randomBytes } from 'node:crypto';
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Failure, FaultRecord } from '../run/results.ts';
+import { RUN_FILES } from './directory.ts';
+
+/** One line of `running.jsonl`, or all of them together. Later lines override earlier ones. */
+export interface RunFacts {
+  /** The mark of the harness (cluster/owner.ts). */
+  readonly owner?: string;
+  readonly startedMs?: number;
+  /** By their place in the order of injection. */
+  readonly faults?: Readonly<Record<number, FaultRecord>>;
+  /** The test came to its end, and the logs were collected. Only the checks remain. */
+  readonly recorded?: true;
+  /** The failure of a simulated node that ended the harness's process. */
+  readonly fatal?: Failure;
+}
+
+/** Tried in this order. The largest holds the reports of a usual run, the smallest a page without a history. */
+const RESERVES_KIB = [1024, 512, 256];
+
+export function noteFacts(directory: string, facts: RunFacts): void {
+  try {
+    // The line begins with its line break, so that a torn line before it does not spoil it.
+    appendFileSync(join(directory, RUN_FILES.running), `\n${JSON.stringify(facts)}`);
+  } catch {
+    // A full disk must not keep a fault from being healed; the recorder of the history reports it.
+  }
+}
+
+export function reserveRoom(directory: string): void {
+  for (const kib of RESERVES_KIB) {
+    try {
+      // Zeros would take no room on a file system that compresses.
+      writeFileSync(join(directory, RUN_FILES.reserve), randomBytes(kib * 1024));
+      return;
+    } catch {
+      releaseRoom(directory);
+    }
+  }
+}
+
+export function releaseRoom(directory: string): void {
+  rmSync(join(directory, RUN_FILES.reserve), { force: true });
+}

@@ -1,0 +1,118 @@
+/**
+ * Writes the reports and the results of a run, for every command that does so. A report that cannot be made or does not
+ * fit on the disk is tried again with less content, and then says what it leaves out.
+ */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../errors.ts';
+import type { Problem } from '../history/checker.ts';
+import type { Reporter, RunRecord } from '../run/reporter.ts';
+import { RUN_FILES, writeRunFile, writeRunJson } from './directory.ts';
+import { releaseRoom } from './running.ts';
+
+export interface WrittenReports {
+  readonly paths: readonly string[];
+  /** One sentence for each report that leaves something out. */
+  readonly notes: readonly string[];
+  /** One for each file that could not be written. */
+  readonly problems: readonly Problem[];
+}
+
+/** Ever smaller parts of a record, and what each lacks. */
+const PARTS: readonly (readonly [lacks: string, of: (record: RunRecord) => RunRecord])[] = [
+  ["the nodes' logs and messages", ({ trace: _, ...record }) => ({ ...record, logs: {} })],
+  ["the history, the figures, the repro and the nodes' logs", wordsOnly],
+];
+
+/** Writes these reports into the run's directory. Never rejects: one report that fails must not cost the others. */
+export async function writeReports(
+  directory: string,
+  record: RunRecord,
+  reporters: readonly Reporter[],
+): Promise<WrittenReports> {
+  const written = { paths: [] as string[], notes: [] as string[], problems: [] as Problem[] };
+  for (const reporter of reporters) {
+    try {
+      written.notes.push(...(await writeReport(directory, record, reporter)));
+      written.paths.push(join(directory, reporter.file));
+    } catch (error) {
+      written.problems.push({
+        title: `The report ${reporter.name} could not be written`,
+        explanation: messageOf(error),
+      });
+    }
+  }
+  return written;
+}
+
+/** Returns a note if the report leaves something out. */
+async function writeReport(directory: string, record: RunRecord, reporter: Reporter): Promise<string[]> {
+  const write = async (part: RunRecord): Promise<void> =>
+    writeRunFile(directory, reporter.file, await reporter.render(part));
+  try {
+    await write(record);
+    return [];
+  } catch (error) {
+    // A part must not replace a whole report.
+    if (existsSync(join(directory, reporter.file))) throw error;
+    for (const [lacks, partOf] of PARTS) {
+      const note = `${reporter.file} leaves out ${lacks}, because the whole report failed: ${messageOf(error)}.`;
+      const isWritten = await write(withNotes(partOf(record), [note])).then(
+        () => true,
+        () => false,
+      );
+      if (isWritten) return [note];
+    }
+    throw error;
+  }
+}
+
+function wordsOnly({ plan, results }: RunRecord): RunRecord {
+  const inWords = ({
+    operations: _o,
+    culprit: _c,
+    figures: _f,
+    linearization: _l,
+    ...words
+  }: Problem): Problem => words;
+  const checks = results.checks.map(({ details: _, ...check }) => ({
+    ...check,
+    problems: check.problems.map(inWords),
+  }));
+  const harnessProblems = results.harnessProblems.map(inWords);
+  return { plan, results: { ...results, checks, harnessProblems }, history: [], logs: {} };
+}
+
+function withNotes(record: RunRecord, notes: readonly string[]): RunRecord {
+  if (notes.length === 0) return record;
+  return { ...record, results: { ...record.results, notes: [...notes, ...(record.results.notes ?? [])] } };
+}
+
+/**
+ * Writes the results and the reports that this run wants. The verdict stands even if nothing can be written.
+ *
+ * @param reporters the first one is written before the results: it gets the room on a disk that is almost full
+ */
+export async function saveRun(
+  directory: string,
+  record: RunRecord,
+  reporters: readonly Reporter[],
+): Promise<Omit<WrittenReports, 'paths'>> {
+  const wanted = reporters.filter((reporter) => reporter.wanted?.(record) ?? true);
+  releaseRoom(directory);
+  const first = await writeReports(directory, record, wanted.slice(0, 1));
+  const problems = [...first.problems];
+  try {
+    writeRunJson(directory, RUN_FILES.results, record.results);
+    rmSync(join(directory, RUN_FILES.running), { force: true });
+  } catch (error) {
+    problems.push({ title: 'The results could not be written', explanation: messageOf(error) });
+  }
+  const others = await writeReports(directory, record, wanted.slice(1));
+  return { notes: [...first.notes, ...others.notes], problems: [...problems, ...others.problems] };
+}
+
+/** What went wrong while files were written, one sentence each. */
+export function troubleWords({ notes, problems }: Omit<WrittenReports, 'paths'>): string[] {
+  return [...notes, ...problems.map(({ title, explanation }) => `${title}: ${explanation}`)];
+}

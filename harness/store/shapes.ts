@@ -1,0 +1,155 @@
+/**
+ * Reads the JSON files of a run and checks their shapes. They may come from another version or another machine, and
+ * reports rely on their types.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { UsageError, messageOf } from '../errors.ts';
+import type { Json } from '../json.ts';
+import { validityShape as validity, wellFormed } from '../run/problem-shape.ts';
+import type { RunResults, TestPlan } from '../run/results.ts';
+import { RUN_FILES } from './directory.ts';
+import type { RunFacts } from './running.ts';
+
+/** Throws a UsageError that names the file and the field. */
+export function readPlan(directory: string): TestPlan {
+  return readJson(join(directory, RUN_FILES.plan), planShape) as TestPlan;
+}
+
+/** Throws like `readPlan`, but never because of a malformed problem. */
+export function readResults(directory: string): RunResults {
+  const results = readJson(join(directory, RUN_FILES.results), resultsShape) as RunResults;
+  const checks = results.checks.map((check) => ({ ...check, problems: check.problems.map(wellFormed) }));
+  return { ...results, checks, harnessProblems: results.harnessProblems.map(wellFormed) };
+}
+
+/** All lines of `running.jsonl` together, except torn ones. */
+export function readFacts(directory: string): RunFacts {
+  let text: string;
+  try {
+    text = readFileSync(join(directory, RUN_FILES.running), 'utf8');
+  } catch {
+    // A run removes the file when it ends, which may be at any moment.
+    return {};
+  }
+  const isFacts = (value: unknown): value is RunFacts => factsShape.safeParse(value).success;
+  const lines = text.split('\n').flatMap((line) => parseLine(line, isFacts) ?? []);
+  const faults = Object.fromEntries(lines.flatMap((line) => Object.entries(line.faults ?? {})));
+  return { ...lines.reduce((all, line) => ({ ...all, ...line }), {}), faults };
+}
+
+/** The entry on this line. Undefined for other output, and for a line that was torn when its writer died. */
+export function parseLine<T>(line: string, isEntry: (value: unknown) => value is T): T | undefined {
+  try {
+    const value: unknown = JSON.parse(line);
+    return isEntry(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reads a JSON file and checks its shape. Keeps fields that the shape does not mention. */
+function readJson(path: string, shape: z.ZodType): unknown {
+  let value: Json;
+  try {
+    value = JSON.parse(readFileSync(path, 'utf8')) as Json;
+  } catch (error) {
+    throw new UsageError(`${path}: not readable as JSON: ${messageOf(error)}`, { cause: error });
+  }
+  const issue = shape.safeParse(value).error?.issues[0];
+  if (issue === undefined) return value;
+  const field = issue.path.length === 0 ? 'the whole' : issue.path.join('.');
+  throw new UsageError(
+    `${path}: ${field}: ${issue.message}; the file was not written by this version of splitbrain`,
+  );
+}
+
+/** The shape of TestPlan, without the fields that reports do not read. */
+const planShape = z.object({
+  runId: z.string(),
+  target: z.string(),
+  targetName: z.string(),
+  variant: z.string().optional(),
+  mistake: z.string().optional(),
+  runtime: z.string(),
+  workload: z.string(),
+  nemesis: z.string(),
+  intervalMs: z.number(),
+  nodes: z.array(z.string()),
+  spares: z.array(z.string()).optional(),
+  scheduleFile: z.string().optional(),
+  concurrency: z.number().int().positive(),
+  rate: z.number().optional(),
+  timeLimitMs: z.number(),
+  checkLimitMs: z.number().positive().optional(),
+  seed: z.string(),
+  failFast: z.boolean().optional(),
+  claims: z.literal('all').optional(),
+  localClients: z.boolean().optional(),
+  started: z.iso.datetime(),
+  command: z.string(),
+  cwd: z.string().optional(),
+  checkout: z.object({ commit: z.string(), dirty: z.boolean() }).optional(),
+  versions: z.object({ splitbrain: z.string(), node: z.string() }),
+});
+
+const faultShape = z.object({
+  family: z.string(),
+  kind: z.string(),
+  description: z.string(),
+  nodes: z.array(z.string()),
+  way: z.object({ means: z.enum(['native', 'emulated']), how: z.string() }).optional(),
+  trigger: z.string().optional(),
+  errors: z.array(z.string()).optional(),
+  sides: z.array(z.array(z.string())).optional(),
+  masked: z.literal(true).optional(),
+  start: z.number(),
+  end: z.number().optional(),
+  confirmed: z.boolean(),
+  evidence: z.string(),
+  healed: z.boolean(),
+  healEvidence: z.string(),
+});
+
+/** The shape of RunResults. */
+const resultsShape = z.object({
+  valid: validity,
+  summary: z.string(),
+  claims: z.array(
+    z.object({
+      property: z.string(),
+      checker: z.string(),
+      valid: validity,
+      claimed: z.enum(['yes', 'no']),
+      untested: z.literal(true).optional(),
+    }),
+  ),
+  checks: z.array(
+    z.object({
+      checker: z.string(),
+      valid: validity,
+      summary: z.string(),
+      problems: z.array(z.unknown()),
+      tookMs: z.number(),
+    }),
+  ),
+  faults: z.array(faultShape),
+  counts: z.record(z.string(), z.object({ ok: z.number(), fail: z.number(), info: z.number() })),
+  startedMs: z.number().optional(),
+  durationNs: z.number(),
+  stopped: z.object({ operation: z.number(), time: z.number(), why: z.string() }).optional(),
+  notes: z.array(z.string()).optional(),
+  gaps: z.array(z.enum(['history', 'logs'])).optional(),
+  replays: z.object({ runs: z.int().min(0), same: z.int().min(0) }).optional(),
+  harnessProblems: z.array(z.unknown()),
+});
+
+/** The shape of RunFacts. */
+const factsShape = z.object({
+  owner: z.string().optional(),
+  startedMs: z.number().optional(),
+  faults: z.record(z.string(), faultShape).optional(),
+  recorded: z.literal(true).optional(),
+  fatal: z.object({ kind: z.string(), summary: z.string() }).optional(),
+});

@@ -1,0 +1,173 @@
+/**
+ * chrome-trace.json: a run in Chrome's Trace Event Format, for Perfetto (ui.perfetto.dev) and its SQL. Each client and
+ * each node has a track. Faults and problems may overlap, so they are async events. Messages are flows between nodes.
+ *
+ * An operation takes about ten times the room that it takes in the page. So only a short run that failed or was traced
+ * writes this file by itself.
+ */
+import { pairCalls } from '../harness/history/operation.ts';
+import { callWords, nodeOf } from '../harness/history/words.ts';
+import type { Reporter, RunRecord } from '../harness/run/reporter.ts';
+import { NANOS_PER_MS } from '../harness/time.ts';
+import { DELIVERED } from './html/page/trace-items.ts';
+import { logLines } from './html/payload.ts';
+import { windowOf } from './html/places.ts';
+import { tracePart, type TracePart } from './html/trace-part.ts';
+import { sentenceOf } from './story.ts';
+import { problemsOf } from './words.ts';
+
+/** Most entries of history and logs in a run that counts as short. */
+const SHORT_ENTRIES = 20_000;
+const NANOS_PER_MICRO = 1000;
+/** The groups of tracks, which the format calls processes. */
+const GROUPS = { Problems: 1, Faults: 2, Clients: 3, Nodes: 4 } as const;
+
+export const chromeTrace: Reporter = {
+  name: 'chrome-trace',
+  file: 'chrome-trace.json',
+  wanted: ({ results, history, logs, trace }) =>
+    (results.valid === false || trace !== undefined) &&
+    Object.values(logs).reduce((entries, log) => entries + log.length, history.length) <= SHORT_ENTRIES,
+  render,
+};
+
+interface Track {
+  readonly pid: number;
+  readonly tid: number;
+}
+
+/** An event of the format, except that its times are in nanoseconds since the start of the test. */
+interface TraceEvent extends Track {
+  /** `X`: a slice. `i`: an instant. `b`, `e`: the ends of an async event. `s`, `f`: the ends of a flow. */
+  readonly ph: 'X' | 'i' | 'b' | 'e' | 's' | 'f';
+  readonly cat: string;
+  readonly name: string;
+  readonly ts: number;
+  readonly dur?: number;
+  readonly id?: number;
+  /** `e`: the flow ends in the slice around this time, and not in the next one. */
+  readonly bp?: 'e';
+  readonly args?: object;
+}
+
+/** Gives tracks their numbers, and collects the events that name them. */
+class Tracks {
+  readonly names: object[] = Object.entries(GROUPS).map(([name, pid]) => ({
+    ph: 'M',
+    name: 'process_name',
+    pid,
+    args: { name },
+  }));
+  readonly #known = new Map<string, Track>();
+
+  of(pid: number, name: string): Track {
+    const known = this.#known.get(name);
+    if (known !== undefined) return known;
+    // Perfetto takes a thread with the number of a process for its main thread.
+    const track = { pid, tid: this.names.length + 1 };
+    this.#known.set(name, track);
+    this.names.push({ ph: 'M', name: 'thread_name', ...track, args: { name } });
+    return track;
+  }
+}
+
+function render(record: RunRecord): string {
+  const { plan, results } = record;
+  const tracks = new Tracks();
+  const { lines, omitted } = logLines(record);
+  const trace = tracePart(record);
+  const logged = lines.map(({ node, ms, level, event, fields }): TraceEvent => {
+    const track = tracks.of(GROUPS.Nodes, `${node} log`);
+    return {
+      ph: 'i',
+      cat: 'log',
+      name: event,
+      ...track,
+      ts: Math.round(ms * NANOS_PER_MS),
+      args: { level, fields },
+    };
+  });
+  const events = [...periods(record), ...operations(record, tracks), ...logged, ...messages(trace, tracks)];
+  // Perfetto drops events before time 0, and nodes boot before the test begins. Whole seconds keep times comparable.
+  const earliest = events.reduce((least, { ts }) => Math.min(least, ts), 0);
+  const shift = Math.ceil(-earliest / 1e9) * 1e9;
+  const timed = events.map(({ ts, dur, ...event }) => ({
+    ...event,
+    ts: (ts + shift) / NANOS_PER_MICRO,
+    ...(dur === undefined ? {} : { dur: dur / NANOS_PER_MICRO }),
+  }));
+  const metadata = {
+    summary: results.summary,
+    notes: results.notes,
+    command: plan.command,
+    testBeginsAtMs: shift / NANOS_PER_MS,
+    omitted: { logLines: omitted, traceEvents: trace?.omitted ?? 0 },
+  };
+  return `${JSON.stringify({ traceEvents: [...tracks.names, ...timed], metadata })}\n`;
+}
+
+/** The test itself, its faults, and the problems that have a place in time. */
+function periods({ results, history }: RunRecord): TraceEvent[] {
+  const { durationNs, summary } = results;
+  const test = {
+    pid: GROUPS.Clients,
+    cat: 'test',
+    name: 'the test',
+    window: [0, durationNs],
+    args: { summary },
+  };
+  const faults = results.faults.map(({ start, end = Math.max(start, durationNs), description, ...args }) => ({
+    pid: GROUPS.Faults,
+    cat: 'fault',
+    name: description,
+    window: [start, end],
+    args,
+  }));
+  const problems = problemsOf(results).flatMap(({ problem }) => {
+    const window = windowOf(problem, history);
+    const args = { title: problem.title, explanation: problem.explanation };
+    return window === undefined
+      ? []
+      : { pid: GROUPS.Problems, cat: 'problem', name: sentenceOf(problem), window, args };
+  });
+  return [test, ...faults, ...problems].flatMap(
+    ({ window: [from, to], args, ...event }, place): TraceEvent[] => [
+      { ph: 'b', ...event, tid: event.pid, id: place + 1, ts: from, args },
+      { ph: 'e', ...event, tid: event.pid, id: place + 1, ts: to },
+    ],
+  );
+}
+
+/** A slice for each call. A client goes on under a new process number after an unknown outcome, on the same track. */
+function operations({ plan, results, history }: RunRecord, tracks: Tracks): TraceEvent[] {
+  return pairCalls(history).map((call) => {
+    const { index, process, time, f, key } = call.invoke;
+    const { type: outcome = 'info', time: end = results.durationNs, error } = call.completion ?? {};
+    const track = tracks.of(GROUPS.Clients, `client ${Number(process) % plan.concurrency}`);
+    const args = { index, process, f, key, outcome, error, node: nodeOf(call) };
+    return { ph: 'X', cat: 'operation', name: callWords(call), ...track, ts: time, dur: end - time, args };
+  });
+}
+
+/** A flow needs a slice at each end, so sending and arrival take one nanosecond. A lost message has no flow. */
+function messages(trace: TracePart | undefined, tracks: Tracks): TraceEvent[] {
+  return (trace?.items ?? []).flatMap(
+    ({ kind, node, to, type, time, end, fate, content }, place): TraceEvent[] => {
+      if (kind !== 'message') return [];
+      const at = (where: string, ts: number): Omit<TraceEvent, 'ph'> => ({
+        cat: 'message',
+        name: type,
+        ...tracks.of(GROUPS.Nodes, `${where} messages`),
+        ts,
+      });
+      const sent: TraceEvent = { ph: 'X', ...at(node, time), dur: 1, args: { to, fate, content } };
+      if (fate !== DELIVERED || to === undefined || end === undefined) return [sent];
+      return [
+        sent,
+        { ph: 's', ...at(node, time), id: place + 1 },
+        { ph: 'X', ...at(to, end), dur: 1, args: { from: node } },
+        { ph: 'f', ...at(to, end), id: place + 1, bp: 'e' },
+      ];
+    },
+  );
+}
