@@ -16,6 +16,8 @@
 import { canonical, type Json } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
 import { isClient, type History, type Operation } from '../harness/history/operation.ts';
+import { show } from '../harness/history/words.ts';
+import { explainDigests, firstDifference, ofService, type Note } from './differing-slot.ts';
 
 const APPLIED = 'applied';
 const OUT_OF_ORDER = 'applied-out-of-order';
@@ -24,41 +26,14 @@ const PROBLEMS_MAX = 10;
 
 type Logs = Readonly<Record<string, readonly LogEntry[]>>;
 
-/** An `applied` entry in a node's log. */
-interface Note {
-  readonly node: string;
-  /** The group whose log it is. Undefined if the nodes form only one. */
-  readonly service: Json | undefined;
-  readonly index: number;
-  readonly digest: string;
-  /** Milliseconds since the epoch, by the node's own clock. */
-  readonly time: number;
-}
-
-/** For example ` of group-2`. */
-function ofService(service: Json | undefined): string {
-  return typeof service === 'string' ? ` of ${service}` : '';
-}
-
 function notesIn(logs: Logs): Note[] {
   return Object.entries(logs).flatMap(([node, log]) =>
     log.flatMap((entry): Note[] => {
-      const { event, time, index, digest, service } = entry;
+      const { event, time, index, digest, service, commands } = entry;
       if (event !== APPLIED || typeof index !== 'number' || typeof digest !== 'string') return [];
-      return [{ node, service, index, digest, time }];
+      return [{ node, service, index, digest, time, commands }];
     }),
   );
-}
-
-/**
- * The first index at which the digests of a group differ, with all notes for it. Later differences follow from the
- * first one.
- */
-function disagreement(notes: readonly Note[]): readonly Note[] | undefined {
-  const differing = [...Map.groupBy(notes, ({ index }) => index).values()].filter(
-    (own) => new Set(own.map(({ digest }) => digest)).size > 1,
-  );
-  return differing.sort(([a], [b]) => a.index - b.index).at(0);
 }
 
 /** `all`: the notes of the same group. */
@@ -73,18 +48,31 @@ function disagreementProblem(notes: readonly Note[], all: readonly Note[]): Prob
     explanation:
       `One digest of the entries up to ${index} was logged by ${sides} (times are by the node's own clock). ` +
       `So two different commands were chosen in some slot, after slot ${before} if earlier digests agree.`,
+    kind: 'replicas disagree',
+    ...explainDigests(notes, all),
+  };
+}
+
+function orderProblem(node: string, entry: LogEntry): Problem {
+  const { index = null, before = null, service }: Partial<LogEntry> = entry;
+  const label = `slot ${canonical(index)}${ofService(service)} after slot ${canonical(before)}`;
+  const marks = [{ from: { logged: entry.time }, label, look: 'wrong' } as const];
+  return {
+    title: `${node} applied ${label}`,
+    explanation: `A node must apply each slot once and in order. ${node} itself logged that it did not.`,
+    kind: 'slot applied out of order',
+    nodes: [node],
+    figures: [{ shape: 'lanes', title: `What ${node} applied`, lanes: [{ name: node, node, marks }] }],
   };
 }
 
 function orderProblems(logs: Logs): Problem[] {
-  return Object.entries(logs).flatMap(([node, log]) =>
-    log
-      .filter(({ event }) => event === OUT_OF_ORDER)
-      .map(({ index = null, before = null, service }: Partial<LogEntry>) => ({
-        title: `${node} applied slot ${canonical(index)}${ofService(service)} after slot ${canonical(before)}`,
-        explanation: `A node must apply each slot once and in order. ${node} itself logged that it did not.`,
-      })),
-  );
+  return Object.entries(logs)
+    .flatMap(([node, log]) =>
+      log.filter(({ event }) => event === OUT_OF_ORDER).map((entry) => ({ node, entry })),
+    )
+    .slice(0, PROBLEMS_MAX)
+    .map(({ node, entry }) => orderProblem(node, entry));
 }
 
 /** An operation consists of one step. A transaction has several. */
@@ -145,6 +133,12 @@ function inventionProblem({ operation, key, value }: Invention): Problem {
       `Process ${operation.process} read ${canonical(value)} under ${canonical(key)}, but no earlier operation ` +
       'tried to put it there. Only a proposed value may be chosen.',
     operations: [operation.index],
+    kind: 'read of a value never written',
+    sentence:
+      `Process ${operation.process} read ${show(value)} under key ${show(key)}, ` +
+      `which no client had tried to write.`,
+    key,
+    culprit: operation.index,
   };
 }
 
@@ -159,10 +153,11 @@ export const agreement: Checker = {
     const groups = [...Map.groupBy(notes, ({ service }) => service).values()];
     const problems = [
       ...groups.flatMap((own) => {
-        const differing = disagreement(own);
+        // Later differences follow from the first one.
+        const differing = firstDifference(own, ({ digest }) => digest);
         return differing === undefined ? [] : [disagreementProblem(differing, own)];
       }),
-      ...orderProblems(logs).slice(0, PROBLEMS_MAX),
+      ...orderProblems(logs),
       ...inventionsIn(history).slice(0, PROBLEMS_MAX).map(inventionProblem),
     ];
     if (notes.length === 0 && problems.length === 0) {

@@ -15,13 +15,17 @@
  */
 import type { Checker, LogEntry, Problem, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type History } from '../harness/history/operation.ts';
-import { isJsonObject, type Json } from '../harness/json.ts';
+import { isJsonObject, type Json, type JsonObject } from '../harness/json.ts';
+import { listWords } from '../harness/history/words.ts';
+import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
 import { count } from './weaker/client-calls.ts';
 
 /** Number of problems in the report. All are counted. */
 const PROBLEMS_MAX = 20;
 
 type Decision = 'commit' | 'abort';
+
+const DECIDED = { commit: 'committed', abort: 'aborted' } as const;
 
 /** A line in a node's log, in words. */
 interface Event {
@@ -37,16 +41,18 @@ class Transaction {
   readonly votes = new Map<string, string>();
   readonly decisions = new Map<string, Set<Decision>>();
   /** The votes that the coordinator had when it decided. */
-  counted: { readonly decision: Decision; readonly votes: Readonly<Record<string, Json>> } | undefined;
+  counted: { readonly node: string; readonly decision: Decision; readonly votes: JsonObject } | undefined;
   /** Participants that voted yes, restarted, and then did not know the transaction. */
   readonly forgotten = new Set<string>();
   readonly events: Event[] = [];
+  readonly transitions: Transition[] = [];
 
   constructor(id: number) {
     this.id = id;
   }
 
-  decide(node: string, decision: Decision): void {
+  decide(node: string, decision: Decision, when: Pick<Transition, 'time' | 'isRecovered'>): void {
+    this.transitions.push({ node, state: DECIDED[decision], ...when });
     const own = this.decisions.get(node);
     if (own === undefined) this.decisions.set(node, new Set([decision]));
     else own.add(decision);
@@ -84,37 +90,43 @@ class Transactions {
     for (const entry of log) {
       const { event, time, ['transaction']: id } = entry;
       if (event === 'recovered') this.#recovered(node, entry, open);
-      if (typeof id !== 'number') continue;
+      if (typeof id !== 'number' || event === 'began') continue;
       const transaction = this.#at(id);
       if (event === 'voted') {
         const vote = entry['vote'] === 'yes' ? 'yes' : 'no';
         transaction.votes.set(node, vote);
         transaction.events.push({ node, time, what: `voted ${vote}` });
+        transaction.transitions.push({ node, time, state: vote === 'yes' ? 'prepared' : 'voted no' });
         if (vote === 'yes') open.add(id);
       }
       const decision = decisionIn(entry);
       if (decision === undefined) continue;
-      transaction.decide(node, decision);
+      transaction.decide(node, decision, { time });
       const why = typeof entry['why'] === 'string' ? ` (${entry['why']})` : '';
       transaction.events.push({ node, time, what: `decided to ${decision}${why}` });
-      if (isJsonObject(entry['votes'])) transaction.counted = { decision, votes: entry['votes'] };
+      if (isJsonObject(entry['votes'])) transaction.counted = { node, decision, votes: entry['votes'] };
       open.delete(id);
     }
   }
 
   #recovered(node: string, entry: LogEntry, open: Set<number>): void {
     const { time } = entry;
+    const when = { time, isRecovered: true };
     const inDoubt = new Set(numbersIn(entry['inDoubt']));
     // The node can have crashed between writing its vote and logging it.
-    for (const id of inDoubt) this.#at(id).votes.set(node, 'yes');
-    for (const id of numbersIn(entry['committed'])) this.#at(id).decide(node, 'commit');
-    for (const id of numbersIn(entry['aborted'])) this.#at(id).decide(node, 'abort');
+    for (const id of inDoubt) {
+      this.#at(id).votes.set(node, 'yes');
+      this.#at(id).transitions.push({ node, state: 'prepared', ...when });
+    }
+    for (const id of numbersIn(entry['committed'])) this.#at(id).decide(node, 'commit', when);
+    for (const id of numbersIn(entry['aborted'])) this.#at(id).decide(node, 'abort', when);
     for (const id of open) {
       const transaction = this.#at(id);
       transaction.events.push({ node, time, what: 'restarted' });
       if (inDoubt.has(id)) continue;
       if (!transaction.decisions.has(node)) {
         transaction.forgotten.add(node);
+        transaction.transitions.push({ node, time, state: 'forgot its vote' });
         transaction.events.push({ node, time, what: 'did not know of its vote' });
       }
       open.delete(id);
@@ -130,11 +142,23 @@ function decisionIn({ event, ['decision']: decision }: LogEntry): Decision | und
   return event === 'decided' && (decision === 'commit' || decision === 'abort') ? decision : undefined;
 }
 
-function problem(title: string, rule: string, { events }: Transaction): Problem {
-  const story = events
+/** A condition that a transaction violates. */
+interface Breach extends Pick<Problem, 'title' | 'kind' | 'sentence' | 'operations'> {
+  readonly rule: string;
+  readonly blamed: readonly Blamed[];
+}
+
+type Found = Breach & { readonly transaction: Transaction };
+
+function problemOf({ rule, blamed, transaction, ...words }: Found, grids: CommitmentGrids): Problem {
+  const story = transaction.events
     .toSorted((a, b) => a.time - b.time)
     .map(({ node, time, what }) => `${timeOfDay(time)} ${node} ${what}`);
-  return { title, explanation: `${rule} In the nodes' logs, by their own clocks: ${story.join('; ')}.` };
+  return {
+    ...grids.draw(transaction.id, transaction.transitions, blamed),
+    ...words,
+    explanation: `${rule} In the nodes' logs, by their own clocks: ${story.join('; ')}.`,
+  };
 }
 
 /** For example `04:51:07.123`, in UTC. */
@@ -142,42 +166,95 @@ const timeOfDay = (time: number): string => new Date(time).toISOString().slice(1
 
 const and = (names: readonly string[]): string => names.join(' and ');
 
-/** The first condition that the transaction violates. Further violations usually follow from it. */
-function violationOf(transaction: Transaction): Problem | undefined {
-  const { id, decisions, votes, counted, forgotten, isCommitted } = transaction;
+function reversal({ id, decisions }: Transaction): Breach | undefined {
+  const turned = [...decisions].find(([, own]) => own.size > 1);
+  if (turned === undefined) return undefined;
+  const [node, [first, second]] = turned;
+  return {
+    title: `AC2: ${node} reversed its decision on transaction ${id}`,
+    rule: 'A decision is final.',
+    kind: 'decision reversed',
+    sentence: `${node} ${DECIDED[first]} transaction ${id}, and later ${DECIDED[second]} it.`,
+    blamed: [
+      [node, 'committed'],
+      [node, 'aborted'],
+    ],
+  };
+}
+
+function disagreement(transaction: Transaction): Breach | undefined {
+  const { id } = transaction;
   const [committed, aborted] = [transaction.nodesWith('commit'), transaction.nodesWith('abort')];
-  const turned = [...decisions].find(([, own]) => own.size > 1)?.[0];
-  if (turned !== undefined) {
-    const title = `AC2: ${turned} reversed its decision on transaction ${id}`;
-    return problem(title, 'A decision is final.', transaction);
-  }
-  if (committed.length > 0 && aborted.length > 0) {
-    const title = `AC1: ${and(committed)} committed transaction ${id}, and ${and(aborted)} aborted it`;
-    return problem(title, 'All processes must reach the same decision.', transaction);
-  }
+  if (committed.length === 0 || aborted.length === 0) return undefined;
+  return {
+    title: `AC1: ${and(committed)} committed transaction ${id}, and ${and(aborted)} aborted it`,
+    rule: 'All processes must reach the same decision.',
+    kind: 'committed and aborted',
+    sentence: `${listWords(committed)} committed transaction ${id}, but ${listWords(aborted)} aborted it.`,
+    blamed: [
+      [aborted[0], 'aborted'],
+      [committed[0], 'committed'],
+    ],
+  };
+}
+
+function forcedCommit(transaction: Transaction): Breach | undefined {
+  const { id, votes, counted, isCommitted } = transaction;
   const participants = new Set([...Object.keys(counted?.votes ?? {}), ...votes.keys()]);
   const unwilling = [...participants].filter((node) => votes.get(node) !== 'yes');
-  if (isCommitted && unwilling.length > 0) {
-    const title = `AC3: transaction ${id} was committed, but ${and(unwilling)} had not voted yes`;
-    return problem(title, 'A transaction can only be committed if all participants voted yes.', transaction);
-  }
-  if (counted?.decision === 'abort' && Object.values(counted.votes).every((vote) => vote === 'yes')) {
-    const title = `AC4: transaction ${id} was aborted, though all participants had voted yes`;
-    return problem(title, 'The coordinator had all the votes in time, and all were yes.', transaction);
-  }
-  if (isCommitted && forgotten.size > 0) {
-    const title = `AC5: ${and([...forgotten])} forgot its vote on transaction ${id}, which was committed`;
-    return problem(
-      title,
-      'A participant that voted yes must be able to commit, even after a crash.',
-      transaction,
-    );
+  if (!isCommitted || unwilling.length === 0) return undefined;
+  const [committer] = transaction.nodesWith('commit');
+  return {
+    title: `AC3: transaction ${id} was committed, but ${and(unwilling)} had not voted yes`,
+    rule: 'A transaction can only be committed if all participants voted yes.',
+    kind: 'committed without all votes',
+    sentence: `${committer} committed transaction ${id}, though ${listWords(unwilling)} had not voted yes.`,
+    blamed: [
+      ...unwilling.map((node): Blamed => [node, votes.has(node) ? 'voted no' : 'no vote']),
+      [committer, 'committed'],
+    ],
+  };
+}
+
+function needlessAbort({ id, counted }: Transaction): Breach | undefined {
+  if (counted?.decision !== 'abort' || Object.values(counted.votes).some((vote) => vote !== 'yes'))
+    return undefined;
+  return {
+    title: `AC4: transaction ${id} was aborted, though all participants had voted yes`,
+    rule: 'The coordinator had all the votes in time, and all were yes.',
+    kind: 'aborted without a reason',
+    sentence: `${counted.node} aborted transaction ${id}, though all participants had voted yes in time.`,
+    blamed: [[counted.node, 'aborted']],
+  };
+}
+
+function forgottenVote(transaction: Transaction): Breach | undefined {
+  const { id, forgotten, isCommitted } = transaction;
+  if (!isCommitted || forgotten.size === 0) return undefined;
+  const [[node], [committer]] = [forgotten, transaction.nodesWith('commit')];
+  return {
+    title: `AC5: ${and([...forgotten])} forgot its vote on transaction ${id}, which was committed`,
+    rule: 'A participant that voted yes must be able to commit, even after a crash.',
+    kind: 'vote forgotten',
+    sentence: `${node} voted yes on transaction ${id} and forgot that in a restart, but ${committer} committed it.`,
+    blamed: [
+      [node, 'forgot its vote'],
+      [committer, 'committed'],
+    ],
+  };
+}
+
+/** The first condition that the transaction violates. Further violations usually follow from it. */
+function violationOf(transaction: Transaction): Found | undefined {
+  for (const find of [reversal, disagreement, forcedCommit, needlessAbort, forgottenVote]) {
+    const breach = find(transaction);
+    if (breach !== undefined) return { ...breach, transaction };
   }
   return undefined;
 }
 
 /** Participants that still had no decision when clients last asked, long after all faults were healed. */
-function undecided(history: History, transactions: readonly Transaction[]): Problem[] {
+function undecided(history: History, transactions: readonly Transaction[]): Found[] {
   const answers = pairCalls(history).filter(({ invoke }) => invoke.f === 'in-doubt');
   // Once there was no transaction in doubt, clients went on, and began new ones.
   if (answers.some(({ completion }) => completion?.type === 'ok')) return [];
@@ -186,19 +263,21 @@ function undecided(history: History, transactions: readonly Transaction[]): Prob
   // A node that is down may be the only one that knows the decision.
   if (last === undefined || !isJsonObject(found) || Object.values(found).includes(null)) return [];
   return Object.entries(found).flatMap(([node, ids]) =>
-    numbersIn(ids).map((id) => ({
-      ...problem(
-        `AC5: ${node} does not know the outcome of transaction ${id}`,
-        'All faults were healed, and all nodes were running.',
-        transactions.find((one) => one.id === id) ?? new Transaction(id),
-      ),
+    numbersIn(ids).map((id): Found => ({
+      title: `AC5: ${node} does not know the outcome of transaction ${id}`,
+      rule: 'All faults were healed, and all nodes were running.',
+      kind: 'transaction stays in doubt',
+      sentence: `${node} still did not know the outcome of transaction ${id} when all faults were healed.`,
+      blamed: [[node, 'prepared']],
+      transaction: transactions.find((one) => one.id === id) ?? new Transaction(id),
       operations: [last.invoke.index],
     })),
   );
 }
 
 function judge(history: History, logs: Readonly<Record<string, readonly LogEntry[]>>): Verdict {
-  const transactions = new Transactions(logs).all.filter(({ decisions }) => decisions.size > 0);
+  const { all } = new Transactions(logs);
+  const transactions = all.filter(({ decisions }) => decisions.size > 0);
   if (transactions.length === 0) {
     const explanation =
       'No node logged "decided" with a transaction and a decision, so there is nothing to compare.';
@@ -210,10 +289,11 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   }
   const problems = [
     ...transactions.map(violationOf).filter((found) => found !== undefined),
-    ...undecided(history, transactions),
+    ...undecided(history, all),
   ];
   const committed = transactions.filter(({ isCommitted }) => isCommitted).length;
   const counts = `${count(committed, 'transaction')} committed, ${transactions.length - committed} aborted`;
+  let grids: CommitmentGrids | undefined;
   const others = problems.length > 1 ? `, and ${problems.length - 1} more` : '';
   return {
     valid: problems.length === 0,
@@ -221,7 +301,9 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
       problems.length === 0
         ? `${counts}: all processes agree.`
         : `${problems[0].title}${others} (${counts}).`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: problems
+      .slice(0, PROBLEMS_MAX)
+      .map((found) => problemOf(found, (grids ??= new CommitmentGrids(history, logs)))),
     details: { committed, aborted: transactions.length - committed, violations: problems.length },
   };
 }

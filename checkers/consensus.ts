@@ -15,16 +15,23 @@
  * and must be the one that clients saw.
  */
 import { canonical, type Json } from '../harness/json.ts';
-import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import type { Checker, LogEntry } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../harness/history/operation.ts';
+import { callMark, type Figure, type Lane, type Mark } from '../harness/history/figure.ts';
+import { callWords, show, subjectOf } from '../harness/history/words.ts';
+import { firstAndLast, reported, sketchCalls, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
 const EVENT = 'chosen';
-/** Number of problems in the report. All are counted. */
-const PROBLEMS_MAX = 20;
+/** Number of values of one instance that are drawn. */
+const VALUES_SHOWN = 3;
 
 /** A client or a node that learned a value. */
 interface Sighting {
   readonly who: string;
+  readonly value: Json;
+  /** Absent if the evidence is a client's call. */
+  readonly logged?: { readonly node: string; readonly time: number };
   /** Absent if the evidence is a node's log. */
   readonly call?: Call & { readonly completion: Operation };
 }
@@ -68,13 +75,19 @@ class Instances extends Map<string, Instance> {
     const decision = decisionOf(call);
     const who = `process ${invoke.process} (${invoke.f}, operation ${completion.index})`;
     if (decision !== null)
-      addTo(instance.sightings, canonical(decision), { who, call: { invoke, completion } });
+      addTo(instance.sightings, canonical(decision), { who, value: decision, call: { invoke, completion } });
     else if (invoke.f === 'read') instance.undecided.push(call);
   }
 
-  addEntry(node: string, { event, ['instance']: key, ['value']: value }: Partial<LogEntry>): void {
+  addEntry(node: string, entry: LogEntry): void {
+    const fields: Partial<LogEntry> = entry;
+    const { event, ['instance']: key, ['value']: value } = fields;
     if (event !== EVENT || key === undefined || value === undefined) return;
-    addTo(this.at(key).sightings, canonical(value), { who: `${node} (its log)` });
+    addTo(this.at(key).sightings, canonical(value), {
+      who: `${node} (its log)`,
+      value,
+      logged: { node, time: entry.time },
+    });
   }
 }
 
@@ -92,30 +105,70 @@ const indicesOf = (calls: readonly (Call | undefined)[]): number[] =>
     call === undefined ? [] : [call.invoke.index, ...(call.completion ? [call.completion.index] : [])],
   );
 
+/** The first node and the first client that learned a value. */
+function witnesses(all: readonly Sighting[]): Sighting[] {
+  const logs = all
+    .filter(({ logged }) => logged)
+    .sort((a, b) => Number(a.logged?.time) - Number(b.logged?.time));
+  return [...logs.slice(0, 1), ...all.filter(({ call }) => call).slice(0, 1)];
+}
+
+const learnerOf = ({ logged, call }: Sighting): string => logged?.node ?? `process ${call?.invoke.process}`;
+const nodesOf = (shown: readonly Sighting[]): string[] => [
+  ...new Set(shown.flatMap(({ logged, call }) => logged?.node ?? call?.completion.node ?? [])),
+];
+
+function learning(key: Json, shown: readonly Sighting[], proposals: readonly Call[] = []): Figure {
+  const lanes = [...Map.groupBy(shown, learnerOf)].map(([name, own]): Lane => ({
+    name,
+    ...(own[0].logged === undefined ? {} : { node: name }),
+    marks: own.flatMap(({ value, logged, call }): Mark[] => {
+      if (call !== undefined) return [callMark(call, true, `${call.invoke.f} → ${show(value)}`)];
+      return logged === undefined
+        ? []
+        : [{ from: { logged: logged.time }, label: `learns ${show(value)}`, look: 'wrong' }];
+    }),
+  }));
+  if (proposals.length > 0) lanes.push({ name: 'proposals', marks: proposals.map((call) => callMark(call)) });
+  return { shape: 'lanes', title: `Who learned what in instance ${show(key)}`, lanes };
+}
+
 /** Agreement: all clients and nodes learned the same value. */
-function disagreement({ key, sightings }: Instance): Problem[] {
+function disagreement({ key, sightings }: Instance): Sketch[] {
   if (sightings.size < 2) return [];
   const told = [...sightings].map(([value, [first, ...others]]) => {
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
     return `${value} was learned by ${first.who}${more}`;
   });
+  const sides = [...sightings.values()].slice(0, VALUES_SHOWN).map(witnesses);
+  const [[one], [other]] = sides;
+  const second = learnerOf(one) === learnerOf(other) ? 'also' : `${learnerOf(other)} learned`;
   return [
     {
       title: `Instance ${canonical(key)} decided ${sightings.size} values`,
       explanation: `In instance ${canonical(key)}, ${told.join('; ')}. An instance must decide a single value.`,
       operations: indicesOf([...sightings.values()].map((all) => all.find(({ call }) => call)?.call)),
+      kind: 'several values decided',
+      sentence:
+        `Instance ${show(key)} may decide only one value, ` +
+        `but ${learnerOf(one)} learned ${show(one.value)} and ${second} ${show(other.value)}.`,
+      key,
+      nodes: nodesOf(sides.flat()),
+      draw: () => learning(key, sides.flat()),
     },
   ];
 }
 
 /** Validity: a value that was learned had been proposed before, by a proposal that did not fail. */
-function invalidity({ key, proposals, sightings }: Instance, value: string): Problem[] {
+function invalidity({ key, proposals, sightings }: Instance, value: string): Sketch[] {
   const seen = sightings.get(value)?.find(({ call }) => call !== undefined)?.call;
-  const who = sightings.get(value)?.[0]?.who ?? 'nobody';
   const all = proposals.get(value) ?? [];
   const open = all.filter(({ completion }) => completion?.type !== 'fail');
   const begun = open.some(({ invoke }) => seen === undefined || invoke.index < seen.completion.index);
   if (begun) return [];
+  const learners = sightings.get(value) ?? [];
+  const [first] = learners;
+  const shown = witnesses(learners);
   const why =
     all.length === 0
       ? 'it was never proposed'
@@ -125,17 +178,23 @@ function invalidity({ key, proposals, sightings }: Instance, value: string): Pro
   return [
     {
       title: `Instance ${canonical(key)} decided ${value}, which was not proposed`,
-      explanation: `In instance ${canonical(key)}, ${who} learned ${value}, but ${why}.`,
-      operations: indicesOf([seen, ...all]),
+      explanation: `In instance ${canonical(key)}, ${first.who} learned ${value}, but ${why}.`,
+      operations: indicesOf([seen, ...firstAndLast(all)]),
+      kind: 'decided value not proposed',
+      sentence: `In instance ${show(key)}, ${learnerOf(first)} learned ${show(first.value)}, but ${why}.`,
+      key,
+      nodes: nodesOf(shown),
+      draw: () => learning(key, shown, firstAndLast(all)),
     },
   ];
 }
 
 /** A decision is final: a read that begins after a client learned the decision must find it. */
-function forgetting({ key, undecided, sightings }: Instance, value: string): Problem[] {
+function forgetting({ key, undecided, sightings }: Instance, value: string): Sketch[] {
   const seen = sightings.get(value)?.find(({ call }) => call !== undefined)?.call;
   const late = undecided.find(({ invoke }) => seen !== undefined && invoke.index > seen.completion.index);
   if (seen === undefined || late === undefined) return [];
+  const decision = show(seen.completion.value);
   return [
     {
       title: `Instance ${canonical(key)} lost its decision`,
@@ -145,11 +204,21 @@ function forgetting({ key, undecided, sightings }: Instance, value: string): Pro
         `at operation ${late.invoke.index}, and found no decision.`,
       operations: indicesOf([seen, late]),
       window: [seen.completion.time, late.completion?.time ?? late.invoke.time],
+      kind: 'lost decision',
+      sentence:
+        `${subjectOf(late)} found no decision, though process ${seen.invoke.process} had learned ${decision} ` +
+        `${earlierWords(seen, late)}.`,
+      mismatch: { expected: decision, got: 'nothing' },
+      ...sketchCalls(
+        'The decision, and the read that missed it',
+        [late, callWords(late)],
+        [[seen, `${seen.invoke.f} → ${decision}`]],
+      ),
     },
   ];
 }
 
-function problemsOf(instance: Instance): Problem[] {
+function problemsOf(instance: Instance): Sketch[] {
   return [
     ...disagreement(instance),
     ...[...instance.sightings.keys()].flatMap((value) => [
@@ -183,7 +252,7 @@ export const consensus: Checker = {
     return {
       valid: problems.length === 0,
       summary: `${decided.length} of ${instances.size} instances decided: ${outcome}.`,
-      problems: problems.slice(0, PROBLEMS_MAX),
+      problems: reported(problems),
     };
   },
 };

@@ -7,32 +7,88 @@
  *
  * A node can run replicas of several groups (targets/services.ts). Their log entries name the group as `service`, and
  * each group has terms of its own.
+ *
+ * The figure shows no overlap, because the clocks of two nodes cannot prove one. If nodes log `voted` with `term` and
+ * `for`, it shows the ones that voted for two candidates.
  */
 import { canonical, type Json } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import type { Lane, Mark } from '../harness/history/figure.ts';
+import { listWords } from '../harness/history/words.ts';
 
 const EVENT = 'became-leader';
+/** Events by which a leader steps down. */
+const STEPS_DOWN: readonly string[] = ['became-follower', 'deposed'];
+/** Number of voters that are drawn. */
+const VOTERS_SHOWN = 3;
 
-interface Leadership {
+/** A log entry about a term: an election that was won, or a vote. */
+interface Act {
   readonly node: string;
   /** The group that has the leader; null if the nodes form only one. */
   readonly service: Json;
   readonly term: Json;
   /** Milliseconds since the epoch, by the node's own clock. */
   readonly time: number;
+  readonly log: readonly LogEntry[];
+  readonly position: number;
 }
 
-function leaderships(logs: Readonly<Record<string, readonly LogEntry[]>>): Leadership[] {
+function actsIn(logs: Readonly<Record<string, readonly LogEntry[]>>, event: string): Act[] {
   return Object.entries(logs).flatMap(([node, log]) =>
-    log.flatMap((entry) => {
+    log.flatMap((entry, position) => {
       const fields: Partial<LogEntry> = entry;
       const { term, service = null } = fields;
-      return entry.event === EVENT && term !== undefined ? [{ node, service, term, time: entry.time }] : [];
+      return entry.event === event && term !== undefined
+        ? [{ node, service, term, time: entry.time, log, position }]
+        : [];
     }),
   );
 }
 
-function contested(leaders: readonly Leadership[]): Problem {
+const termOf = ({ service, term }: Act): string => canonical([service, term]);
+
+/** A leader's bar ends when it steps down, or with its last entry before a restart or another role. */
+function tenure({ log, position, service, term, time }: Act): Mark {
+  let end = time;
+  for (let next = position + 1; next < log.length; next++) {
+    const entry = log[next];
+    if ((entry['service'] ?? null) !== service) continue;
+    const stepsDown = STEPS_DOWN.includes(entry.event);
+    const isOver = stepsDown || /^(became-.*|recovered|started)$/.test(entry.event);
+    if (stepsDown || !isOver) end = entry.time;
+    if (isOver) break;
+  }
+  const mark: Mark = { from: { logged: time }, label: `leads term ${canonical(term)}`, look: 'wrong' };
+  return end > time ? { ...mark, to: { logged: end } } : mark;
+}
+
+/** The first vote for each candidate, of the nodes that voted for several. */
+function doubleVotes(votes: readonly Act[]): (readonly [node: string, Mark])[] {
+  const candidateOf = ({ log, position }: Act): Json => log[position]['for'];
+  return [...Map.groupBy(votes, ({ node }) => node).values()]
+    .map((own) =>
+      [...Map.groupBy(own, candidateOf)].flatMap(([candidate, [{ node, time }]]) =>
+        typeof candidate === 'string'
+          ? [[node, { from: { logged: time }, label: `votes for ${candidate}` }] as const]
+          : [],
+      ),
+    )
+    .filter(({ length }) => length > 1)
+    .slice(0, VOTERS_SHOWN)
+    .flat();
+}
+
+function lanesOf(leaders: readonly Act[], votes: readonly Act[]): Lane[] {
+  const marks = [...leaders.map((leader) => [leader.node, tenure(leader)] as const), ...doubleVotes(votes)];
+  return [...Map.groupBy(marks, ([node]) => node)].map(([node, own]) => ({
+    name: node,
+    node,
+    marks: own.map(([, mark]) => mark),
+  }));
+}
+
+function contested(leaders: readonly Act[], votes: readonly Act[] = []): Problem {
   const [{ term, service }] = leaders;
   const which = `term ${canonical(term)}${typeof service === 'string' ? ` of ${service}` : ''}`;
   const told = [...leaders]
@@ -44,11 +100,19 @@ function contested(leaders: readonly Leadership[]): Problem {
     nodes.length === 1
       ? `${nodes[0]} was elected ${leaders.length} times in ${which}`
       : `${nodes.length} leaders in ${which}: ${nodes.join(' and ')}`;
+  const lanes = lanesOf(leaders, votes);
   return {
     title,
     explanation:
       `Leaders in ${which}: ${told} (times are by the node's own clock). Each election needs the ` +
       'votes of a majority, and a node has one vote in a term. So some node voted twice, or forgot its term and vote.',
+    kind: 'two elections in one term',
+    sentence:
+      nodes.length === 1
+        ? `${title}, so it had forgotten that term in between.`
+        : `${listWords(nodes)} were each elected in ${which}, which may have only one leader.`,
+    nodes: lanes.map(({ name }) => name),
+    figures: [{ shape: 'lanes', title: `Who led ${which}`, lanes }],
   };
 }
 
@@ -56,8 +120,8 @@ function contested(leaders: readonly Leadership[]): Problem {
 export const electionSafety: Checker = {
   name: 'election-safety',
   check(_history, { logs }) {
-    const all = leaderships(logs);
-    const terms = Map.groupBy(all, ({ service, term }) => canonical([service, term]));
+    const all = actsIn(logs, EVENT);
+    const terms = Map.groupBy(all, termOf);
     if (all.length === 0) {
       const explanation = `No node's log has an entry "${EVENT}" with a term, so there is no election to check.`;
       return {
@@ -66,7 +130,9 @@ export const electionSafety: Checker = {
         problems: [{ title: 'No leader', explanation }],
       };
     }
-    const problems = [...terms.values()].filter((leaders) => leaders.length > 1).map(contested);
+    const wonTwice = [...terms].filter(([, leaders]) => leaders.length > 1);
+    const votes = Map.groupBy(wonTwice.length === 0 ? [] : actsIn(logs, 'voted'), termOf);
+    const problems = wonTwice.map(([term, leaders]) => contested(leaders, votes.get(term)));
     const outcome =
       problems.length === 0
         ? 'one leader in each'

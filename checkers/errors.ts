@@ -43,6 +43,8 @@ function clientBug({ error, operations }: ErrorGroup): Problem {
       `The target's client threw ${operations.length} times instead of answering: ${thrown}. ` +
       'It is unknown what these operations did.',
     operations: operations.map(({ index }) => index),
+    sentence: `The target's client threw instead of answering ${first.f}, so the outcome is unknown.`,
+    culprit: first.index,
   };
 }
 

@@ -10,16 +10,18 @@
  * Attempts to read and attempts to write are examined separately: readers that keep getting the lock prove nothing
  * about writers.
  */
-import { isJsonObject } from '../harness/json.ts';
+import { canonical, isJsonObject } from '../harness/json.ts';
 import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
-import { asksForLock, byKey, entriesOf, nameOf } from './holds.ts';
+import { callMark, type Lane } from '../harness/history/figure.ts';
+import { spanWords } from '../harness/history/words.ts';
+import { asksForLock, byKey, entriesOf, isGrant, nameOf } from './holds.ts';
+import { firstAndLast } from './sketch.ts';
+import { count } from './weaker/client-calls.ts';
 
 const NANOS_PER_MS = 1e6;
 /** After a longer pause, clients have not kept trying. */
 const PAUSE_NS = 1000 * NANOS_PER_MS;
-/** Number of attempts in the report. */
-const SHOWN = 20;
 
 /** Consecutive attempts without success. A success or a long pause ends the streak. */
 interface Streak {
@@ -71,6 +73,40 @@ function callsAfterFaults(history: History): Call[] {
 
 const seconds = (nanos: number): string => `${(nanos / NANOS_PER_MS / 1000).toFixed(2)} s`;
 
+const lockOf = ({ invoke: { key = null } }: Call): string => canonical(key);
+
+/** The wait, below the last grant before it. The holder may be another one, whose grant was never answered. */
+function lanesOf({ calls, from, to }: Streak, grants: readonly Call[] = []): Lane[] {
+  const waiting: Lane = {
+    name: 'clients',
+    marks: [
+      { from, to, label: `${count(calls.length, 'attempt')} in ${spanWords(to - from)}`, look: 'wrong' },
+    ],
+  };
+  const last = grants.findLast(({ invoke }) => invoke.index < calls[0].invoke.index);
+  if (last === undefined) return [waiting];
+  return [
+    { name: `process ${last.invoke.process}`, marks: [callMark(last, false, 'last known grant')] },
+    waiting,
+  ];
+}
+
+function lostLocks(history: History, streaks: readonly Streak[], withinMs: number): Problem[] {
+  if (streaks.length === 0) return [];
+  const granted = pairCalls(history).filter((call) => asksForLock(call.invoke) && isGrant(call));
+  const grants = Map.groupBy(granted, lockOf);
+  return streaks.map((streak) => ({
+    ...lostLock(streak, withinMs),
+    figures: [
+      {
+        shape: 'lanes',
+        title: 'The wait for the lock',
+        lanes: lanesOf(streak, grants.get(lockOf(streak.calls[0]))),
+      },
+    ],
+  }));
+}
+
 function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
   const lock = nameOf('lock', calls[0].invoke);
   const last = calls.at(-1);
@@ -84,8 +120,12 @@ function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
       `After the last fault, from ${seconds(from)} on, clients made ${calls.length} attempts to acquire ${lock} ` +
       `within ${seconds(to - from)}, ${outcome}. ` +
       `A dead holder must lose the lock within ${seconds(withinMs * NANOS_PER_MS)}.`,
-    operations: entriesOf([...calls.slice(0, 1), ...calls.slice(1).slice(-SHOWN)]),
+    operations: entriesOf(firstAndLast(calls)),
     window: [from, to],
+    kind: 'lock not released in time',
+    sentence:
+      `No client got the lock for ${spanWords(to - from)} after the last fault. ` +
+      `A dead holder must lose it within ${spanWords(withinMs * NANOS_PER_MS)}.`,
   };
 }
 
@@ -93,11 +133,10 @@ function check(history: History, withinMs: number): Verdict {
   const locks = acquiresOf(callsAfterFaults(history))
     .map((calls) => tryingOf(calls, history.at(-1)?.time ?? 0))
     .filter(({ longest }) => longest !== undefined);
-  const problems = locks.flatMap(({ longest }) =>
-    longest !== undefined && longest.to - longest.from > withinMs * NANOS_PER_MS
-      ? [lostLock(longest, withinMs)]
-      : [],
+  const tooLong = locks.flatMap(({ longest }) =>
+    longest !== undefined && longest.to - longest.from > withinMs * NANOS_PER_MS ? [longest] : [],
   );
+  const problems = lostLocks(history, tooLong, withinMs);
   const undecided = locks.filter(({ granted }) => granted === 0).length;
   const longestNs = Math.max(0, ...locks.map(({ longest }) => (longest ? longest.to - longest.from : 0)));
   const allowed = seconds(withinMs * NANOS_PER_MS);

@@ -13,12 +13,13 @@
  *
  * It does not matter whether two holders overlap. With fencing they may.
  */
-import type { Checker, Problem } from '../harness/history/checker.ts';
+import type { Checker } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
 import { resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
 import { answerOf, asksForLock, byKey, entriesOf, isShared, nameOf } from './holds.ts';
-
-const PROBLEMS_MAX = 20;
+import { writesDrawer, type DrawWrites } from './lock-figures.ts';
+import { reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
 /** An acquire or a campaign that returned a token. */
 interface Grant {
@@ -67,16 +68,28 @@ function disorder(grants: readonly Grant[]): (readonly [Grant, Grant])[] {
 const greater = (one: Grant | undefined, other: Grant): Grant =>
   one === undefined || other.token > one.token ? other : one;
 
-function tokenProblem([earlier, later]: readonly [Grant, Grant]): Problem {
+function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
   const lock = nameOf('lock', later.call.invoke);
   const [one, other] = [earlier.call.invoke.process, later.call.invoke.process];
-  const when = earlier.returned < later.invoked ? 'Later' : 'At about the same time';
+  const isLater = earlier.returned < later.invoked;
+  const granted = ({ call, token }: Grant): Labelled => [call, `${call.invoke.f} → token ${token}`];
+  const when = isLater ? 'Later' : 'At about the same time';
   return {
     title: `Tokens of ${lock} do not increase: ${later.token} after ${earlier.token}`,
     explanation:
       `Process ${one} was granted ${lock} with token ${earlier.token}. ${when}, process ${other} was granted it with ` +
       `token ${later.token}. So a resource cannot recognise requests of an earlier holder.`,
     operations: entriesOf([earlier.call, later.call]),
+    kind: 'fencing token did not increase',
+    sentence: isLater
+      ? `Process ${other} got fencing token ${later.token}, though process ${one} had got token ${earlier.token} ` +
+        `${earlierWords(earlier.call, later.call)}.`
+      : `Processes ${one} and ${other} both got fencing token ${later.token}.`,
+    mismatch: {
+      expected: `a token ${isLater ? 'above' : 'other than'} ${earlier.token}`,
+      got: `token ${later.token}`,
+    },
+    ...sketchCalls('The tokens that were granted', granted(later), [granted(earlier)]),
   };
 }
 
@@ -92,7 +105,8 @@ function disobedience({ effects }: ResourceHistory): (readonly [Effect, Effect])
   return found;
 }
 
-function obeyProblem([newer, older]: readonly [Effect, Effect]): Problem {
+function obeyProblem([newer, older]: readonly [Effect, Effect], drawWrites: DrawWrites): Sketch {
+  const isLost = older.base < newer.version && newer.version < older.version;
   const resource = nameOf('resource', older.call.invoke);
   const named = ({ id, token, version }: Effect): string =>
     `update ${id} with token ${token ?? 'none'} (version ${version})`;
@@ -102,6 +116,18 @@ function obeyProblem([newer, older]: readonly [Effect, Effect]): Problem {
       `At ${resource}, ${named(newer)} was accepted, and after it ${named(older)}. The holder of the lower token ` +
       'had already lost the lock to another client, so its write should have been refused.',
     operations: entriesOf([newer.call, older.call]),
+    kind: 'write with an old fencing token',
+    sentence:
+      `The resource accepted a write with the old token ${older.token} after one with token ${newer.token}` +
+      `${isLost ? ', which was lost' : ''}.`,
+    culprit: older.call.invoke.index,
+    mismatch: { expected: `a token of at least ${newer.token}`, got: `token ${older.token}` },
+    draw: () =>
+      drawWrites({
+        title: 'The holders, and the tokens that the resource accepted',
+        writes: [isLost ? [newer, 'lost'] : [newer], [older]],
+        wrong: older,
+      }),
   };
 }
 
@@ -118,6 +144,7 @@ function check(history: History): ReturnType<Checker['check']> {
   const tokens = locks.flatMap(disorder);
   const accepted = resources.flatMap(disobedience);
   const wrong = tokens.length + accepted.length;
+  const drawWrites = writesDrawer(history);
   const outcome =
     wrong === 0
       ? 'tokens increase, and the resource obeys them'
@@ -125,7 +152,10 @@ function check(history: History): ReturnType<Checker['check']> {
   return {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,
-    problems: [...accepted.map(obeyProblem), ...tokens.map(tokenProblem)].slice(0, PROBLEMS_MAX),
+    problems: reported([
+      ...accepted.map((pair) => obeyProblem(pair, drawWrites)),
+      ...tokens.map(tokenProblem),
+    ]),
     details: { grants, effects, tokensOutOfOrder: tokens.length, effectsOutOfOrder: accepted.length },
   };
 }

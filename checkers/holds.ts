@@ -9,12 +9,9 @@
  * lock as well: `campaign` wins an election, and `resign` gives it up.
  */
 import { canonical, isJsonObject, type JsonObject } from '../harness/json.ts';
-import type { Problem, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../harness/history/operation.ts';
 
 const NANOS_PER_MS = 1e6;
-/** Number of overlaps in the report. All are counted. */
-const PROBLEMS_MAX = 20;
 
 /** An interval in which a client certainly holds the lock, in nanoseconds since the start of the test. */
 export interface Hold {
@@ -64,7 +61,7 @@ export function endOfLease(grant: Call): number {
 }
 
 /** Whether the call is an acquire, campaign or renew that was granted. The result `false` means refused. */
-function isGrant({ invoke, completion }: Call): boolean {
+export function isGrant({ invoke, completion }: Call): boolean {
   return GRANTS.includes(invoke.f) && completion?.type === 'ok' && completion.value !== false;
 }
 
@@ -153,44 +150,4 @@ export function entriesOf(calls: readonly Call[]): number[] {
   return calls.flatMap(({ invoke, completion }) =>
     completion === undefined ? [invoke.index] : [invoke.index, completion.index],
   );
-}
-
-const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;
-
-/** Names the holders and the times of their holds. */
-function overlapProblem(what: string, [first, second]: Overlap): Problem {
-  const lock = nameOf(what, second.call.invoke);
-  const told = ({ call, from, to, shared }: Hold): string =>
-    `process ${call.invoke.process} held it${shared ? ' as a reader' : ''} from ${ms(from)}, ` +
-    `when its ${call.invoke.f} returned, to at least ${ms(to)}`;
-  const window = [second.from, Math.min(first.to, second.to)] as const;
-  return {
-    title: `Processes ${first.call.invoke.process} and ${second.call.invoke.process} held ${lock} at once`,
-    explanation: `For ${ms(window[1] - window[0])}, two processes held ${lock}: ${told(first)}; ${told(second)}.`,
-    operations: entriesOf([first.call, second.call]),
-    window,
-  };
-}
-
-/**
- * False if two processes must have held the lock at once. `unknown` if no process was granted it. `what` is the
- * word for it: `lock` or `lease`.
- */
-export function overlapVerdict(what: string, { grants, overlaps }: HoldFindings): Verdict {
-  const details = { grants, overlaps: overlaps.length };
-  if (grants === 0) {
-    const summary = `No client was granted the ${what}.`;
-    const explanation = 'No acquire or campaign succeeded, so there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: `No ${what}`, explanation }], details };
-  }
-  const valid = overlaps.length === 0;
-  const outcome = valid
-    ? 'no two processes held one at once'
-    : `${overlaps.length} began while another process held it`;
-  return {
-    valid,
-    summary: `${grants} ${what}s granted or renewed: ${outcome}.`,
-    problems: overlaps.slice(0, PROBLEMS_MAX).map((overlap) => overlapProblem(what, overlap)),
-    details,
-  };
 }

@@ -12,11 +12,13 @@
  * one may not be elected yet.
  */
 import { canonical, type Json } from '../harness/json.ts';
-import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { Checker, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
+import { capitalized, show } from '../harness/history/words.ts';
 import { answerOf, byKey, endOfLease, entriesOf, holdsOf, nameOf, type Hold } from './holds.ts';
-
-const PROBLEMS_MAX = 20;
+import { holderLane } from './lock-figures.ts';
+import { reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
 /** A completed campaign or observation. */
 interface Sight {
@@ -65,7 +67,9 @@ function goingBack(sights: readonly Sight[]): (readonly [Sight, Sight])[] {
   return found;
 }
 
-function backProblem([earlier, later]: readonly [Sight, Sight]): Problem {
+const labelled = ({ call, token }: Sight): Labelled => [call, `${call.invoke.f} → token ${token}`];
+
+function backProblem([earlier, later]: readonly [Sight, Sight]): Sketch {
   const election = nameOf('election', later.call.invoke);
   const told = ({ call, token, observed }: Sight): string =>
     observed
@@ -75,11 +79,18 @@ function backProblem([earlier, later]: readonly [Sight, Sight]): Problem {
     title: `The leader of ${election} goes back: token ${later.token} after ${earlier.token}`,
     explanation: `In ${election}, ${told(earlier)}. Later, ${told(later)}. A later leader must have a greater token.`,
     operations: entriesOf([earlier.call, later.call]),
+    kind: 'leader went back',
+    sentence: `${capitalized(told(later))}, though ${told(earlier)} ${earlierWords(earlier.call, later.call)}.`,
+    mismatch: {
+      expected: `a token ${later.observed ? 'of at least' : 'above'} ${earlier.token}`,
+      got: `token ${later.token}`,
+    },
+    ...sketchCalls('The tokens of the leaders', labelled(later), [labelled(earlier)]),
   };
 }
 
 /** Observations that show another leader than an earlier one with the same token. */
-function twoNames(sights: readonly Sight[]): Problem[] {
+function twoNames(sights: readonly Sight[]): Sketch[] {
   const leaders = new Map<number, readonly [Json, Call]>();
   return sights.flatMap(({ call, token, observed }) => {
     if (token === null || !observed) return [];
@@ -95,13 +106,21 @@ function twoNames(sights: readonly Sight[]): Problem[] {
           `In ${election}, observers saw token ${token} with the leader ${canonical(name)} and with the leader ` +
           `${canonical(leader)}.`,
         operations: entriesOf([first, call]),
+        kind: 'two leaders with one token',
+        sentence: `Observers saw two leaders with token ${token}: ${show(name)} and ${show(leader)}.`,
+        mismatch: { expected: show(name), got: show(leader) },
+        ...sketchCalls(
+          `The leader with token ${token}`,
+          [call, `leader → ${show(leader)}`],
+          [[first, `leader → ${show(name)}`]],
+        ),
       },
     ];
   });
 }
 
 /** Observations that lie completely within the time of a certain leader, and do not show it. */
-function overlooked(sights: readonly Sight[], holds: readonly Hold[]): Problem[] {
+function overlooked(sights: readonly Sight[], holds: readonly Hold[]): Sketch[] {
   let position = 0;
   /** Among the holds that have begun, the one that ends last. */
   let longest: Hold | undefined;
@@ -116,7 +135,7 @@ function overlooked(sights: readonly Sight[], holds: readonly Hold[]): Problem[]
   });
 }
 
-function overlookedProblem(hold: Hold, call: Call, token: number | null): Problem {
+function overlookedProblem(hold: Hold, call: Call, token: number | null): Sketch {
   const { invoke } = call;
   const election = nameOf('election', invoke);
   const { token: held = null } = answerOf(hold.call);
@@ -128,10 +147,16 @@ function overlookedProblem(hold: Hold, call: Call, token: number | null): Proble
       `process ${invoke.process} looked for the leader. It saw ${seen}.`,
     operations: entriesOf([hold.call, call]),
     window: [hold.from, hold.to],
+    kind: 'leader overlooked',
+    sentence:
+      `Process ${invoke.process} saw ${seen} ` +
+      `while process ${hold.call.invoke.process} led with token ${show(held)}.`,
+    mismatch: { expected: `token ${show(held)}`, got: seen },
+    ...sketchCalls('The leader and its observer', [call, `saw ${seen}`], [], [holderLane(hold, 'leads')]),
   };
 }
 
-function problemsOf(calls: readonly Call[]): Problem[] {
+function problemsOf(calls: readonly Call[]): Sketch[] {
   const sights = sightsOf(calls);
   return [
     ...goingBack(sights).map(backProblem),
@@ -153,7 +178,7 @@ function check(history: History): Verdict {
   return {
     valid: problems.length === 0,
     summary: `${observations.length} observations of the leader: ${outcome}.`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: reported(problems),
     details: { observations: observations.length, problems: problems.length },
   };
 }

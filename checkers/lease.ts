@@ -17,7 +17,8 @@
  */
 import type { Checker } from '../harness/history/checker.ts';
 import type { History } from '../harness/history/operation.ts';
-import { findOverlaps, overlapVerdict, type HoldFindings } from './holds.ts';
+import { findOverlaps, type HoldFindings } from './holds.ts';
+import { overlapVerdict } from './overlaps.ts';
 
 const NANOS_PER_MS = 1e6;
 
@@ -45,6 +46,6 @@ export function lease({ ttlMs, drift = 0 }: { readonly ttlMs: number; readonly d
   return {
     name: 'lease',
     check: (history) =>
-      overlapVerdict('lease', checkLease(history, { ttlNanos: ttlMs * NANOS_PER_MS, drift })),
+      overlapVerdict('lease', history, checkLease(history, { ttlNanos: ttlMs * NANOS_PER_MS, drift })),
   };
 }

@@ -3,6 +3,7 @@
  */
 import { canonical } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import type { Mark } from '../harness/history/figure.ts';
 
 /** An entry that should never be logged. All given fields must match. */
 export interface LogPattern {
@@ -14,19 +15,39 @@ export interface LogPattern {
   readonly text?: RegExp;
 }
 
+const ASSERTION = /assertion/i;
+
 const DEFAULT_PATTERNS: readonly LogPattern[] = [
-  { what: 'a failed assertion', text: /assertion/i },
+  { what: 'a failed assertion', text: ASSERTION },
   { what: 'an error', level: 'error' },
 ];
 
 /** Number of matches of one pattern on one node in the report. The rest are counted. */
 const SHOWN = 3;
+/** Characters of a message that fit into a sentence. */
+const MESSAGE_MAX = 80;
 
 function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   if (level !== undefined && entry.level !== level) return false;
   if (event !== undefined && entry.event !== event) return false;
-  return text === undefined || text.test(canonical(entry));
+  // The commands that a replica applied (agreement.ts) are its clients' words, not its own.
+  const own = entry.event === 'applied' && 'commands' in entry ? { ...entry, commands: null } : entry;
+  // Sorting the fields takes most of this checker's time, and one word is found in any order.
+  return text === undefined || text.test(text === ASSERTION ? JSON.stringify(own) : canonical(own));
 }
+
+/** The event, and the beginning of its message. */
+function gist({ event, message, error, text }: Partial<LogEntry>): string {
+  const [line] = [message, error, text].find((field) => typeof field === 'string')?.split('\n', 1) ?? [''];
+  if (line === '') return `"${event}"`;
+  return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})`;
+}
+
+const markOf = ({ entry }: Match): Mark => ({
+  from: { logged: entry.time },
+  label: entry.event,
+  look: 'wrong',
+});
 
 interface Match {
   readonly line: number;
@@ -39,7 +60,7 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
     const pattern = patterns.find((candidate) => matches(candidate, entry));
     return pattern === undefined ? [] : [{ line: position + 1, pattern, entry }];
   });
-  return patterns.flatMap((pattern) => {
+  return patterns.flatMap((pattern): Problem[] => {
     const own = found.filter((match) => match.pattern === pattern);
     if (own.length === 0) return [];
     const shown = own.slice(0, SHOWN).map(({ line, entry }) => `line ${line}: ${canonical(entry)}`);
@@ -48,6 +69,16 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
       {
         title: `${node} logged ${pattern.what}`,
         explanation: `In the log of ${node}, ${shown.join('; ')}${more}.`,
+        kind: `${pattern.what} in a log: ${own[0].entry.event}`,
+        sentence: `${node} logged ${pattern.what}: ${gist(own[0].entry)}.`,
+        nodes: [node],
+        figures: [
+          {
+            shape: 'lanes',
+            title: `The log of ${node}`,
+            lanes: [{ name: node, node, marks: own.slice(0, SHOWN).map(markOf) }],
+          },
+        ],
       },
     ];
   });

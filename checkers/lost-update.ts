@@ -11,19 +11,27 @@
  * An update that failed is no violation, nor is one with an unknown outcome that takes effect later or never.
  */
 import { canonical } from '../harness/json.ts';
-import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { Checker, Verdict } from '../harness/history/checker.ts';
 import type { History } from '../harness/history/operation.ts';
+import { callMark, processLanes } from '../harness/history/figure.ts';
+import { subjectOf } from '../harness/history/words.ts';
 import { resourcesOf, type Effect, type ReadOfResource, type ResourceHistory } from './effects.ts';
 import { entriesOf, nameOf } from './holds.ts';
+import { writesDrawer, type DrawWrites } from './lock-figures.ts';
+import { reported, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
-const PROBLEMS_MAX = 20;
+/** Number of overwritten updates that are drawn. */
+const LOST_SHOWN = 3;
 
-function overwritten({ effects }: ResourceHistory): Problem[] {
-  return effects.flatMap((effect) => {
+function overwritten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
+  return effects.flatMap((effect): Sketch[] => {
     const { id, base, version, call } = effect;
     if (base === version - 1) return [];
     const lost = effects.filter((other) => other.version > base && other.version < version);
     const names = lost.map((other) => other.id).join(', ');
+    const shown = lost.slice(0, LOST_SHOWN);
+    const victims = lost.length === 1 ? `update ${names}` : 'other updates';
     const resource = nameOf('resource', call.invoke);
     return [
       {
@@ -31,14 +39,23 @@ function overwritten({ effects }: ResourceHistory): Problem[] {
         explanation:
           `At ${resource}, update ${id} made version ${version} from version ${base}. So it overwrote ` +
           `${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
-        operations: entriesOf([...lost.map((other) => other.call), call]),
+        operations: entriesOf([...shown.map((other) => other.call), call]),
+        kind: 'lost update',
+        sentence: `Update ${id} overwrote ${victims} unseen: it read version ${base}, and wrote version ${version}.`,
+        culprit: call.invoke.index,
+        draw: () =>
+          drawWrites({
+            title: 'The writers, and what was lost',
+            writes: [...shown.map((other) => [other, 'lost'] as const), [effect]],
+            wrong: effect,
+          }),
       },
     ];
   });
 }
 
-function forgotten({ effects }: ResourceHistory): Problem[] {
-  return effects.slice(1).flatMap((effect, position): Problem[] => {
+function forgotten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
+  return effects.slice(1).flatMap((effect, position): Sketch[] => {
     const before = effects[position];
     if (before.version !== effect.version) return [];
     const resource = nameOf('resource', effect.call.invoke);
@@ -47,13 +64,24 @@ function forgotten({ effects }: ResourceHistory): Problem[] {
         title: `Updates ${before.id} and ${effect.id} both made version ${effect.version}`,
         explanation: `Both were accepted at ${resource}, so it had forgotten one of them when the other came.`,
         operations: entriesOf([before.call, effect.call]),
+        kind: 'forgotten update',
+        sentence:
+          `The resource forgot a write: ` +
+          `updates ${before.id} and ${effect.id} both made version ${effect.version}.`,
+        culprit: effect.call.invoke.index,
+        draw: () =>
+          drawWrites({
+            title: 'Two writes that made the same version',
+            writes: [before, effect].map((write) => [write, `version ${write.version}`]),
+            wrong: effect,
+          }),
       },
     ];
   });
 }
 
 /** Acknowledged updates that are missing from the first read after them, or from the last read. */
-function missing({ acknowledged, reads }: ResourceHistory): Problem[] {
+function missing({ acknowledged, reads }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
   const asked = reads.toSorted((a, b) => askedAt(a) - askedAt(b));
   const last = asked.slice(-1);
   let position = 0;
@@ -64,16 +92,27 @@ function missing({ acknowledged, reads }: ResourceHistory): Problem[] {
       const blind = [...asked.slice(position, position + 1), ...last].find(
         (read) => askedAt(read) > doneAt(effect) && !read.ids.has(canonical(effect.id)),
       );
-      return blind === undefined ? [] : [missedProblem(effect, blind)];
+      return blind === undefined ? [] : [missedProblem(effect, blind, drawWrites)];
     });
 }
 
-function missedProblem({ id, version, call }: Effect, read: ReadOfResource): Problem {
+function missedProblem(effect: Effect, read: ReadOfResource, drawWrites: DrawWrites): Sketch {
+  const { id, version, call } = effect;
   const resource = nameOf('resource', call.invoke);
   return {
     title: `Update ${id} was acknowledged and is missing`,
     explanation: `At ${resource}, update ${id} was acknowledged as version ${version}. A later read does not show it.`,
     operations: entriesOf([call, read.call]),
+    kind: 'missing update',
+    sentence: `${subjectOf(read.call)} missed update ${id}, which had finished ${earlierWords(call, read.call)}.`,
+    culprit: read.call.invoke.index,
+    mismatch: { expected: `a value with ${id}`, got: 'one without it' },
+    draw: () =>
+      drawWrites({
+        title: 'The write, and the read that missed it',
+        writes: [[effect]],
+        others: processLanes([read.call], (blind) => callMark(blind, true, `read without ${id}`)),
+      }),
   };
 }
 
@@ -88,16 +127,17 @@ function check(history: History): Verdict {
     const explanation = 'No client wrote to the resource, so no update could be lost.';
     return { valid: 'unknown', summary, problems: [{ title: 'No updates', explanation }] };
   }
+  const drawWrites = writesDrawer(history);
   const problems = resources.flatMap((resource) => [
-    ...overwritten(resource),
-    ...forgotten(resource),
-    ...missing(resource),
+    ...overwritten(resource, drawWrites),
+    ...forgotten(resource, drawWrites),
+    ...missing(resource, drawWrites),
   ]);
   const outcome = problems.length === 0 ? 'none was lost' : `${problems.length} problems`;
   return {
     valid: problems.length === 0,
     summary: `${effects} updates took effect: ${outcome}.`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: reported(problems),
     details: { effects, lost: problems.length },
   };
 }

@@ -14,7 +14,8 @@
  * requests, which `fencing`, `lost-update` and `reader-isolation` check.
  */
 import type { Checker } from '../harness/history/checker.ts';
-import { endOfLease, findOverlaps, overlapVerdict } from './holds.ts';
+import { endOfLease, findOverlaps } from './holds.ts';
+import { overlapVerdict } from './overlaps.ts';
 
 /**
  * False if two processes must have held a lock at once, not both as readers. `unknown` if no process was granted
@@ -22,5 +23,5 @@ import { endOfLease, findOverlaps, overlapVerdict } from './holds.ts';
  */
 export const mutualExclusion: Checker = {
   name: 'mutual-exclusion',
-  check: (history) => overlapVerdict('lock', findOverlaps(history, endOfLease)),
+  check: (history) => overlapVerdict('lock', history, findOverlaps(history, endOfLease)),
 };

@@ -16,7 +16,11 @@ import {
   type ProgressPhase,
   type ProgressStart,
 } from '../harness/history/progress.ts';
+import type { Figure, Lane, Mark } from '../harness/history/figure.ts';
+import { listWords, spanWords } from '../harness/history/words.ts';
 import { kindOf } from './errors.ts';
+import { firstAndLast } from './sketch.ts';
+import { count } from './weaker/client-calls.ts';
 
 const NANOS_PER_SECOND = 1e9;
 const NANOS_PER_MS = 1e6;
@@ -26,16 +30,10 @@ const ERRORS_SHOWN = 3;
 const seconds = (ns: number): string => `${(ns / NANOS_PER_SECOND).toFixed(2)} s`;
 const isDone = ({ completion }: Call): boolean => completion?.type === 'ok';
 
-/** For example `n3, n4 and n5`. */
-function listed(names: readonly string[]): string {
-  const last = names.at(-1) ?? '';
-  return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
-}
-
 /** For example `n1 and n2 were taken away (kill)`. */
 function taken({ away, kind }: ProgressStart): string {
   if (kind === null) return 'no node was taken away';
-  return `${listed(away)} ${away.length === 1 ? 'was' : 'were'} taken away (${kind})`;
+  return `${listWords(away)} ${away.length === 1 ? 'was' : 'were'} taken away (${kind})`;
 }
 
 /** For example `n3 said role "leader", epoch 12; n4 …; n1 gave no answer`. The majority comes first. */
@@ -58,32 +56,59 @@ function errorsOf(calls: readonly Call[]): string {
   return shown.join(', ') + (sorted.length > shown.length ? ', …' : '');
 }
 
+/** Who was connected while the attempts failed. */
+function standstill({ start, window: [from, to] }: ProgressPhase, attempts: number): Figure {
+  const lane = (name: string, label: string, look: NonNullable<Mark['look']>): Lane => ({
+    name,
+    marks: [{ from, to, label, look }],
+  });
+  return {
+    shape: 'lanes',
+    title: 'Who was connected',
+    lanes: [
+      lane(start.alone.join(', '), 'running and connected', 'state'),
+      ...(start.kind === null ? [] : [lane(start.away.join(', '), `taken away (${start.kind})`, 'refused')]),
+      lane('clients', `${count(attempts, 'attempt')}, no success in ${spanWords(to - from)}`, 'wrong'),
+    ],
+  };
+}
+
 function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const { start, window } = phase;
   const [from, to] = window;
-  const alone = listed(start.alone);
+  const alone = listWords(start.alone);
   const failed = phase.calls.filter(({ invoke }) => stuck.includes(invoke.f));
   const told = `${alone}, left alone, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
   const explanation =
     `At ${seconds(from)} all faults were healed and all nodes were healthy. Then ${taken(start)}. The majority that ` +
     `was left, ${alone}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
-    `Clients tried ${listed(stuck)} ${failed.length} times and never succeeded: ${errorsOf(failed)}. ` +
+    `Clients tried ${listWords(stuck)} ${failed.length} times and never succeeded: ${errorsOf(failed)}. ` +
     `At ${seconds(to)} ${statuses(phase)}.`;
-  const operations = failed.map(({ invoke }) => invoke.index);
-  const problem = { title: `No progress: ${told}`, explanation, operations, window };
+  const problem = {
+    title: `No progress: ${told}`,
+    explanation,
+    operations: firstAndLast(failed).map(({ invoke }) => invoke.index),
+    window,
+    kind: 'no progress',
+    sentence:
+      `No ${stuck.join(' and no ')} succeeded for ${spanWords(to - from)}, ` +
+      `though a majority (${alone}) was running and connected.`,
+    nodes: start.alone,
+    figures: [standstill(phase, failed.length)],
+  };
   return { valid: false, summary: `${told}.`, problems: [problem] };
 }
 
 function madeProgress({ start, calls, window }: ProgressPhase, tried: readonly string[]): Verdict {
   const firsts = tried.map((f) => calls.find((call) => call.invoke.f === f && isDone(call))?.completion);
   const tookNs = Math.max(...firsts.map((first) => (first?.time ?? window[0]) - window[0]));
-  const without = start.away.length === 0 ? '' : ` without ${listed(start.away)}`;
+  const without = start.away.length === 0 ? '' : ` without ${listWords(start.away)}`;
   const allowed = seconds(start.limitMs * NANOS_PER_MS);
   return {
     valid: true,
     summary:
-      `${listed(start.alone)}, left alone${without}, completed ${listed(tried)} ` +
+      `${listWords(start.alone)}, left alone${without}, completed ${listWords(tried)} ` +
       `within ${seconds(tookNs)} of ${allowed}.`,
     problems: [],
     details: { tookMs: tookNs / NANOS_PER_MS },
@@ -96,7 +121,7 @@ function unknown(title: string, explanation: string): Verdict {
 
 function judge(phase: ProgressPhase): Verdict {
   const { start, stop, calls } = phase;
-  const alone = listed(start.alone);
+  const alone = listWords(start.alone);
   const tried = [...new Set(calls.map(({ invoke }) => invoke.f))];
   const stuck = tried.filter((f) => !calls.some((call) => call.invoke.f === f && isDone(call)));
   if (stop === undefined)
@@ -105,7 +130,7 @@ function judge(phase: ProgressPhase): Verdict {
     return unknown('Nothing tried', `No client tried any operation while ${alone} were left alone.`);
   if (stuck.length > 0) return noProgress(phase, stuck);
   if (stop.confirmed) return madeProgress(phase, tried);
-  const missed = `${alone} made progress, but no probe confirmed that ${listed(start.away)} were gone.`;
+  const missed = `${alone} made progress, but no probe confirmed that ${listWords(start.away)} were gone.`;
   return unknown('Isolation not confirmed', missed);
 }
 

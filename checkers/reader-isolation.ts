@@ -7,13 +7,17 @@
  * They must be equal if the operation ended before the lease of its process did, according to the last `acquire` or
  * `renew` (see mutual-exclusion.ts). Longer examinations are not checked.
  */
-import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { Checker, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../harness/history/operation.ts';
+import { callMark, processLanes } from '../harness/history/figure.ts';
 import { resourcesOf, type Effect } from './effects.ts';
 import { answerOf, byKey, endOfLease, entriesOf, nameOf } from './holds.ts';
+import { writesDrawer, type DrawWrites } from './lock-figures.ts';
+import { reported, type Sketch } from './sketch.ts';
 
 const NANOS_PER_MS = 1e6;
-const PROBLEMS_MAX = 20;
+/** Number of writes that are drawn. */
+const WRITES_SHOWN = 3;
 const GRANTS: readonly string[] = ['acquire', 'renew'];
 
 /** Two reads of a resource by a process that held the lock from before the first until after the second. */
@@ -37,19 +41,37 @@ function examinationsOf(calls: readonly Call[]): Examination[] {
   });
 }
 
-function disturbance({ call, before, after }: Examination, effects: readonly Effect[]): Problem {
+function disturbance(
+  { call, before, after }: Examination,
+  effects: readonly Effect[],
+  drawWrites: DrawWrites,
+): Sketch {
   const { invoke, completion } = call;
   const resource = nameOf('resource', invoke);
   const between = effects.filter(({ version }) => version > before && version <= after);
   const names = between.map(({ id, token }) => `${id} with token ${token ?? 'none'}`).join(', ');
+  const shown = between.slice(0, WRITES_SHOWN);
+  const reading = `holds, reads version ${before}, then ${after}`;
   const tookMs = ((completion?.time ?? invoke.time) - invoke.time) / NANOS_PER_MS;
   return {
     title: `A client wrote to ${resource} while process ${invoke.process} held the lock as a reader`,
     explanation:
       `Process ${invoke.process} read version ${before} of ${resource} and, within ${tookMs.toFixed(3)} ms, ` +
       `version ${after}. Its lease was valid all the time. Writes in between: ${names === '' ? 'unknown' : names}.`,
-    operations: entriesOf([...new Set(between.map((effect) => effect.call)), call]),
+    operations: entriesOf([...new Set(shown.map((effect) => effect.call)), call]),
     window: [invoke.time, completion?.time ?? invoke.time],
+    kind: 'write during a read lock',
+    sentence:
+      `The resource went from version ${before} to ${after} ` +
+      `while process ${invoke.process} held the lock to read.`,
+    culprit: invoke.index,
+    mismatch: { expected: `version ${before} again`, got: `version ${after}` },
+    draw: () =>
+      drawWrites({
+        title: 'The reader, and the writes between its two reads',
+        writes: shown.map((write) => [write]),
+        others: processLanes([call], () => callMark(call, true, reading)),
+      }),
   };
 }
 
@@ -62,17 +84,18 @@ function check(history: History): Verdict {
     const explanation = 'No examine succeeded within a lease, so there is nothing to check.';
     return { valid: 'unknown', summary, problems: [{ title: 'Nothing examined', explanation }] };
   }
+  const drawWrites = writesDrawer(history);
   const problems = found.flatMap((own, resource) =>
     own
       .filter(({ before, after }) => before !== after)
-      .map((examination) => disturbance(examination, resources[resource].effects)),
+      .map((examination) => disturbance(examination, resources[resource].effects, drawWrites)),
   );
   const outcome =
     problems.length === 0 ? 'no client wrote during one' : `a client wrote during ${problems.length}`;
   return {
     valid: problems.length === 0,
     summary: `${examinations} examinations within a lease: ${outcome}.`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: reported(problems),
     details: { examinations, disturbed: problems.length },
   };
 }

@@ -12,11 +12,13 @@
  * The check needs no search, so it works on histories for which linearizability would take too long.
  */
 import { isJsonObject } from '../harness/json.ts';
-import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { Checker, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../harness/history/operation.ts';
+import { subjectOf } from '../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf } from './holds.ts';
+import { reported, sketchCalls, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
-const PROBLEMS_MAX = 20;
 const NUMBER = /\d{10}$/;
 
 /** A sequential node that was created. */
@@ -48,7 +50,7 @@ function creationsOf(calls: readonly Call[]): Creation[] {
 }
 
 /** Names that do not end in a number. */
-function unnumbered(creations: readonly Creation[]): Problem[] {
+function unnumbered(creations: readonly Creation[]): Sketch[] {
   return creations
     .filter(({ number }) => Number.isNaN(number))
     .map(({ call, name }) => ({
@@ -57,11 +59,13 @@ function unnumbered(creations: readonly Creation[]): Problem[] {
         `Below ${nameOf('parent', call.invoke)}, a sequential node got the name ${name}, which does not end in a ` +
         'number of ten digits.',
       operations: entriesOf([call]),
+      kind: 'sequential node without a number',
+      ...sketchCalls('The name that was given', [call, `create → ${name}`]),
     }));
 }
 
 /** Creations out of order of their zxids, each with the one before. */
-function disorder(creations: readonly Creation[]): Problem[] {
+function disorder(creations: readonly Creation[]): Sketch[] {
   const ordered = creations.toSorted((a, b) => a.zxid - b.zxid);
   return ordered.slice(1).flatMap((later, position) => {
     const earlier = ordered[position];
@@ -71,7 +75,7 @@ function disorder(creations: readonly Creation[]): Problem[] {
 }
 
 /** Creations that began after another one had ended and do not have a greater number, each with the other one. */
-function lateness(creations: readonly Creation[]): Problem[] {
+function lateness(creations: readonly Creation[]): Sketch[] {
   const returning = creations.toSorted((a, b) => a.returned - b.returned);
   let position = 0;
   let greatest: Creation | undefined;
@@ -87,7 +91,7 @@ function lateness(creations: readonly Creation[]): Problem[] {
     });
 }
 
-function orderProblem(earlier: Creation, later: Creation, first: string, then: string): Problem {
+function orderProblem(earlier: Creation, later: Creation, first: string, then: string): Sketch {
   const parent = nameOf('parent', later.call.invoke);
   return {
     title: `Sequential nodes ${earlier.name} and ${later.name} are out of order`,
@@ -95,6 +99,13 @@ function orderProblem(earlier: Creation, later: Creation, first: string, then: s
       `Below ${parent}, ${earlier.name} was ${first}, and ${later.name} ${then}. ` +
       'A later node must have a greater number.',
     operations: entriesOf([earlier.call, later.call]),
+    kind: 'sequential nodes out of order',
+    sentence: `Node ${earlier.name} was ${first}, and ${later.name} ${then}, which is out of order.`,
+    ...sketchCalls(
+      'The names that were given',
+      [later.call, `create → ${later.name}`],
+      [[earlier.call, `create → ${earlier.name}`]],
+    ),
   };
 }
 
@@ -110,7 +121,7 @@ function deletionsOf(calls: readonly Call[]): Map<string, number> {
 }
 
 /** Nodes that are missing from a list of children. Only nodes that no client has asked to delete are checked. */
-function missing(calls: readonly Call[], creations: readonly Creation[]): Problem[] {
+function missing(calls: readonly Call[], creations: readonly Creation[]): Sketch[] {
   const deletions = deletionsOf(calls);
   const keptUntil = ({ name }: Creation): number => deletions.get(name) ?? Infinity;
   const made = creations.toSorted((a, b) => a.returned - b.returned);
@@ -128,13 +139,20 @@ function missing(calls: readonly Call[], creations: readonly Creation[]): Proble
   });
 }
 
-function missingProblem({ call, name }: Creation, list: Call): Problem {
+function missingProblem({ call, name }: Creation, list: Call): Sketch {
   return {
     title: `The sequential node ${name} is missing`,
     explanation:
       `Below ${nameOf('parent', list.invoke)}, ${name} had been created, and no client had asked to delete it. ` +
       'A later list of the children does not show it.',
     operations: entriesOf([call, list]),
+    kind: 'sequential node missing',
+    sentence: `${subjectOf(list, 'a list')} missed ${name}, which had been created ${earlierWords(call, list)}.`,
+    ...sketchCalls(
+      'The node, and the list that missed it',
+      [list, `list without ${name}`],
+      [[call, `create → ${name}`]],
+    ),
   };
 }
 
@@ -156,7 +174,7 @@ function check(history: History): Verdict {
   return {
     valid: problems.length === 0,
     summary: `${count} sequential nodes: ${outcome}.`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: reported(problems),
     details: { nodes: count, problems: problems.length },
   };
 }

@@ -14,6 +14,12 @@ const NANOS_PER_MS = 1e6;
 /** The error of an operation that found its session expired. */
 const EXPIRED = 'session-expired';
 
+/** The first operation that shows that a session is over, and whether it was closed or found expired. */
+export interface End {
+  readonly call: Call;
+  readonly closed: boolean;
+}
+
 /** One session. Times are nanoseconds since the start of the test. */
 export interface Session {
   readonly name: string;
@@ -27,8 +33,7 @@ export interface Session {
   seen: number;
   /** The time at which its client first asked to close it. Infinity if it never did. */
   closing: number;
-  /** The first operation that shows that the session is over, and whether it was closed or found expired. */
-  over: { readonly call: Call; readonly closed: boolean } | undefined;
+  over: End | undefined;
   /** Operations that succeeded in the session after that. */
   readonly after: Call[];
   /** Set if the session was found expired before a promise ended. */

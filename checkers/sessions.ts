@@ -18,31 +18,51 @@
  * The fifth rule needs a bound, because no operation reports the end of a session whose client disappears. The
  * bound is the longest duration of a session plus the time that a new leader may take to end it.
  */
-import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { Checker, Verdict } from '../harness/history/checker.ts';
 import type { Call, History } from '../harness/history/operation.ts';
+import type { Lane } from '../harness/history/figure.ts';
+import { spanWords, subjectOf } from '../harness/history/words.ts';
 import { entriesOf, nameOf } from './holds.ts';
 import {
   sessionFactsOf,
   type Directory,
+  type End,
   type Listed,
   type Listing,
   type Registration,
   type Session,
   type SessionFacts,
 } from './session-facts.ts';
+import { reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
 const NANOS_PER_MS = 1e6;
-const PROBLEMS_MAX = 20;
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;
-const indexOf = ({ over }: Session): number => over?.call.completion?.index ?? Infinity;
+const indexOf = ({ call }: End): number => call.completion?.index ?? Infinity;
 
 /** The interval in which a node certainly exists. */
 const from = ({ call }: Registration): number => call.completion?.time ?? Infinity;
 const to = ({ session: { until, closing, seen } }: Registration): number =>
   Math.max(Math.min(until, closing), seen);
 
-function endsTooSoon(session: Session): Problem[] {
+function sessionLane({ name }: Session, label: string, start: number, end: number): Lane {
+  return { name: `session ${name}`, marks: [{ from: start, to: end, label, look: 'state' }] };
+}
+
+function ownerLane(registration: Registration): Lane {
+  return sessionLane(
+    registration.session,
+    `owns "${registration.name}"`,
+    from(registration),
+    to(registration),
+  );
+}
+
+const ending = ({ call, closed }: End): Labelled => [call, closed ? 'close' : `${call.invoke.f} → expired`];
+const showing = (name: string, { call }: Listing): Labelled => [call, `list with "${name}"`];
+
+function endsTooSoon(session: Session): Sketch[] {
   const { early, over, name, process } = session;
   if (early === undefined || over === undefined) return [];
   const at = over.call.completion?.time ?? 0;
@@ -54,32 +74,48 @@ function endsTooSoon(session: Session): Problem[] {
         `At ${ms(at)} it learned that the session had expired.`,
       operations: entriesOf([early.promise, over.call]),
       window: [at, early.until],
+      kind: 'session expired early',
+      sentence:
+        `Session ${name} expired at least ${spanWords(early.until - at)} earlier ` +
+        `than process ${process} was promised.`,
+      ...sketchCalls(
+        'The promise, and the end of the session',
+        ending(over),
+        [[early.promise, early.promise.invoke.f]],
+        [sessionLane(session, 'promised to live', session.since, early.until)],
+      ),
     },
   ];
 }
 
-function livesOn(session: Session): Problem[] {
+function livesOn(session: Session): Sketch[] {
   const { after, over, name, process } = session;
   if (over === undefined || after.length === 0) return [];
   const how = over.closed ? 'was closed' : 'had expired';
+  const [late] = after;
   return [
     {
       title: `An operation succeeded in session ${name} after its end`,
       explanation:
         `Process ${process} learned that session ${name} ${how}. ` +
-        `Afterwards an operation, ${after[0].invoke.f}, succeeded in it.`,
-      operations: entriesOf([over.call, ...after]),
+        `Afterwards an operation, ${late.invoke.f}, succeeded in it.`,
+      operations: entriesOf([over.call, late]),
+      kind: 'session used after its end',
+      sentence:
+        `${subjectOf(late)} succeeded in session ${name}, ` +
+        `which had ended ${earlierWords(over.call, late)}.`,
+      ...sketchCalls(`The end of session ${name}`, [late, `${late.invoke.f} succeeded`], [ending(over)]),
     },
   ];
 }
 
 /** Nodes that a list shows although their session is over, or although no client can have registered them. */
-function wronglyListed(directory: Directory, sessions: SessionFacts['sessions']): Problem[] {
+function wronglyListed(directory: Directory, sessions: SessionFacts['sessions']): Sketch[] {
   return directory.lists.flatMap((list) =>
     list.nodes.flatMap((node) => {
       const session = sessions.get(node.session);
-      if (session !== undefined && indexOf(session) < list.invoked.index)
-        return [leftOver(node, session, list)];
+      if (session?.over !== undefined && indexOf(session.over) < list.invoked.index)
+        return [leftOver(node, session, session.over, list)];
       if (session !== undefined && session.gone < list.invoked.time) return [forgotten(node, session, list)];
       return mayBeRegistered(node, session, list, directory) ? [] : [stranger(node, list)];
     }),
@@ -102,19 +138,24 @@ function mayBeRegistered(
   );
 }
 
-function leftOver({ name }: Listed, session: Session, list: Listing): Problem {
-  const how = session.over?.closed === true ? 'closed' : 'found expired';
+function leftOver({ name }: Listed, session: Session, over: End, list: Listing): Sketch {
+  const how = over.closed ? 'closed' : 'found expired';
   const { process } = list.invoked;
   return {
     title: `${name} of session ${session.name} was listed after the end of the session`,
     explanation:
       `Session ${session.name} of process ${session.process} was ${how}. Afterwards process ${process} listed ` +
       `${nameOf('directory', list.invoked)} and found ${name} of that session.`,
-    operations: entriesOf([...(session.over === undefined ? [] : [session.over.call]), list.call]),
+    operations: entriesOf([over.call, list.call]),
+    kind: 'node outlived its session',
+    sentence:
+      `${subjectOf(list.call)} still showed "${name}" of session ${session.name}, ` +
+      `which was ${how} ${earlierWords(over.call, list.call)}.`,
+    ...sketchCalls(`The end of session ${session.name}`, showing(name, list), [ending(over)]),
   };
 }
 
-function forgotten({ name }: Listed, session: Session, list: Listing): Problem {
+function forgotten({ name }: Listed, session: Session, list: Listing): Sketch {
   return {
     title: `${name} of session ${session.name} was listed long after the last sign of life`,
     explanation:
@@ -122,10 +163,20 @@ function forgotten({ name }: Listed, session: Session, list: Listing): Problem {
       `session had to end by ${ms(session.gone)}. At ${ms(list.invoked.time)} process ${list.invoked.process} listed ` +
       `${nameOf('directory', list.invoked)} and found ${name}.`,
     operations: entriesOf([session.promisedTo, list.call]),
+    kind: 'silent session did not expire',
+    sentence:
+      `${subjectOf(list.call)} still showed "${name}" of the silent session ${session.name}, ` +
+      `which had to expire ${spanWords(list.invoked.time - session.gone)} earlier.`,
+    ...sketchCalls(
+      'The longest life of the session',
+      showing(name, list),
+      [],
+      [sessionLane(session, 'may live', session.since, session.gone)],
+    ),
   };
 }
 
-function stranger({ name, session }: Listed, list: Listing): Problem {
+function stranger({ name, session }: Listed, list: Listing): Sketch {
   const directory = nameOf('directory', list.invoked);
   return {
     title: `${name} of session ${session} was listed but never registered`,
@@ -133,11 +184,14 @@ function stranger({ name, session }: Listed, list: Listing): Problem {
       `Process ${list.invoked.process} found ${name} of session ${session} in ${directory}. ` +
       'The client of that session cannot have registered it by then.',
     operations: entriesOf([list.call]),
+    kind: 'node never registered',
+    sentence: `${subjectOf(list.call)} showed "${name}" of session ${session}, whose client had not registered it.`,
+    ...sketchCalls('The list', showing(name, list)),
   };
 }
 
 /** Nodes that are missing from a list. Only nodes that certainly exist at that time are checked. */
-function missing({ registrations, lists }: Directory): Problem[] {
+function missing({ registrations, lists }: Directory): Sketch[] {
   const coming = registrations.toSorted((a, b) => from(a) - from(b));
   let position = 0;
   let there: Registration[] = [];
@@ -153,7 +207,7 @@ function missing({ registrations, lists }: Directory): Problem[] {
   });
 }
 
-function missingProblem(registration: Registration, list: Listing): Problem {
+function missingProblem(registration: Registration, list: Listing): Sketch {
   const { name, session, call } = registration;
   const directory = nameOf('directory', list.invoked);
   return {
@@ -164,11 +218,19 @@ function missingProblem(registration: Registration, list: Listing): Problem {
       `${ms(list.invoked.time)} to ${ms(list.completed.time)} and did not find it.`,
     operations: entriesOf([...new Set([call, session.promisedTo, list.call])]),
     window: [from(registration), to(registration)],
+    kind: 'node of a live session missing',
+    sentence: `${subjectOf(list.call)} missed "${name}", though its session ${session.name} was still alive.`,
+    ...sketchCalls(
+      `The life of "${name}"`,
+      [list.call, `list without "${name}"`],
+      [[call, `register "${name}"`]],
+      [ownerLane(registration)],
+    ),
   };
 }
 
 /** Names that two sessions had at once. */
-function shared({ registrations }: Directory): Problem[] {
+function shared({ registrations }: Directory): Sketch[] {
   return [...Map.groupBy(registrations, ({ name }) => name).values()].flatMap((own) => {
     let longest: Registration | undefined;
     return own
@@ -185,9 +247,10 @@ function shared({ registrations }: Directory): Problem[] {
   });
 }
 
-function sharedProblem(first: Registration, second: Registration): Problem {
+function sharedProblem(first: Registration, second: Registration): Sketch {
   const directory = nameOf('directory', second.call.invoke);
   const window = [from(second), Math.min(to(first), to(second))] as const;
+  const length = spanWords(window[1] - window[0]);
   return {
     title: `${second.name} was registered by two sessions at once`,
     explanation:
@@ -195,6 +258,17 @@ function sharedProblem(first: Registration, second: Registration): Problem {
       `${ms(to(first))}. Before that, session ${second.session.name} registered it as well.`,
     operations: entriesOf([...new Set<Call>([first.call, first.session.promisedTo, second.call])]),
     window,
+    kind: 'two owners of a name',
+    sentence:
+      `Sessions ${first.session.name} and ${second.session.name} ` +
+      `both owned "${second.name}" for at least ${length}.`,
+    culprit: second.call.invoke.index,
+    draw: () => ({
+      shape: 'lanes',
+      title: `Who owned "${second.name}"`,
+      lanes: [first, second].map(ownerLane),
+      overlap: { from: window[0], to: window[1], label: `both owned it for ${length}` },
+    }),
   };
 }
 
@@ -224,7 +298,7 @@ function check(history: History, goneWithinMs: number): Verdict {
   return {
     valid: problems.length === 0,
     summary: `${all.length} sessions (${over} known to be over), ${registered} nodes, ${lists} lists: ${outcome}.`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: reported(problems),
     details,
   };
 }

@@ -17,6 +17,7 @@ function neverSucceeded(f: string, count: OutcomeCounts, history: History): Prob
     error === undefined ? 'Look at their errors' : `The most frequent error is "${error}": find its cause`;
   return {
     title: `No ${f} succeeded`,
+    sentence: `No ${f} succeeded, so the system's answers to it were not tested.`,
     explanation:
       `Operations "${f}": ${inWords(count)}. So the system's answers to them were not tested. ` +
       `${why}, or give the test more time or fewer faults.`,
@@ -50,6 +51,7 @@ export const stats: Checker = {
     if (entries.length === 0) {
       problems.push({
         title: 'No operations',
+        sentence: 'No client performed an operation, so nothing was tested.',
         explanation: 'The history has no client operation, so nothing was tested.',
       });
     }

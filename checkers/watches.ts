@@ -18,12 +18,14 @@
  * while anything is broken, so only watches that began after the cluster had recovered count.
  */
 import { isJsonObject, type Json } from '../harness/json.ts';
-import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import type { Checker, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
+import { spanWords, subjectOf } from '../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf } from './holds.ts';
+import { firstAndLast, reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
+import { earlierWords } from './workloads/blame.ts';
 
 const NANOS_PER_MS = 1e6;
-const PROBLEMS_MAX = 20;
 /** The error of a watch without a notification. */
 const NO_EVENT = 'no-event';
 
@@ -85,12 +87,17 @@ function nodeHistoryOf(calls: readonly Call[]): NodeHistory {
 
 const named = ({ version, zxid }: Pick<Change, 'version' | 'zxid'>): string =>
   version < 0 ? 'no node' : `version ${version} (zxid ${zxid})`;
+const versionOf = ({ version }: Change): string => (version < 0 ? 'no node' : `version ${version}`);
+const labelled = (change: Change, words = versionOf): Labelled => [
+  change.call,
+  `${change.call.invoke.f} → ${words(change)}`,
+];
 
 /**
  * Neighbours in the order of changes that have equal zxids and different versions, or whose versions do not
  * increase.
  */
-function contradictions({ known }: NodeHistory): Problem[] {
+function contradictions({ known }: NodeHistory): Sketch[] {
   return known.slice(1).flatMap((later, position) => {
     const earlier = known[position];
     const same = earlier.zxid === later.zxid;
@@ -103,6 +110,9 @@ function contradictions({ known }: NodeHistory): Problem[] {
           `Clients saw ${named(earlier)} and ${named(later)} of ${node}. ` +
           'Each change has one zxid, and versions increase with zxids.',
         operations: entriesOf([...new Set([earlier.call, later.call])]),
+        kind: 'contradicting versions',
+        sentence: `Clients saw ${named(earlier)} and ${named(later)}, which fit no order of changes.`,
+        ...sketchCalls('The two changes', labelled(later, named), [labelled(earlier, named)]),
       },
     ];
   });
@@ -120,14 +130,14 @@ function firstAfter(known: readonly Change[], zxid: number): Change | undefined 
 }
 
 /** Events that are not the first change after the state that was seen. */
-function missedChanges({ told, known }: NodeHistory): Problem[] {
+function missedChanges({ told, known }: NodeHistory): Sketch[] {
   return told.flatMap(({ call, seen, event }) => {
     const first = firstAfter(known, seen.zxid);
     const isLater = event.zxid > seen.zxid;
     if (isLater && event.version === seen.version + 1 && first?.zxid === event.zxid) return [];
     const { process } = call.invoke;
     const node = nameOf('node', call.invoke);
-    const between = first !== undefined && first.zxid < event.zxid ? [first.call] : [];
+    const between = first !== undefined && first.zxid < event.zxid ? [first] : [];
     const what = isLater ? 'missed the first change' : 'reported a change that its client had already seen';
     return [
       {
@@ -135,7 +145,19 @@ function missedChanges({ told, known }: NodeHistory): Problem[] {
         explanation:
           `Process ${process} read ${named(seen)} of ${node} and was notified of ${named(event)}. ` +
           (between.length > 0 && first !== undefined ? `${named(first)} came in between.` : ''),
-        operations: entriesOf([...between.filter((other) => other !== call), call]),
+        operations: entriesOf([
+          ...between.map((other) => other.call).filter((other) => other !== call),
+          call,
+        ]),
+        kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
+        sentence:
+          `${subjectOf(call)} read ${versionOf(seen)} and was told of ${versionOf(event)}, ` +
+          'which was not the next change.',
+        ...sketchCalls(
+          'What the watch was told',
+          [call, `watch ${versionOf(seen)} → ${versionOf(event)}`],
+          between.map((change) => labelled(change)),
+        ),
       },
     ];
   });
@@ -144,7 +166,7 @@ function missedChanges({ told, known }: NodeHistory): Problem[] {
 const returned = ({ call }: Change): number => call.completion?.index ?? Infinity;
 
 /** Watches that read an older state than one that was already known when they began. */
-function staleReads({ told, known }: NodeHistory): Problem[] {
+function staleReads({ told, known }: NodeHistory): Sketch[] {
   const returning = known.toSorted((a, b) => returned(a) - returned(b));
   let position = 0;
   let latest: Change | undefined;
@@ -163,13 +185,19 @@ function staleReads({ told, known }: NodeHistory): Problem[] {
           `Process ${latest.call.invoke.process} already knew ${named(latest)} of ${node} when process ` +
           `${invoke.process} began to watch it and read ${named(seen)}.`,
         operations: entriesOf([latest.call, call]),
+        kind: 'stale watch',
+        sentence:
+          `${subjectOf(call)} read ${versionOf(seen)}, though process ${latest.call.invoke.process} had seen ` +
+          `${versionOf(latest)} ${earlierWords(latest.call, call)}.`,
+        mismatch: { expected: `${versionOf(latest)} or later`, got: versionOf(seen) },
+        ...sketchCalls('What the watch read', labelled(seen), [labelled(latest)]),
       },
     ];
   });
 }
 
 /** Finds more unacknowledged changes than there are `set`s with an unknown outcome. */
-function unexplained({ calls, made, told }: NodeHistory): Problem[] {
+function unexplained({ calls, made, told }: NodeHistory): Sketch[] {
   const own = new Set(made.map(({ zxid }) => zxid));
   const others = new Map(
     told.flatMap(({ seen, event }) => [seen, event]).map((change) => [change.zxid, change]),
@@ -189,13 +217,23 @@ function unexplained({ calls, made, told }: NodeHistory): Problem[] {
       explanation:
         `Clients saw ${strange.length} changes of ${node} that were not acknowledged to any client, such as ` +
         `${named(first)}. But only ${open.length} changes have an unknown outcome.`,
-      operations: entriesOf([...new Set(strange.map(({ call }) => call)), ...open]),
+      operations: entriesOf([
+        ...firstAndLast([...new Set(strange.map(({ call }) => call))]),
+        ...firstAndLast(open),
+      ]),
+      kind: 'change that no client made',
+      sentence: `Watches saw more changes than clients can have made. No set returned ${versionOf(first)}.`,
+      ...sketchCalls(
+        'A change that was not acknowledged',
+        labelled(first),
+        firstAndLast(open).map((call) => [call, 'set → ?']),
+      ),
     },
   ];
 }
 
 /** Watches that gave up although another client's change began and ended while they were certainly set. */
-function lostWatches({ calls, made }: NodeHistory, from: number, toldWithin: number): Problem[] {
+function lostWatches({ calls, made }: NodeHistory, from: number, toldWithin: number): Sketch[] {
   const changes = made.toSorted((a, b) => a.call.invoke.time - b.call.invoke.time);
   /** For each change, the one that ended first among it and all that began later. */
   const soonest: Change[] = [];
@@ -234,7 +272,7 @@ function firstBegunAt(changes: readonly Change[], time: number): number {
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(0)} ms`;
 
-function lostProblem(watch: Call, change: Change): Problem {
+function lostProblem(watch: Call, change: Change): Sketch {
   const { invoke, completion } = watch;
   const node = nameOf('node', invoke);
   const until = completion?.time ?? Infinity;
@@ -247,6 +285,16 @@ function lostProblem(watch: Call, change: Change): Problem {
       `${ms(until - endOf(change))} after that, without a notification.`,
     operations: entriesOf([watch, change.call]),
     window: [invoke.time, until],
+    kind: 'lost watch',
+    sentence:
+      `${subjectOf(watch)} was never told of ${versionOf(change)}, ` +
+      `which was set ${spanWords(until - endOf(change))} before the watch gave up.`,
+    mismatch: { expected: 'a notification', got: 'none' },
+    ...sketchCalls(
+      'The watch, and the change that it missed',
+      [watch, 'watch → no event'],
+      [labelled(change)],
+    ),
   };
 }
 
@@ -281,7 +329,7 @@ function check(history: History, bounds: WatchBounds): Verdict {
   return {
     valid: problems.length === 0,
     summary: `${told} watches were notified of a change: ${outcome}.`,
-    problems: problems.slice(0, PROBLEMS_MAX),
+    problems: reported(problems),
     details,
   };
 }

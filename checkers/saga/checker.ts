@@ -5,25 +5,34 @@
  * The evidence is an `audit` after the faults are healed (evidence.ts). It waits until no saga is under way. Sagas that
  * do not end although all nodes answer are a violation: a saga must not stay half done.
  */
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { CheckContext, Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Lane } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
+import { lastTimeOf } from '../sketch.ts';
 import { count } from '../weaker/client-calls.ts';
 import { finding, undecided, verdictOn } from '../workloads/findings.ts';
 import { auditsIn, readLedgers, sagasIn, type Account, type Saga } from './evidence.ts';
+import { drawSaga, requestLane, stepLines } from './figures.ts';
 import { FLAWS, flawOf } from './legality.ts';
 
 /** Time that sagas have to end after the faults, in nanoseconds. */
 const END_NS = 8e9;
 
-function judge(sagas: ReadonlyMap<string, Saga>, accounts: readonly Account[], audit: Call): Verdict {
+function judge(
+  sagas: ReadonlyMap<string, Saga>,
+  accounts: readonly Account[],
+  audit: Call,
+  logs: CheckContext['logs'],
+): Verdict {
   // Later sagas may have been under way while the ledgers were read.
   const judged = [...sagas.values()].filter(({ call }) => call.invoke.index < audit.invoke.index);
   const flawed = judged.flatMap((saga) => {
     const flaw = flawOf(saga);
     return flaw === undefined ? [] : [{ value: saga.id, saga, flaw }];
   });
+  const lines = stepLines(flawed.length === 0 ? {} : logs);
   const findings = Object.entries(FLAWS).map(([kind, words]) =>
     finding(
       kind,
@@ -32,25 +41,42 @@ function judge(sagas: ReadonlyMap<string, Saga>, accounts: readonly Account[], a
         title: `Saga "${saga.id}" ${words}`,
         explanation: flaw.text,
         operations: entriesOf([saga.call, audit]),
+        kind: `saga ${kind}`,
+        sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
+        culprit: saga.call.invoke.index,
+        ...drawSaga(saga, flaw, lines.get(saga.id)),
       }),
     ),
   );
   const unbalanced = accounts.flatMap((account) => {
     const text = imbalance(account);
-    return text === undefined ? [] : [{ value: account.item, text }];
+    return text === undefined ? [] : [{ value: account.item, account, text }];
   });
   return verdictOn(
     count(judged.length, 'saga'),
     [
       ...findings,
-      finding('with a wrong amount', unbalanced, ({ value, text }) => ({
-        title: `Wrong amount of ${value}`,
-        explanation: text,
-        operations: entriesOf([audit]),
-      })),
+      finding('with a wrong amount', unbalanced, ({ account, text }) => wrongAmount(account, text, audit)),
     ],
     { sagas: judged.length, items: accounts.length },
   );
+}
+
+function wrongAmount({ at, item, opening, left, changes }: Account, text: string, audit: Call): Problem {
+  const rows = [
+    ['at first', opening],
+    [count(changes.length, 'change'), changes.reduce((sum, change) => sum + change, 0)],
+    ['at the audit', left],
+  ];
+  return {
+    title: `Wrong amount of ${item}`,
+    explanation: text,
+    operations: entriesOf([audit]),
+    kind: 'wrong amount',
+    sentence: text,
+    key: item,
+    figures: [{ shape: 'table', title: `The ledger of ${at}`, columns: [item, 'amount'], rows }],
+  };
 }
 
 /** Why the amount of an item cannot be right. */
@@ -80,11 +106,23 @@ function withoutLedgers(sagas: ReadonlyMap<string, Saga>, audits: readonly Call[
   }
   const unfinished = unfinishedIn(last.completion?.error).map((value) => ({ value }));
   const seconds = (sinceNs / 1e9).toFixed(0);
-  const explain = ({ value }: { readonly value: string }): Problem => ({
-    title: `Saga "${value}" does not end`,
-    explanation: `All faults were healed and all nodes answered, but it was still under way ${seconds} s later.`,
-    operations: entriesOf([sagas.get(value)?.call, last].filter((call) => call !== undefined)),
-  });
+  const waiting: Lane = {
+    name: 'audits',
+    marks: [{ from: audits[0].invoke.time, to: lastTimeOf(last), label: 'still under way', look: 'wrong' }],
+  };
+  const explain = ({ value }: { readonly value: string }): Problem => {
+    const requests = [sagas.get(value)?.call].filter((call) => call !== undefined);
+    const lanes = [...requests.map((call) => requestLane(call)), waiting];
+    return {
+      title: `Saga "${value}" does not end`,
+      explanation: `All faults were healed and all nodes answered, but it was still under way ${seconds} s later.`,
+      operations: entriesOf([...requests, last]),
+      kind: 'saga does not end',
+      sentence: `Saga "${value}" was still under way ${seconds} s after all faults were healed.`,
+      nodes: lanes.flatMap(({ node }) => node ?? []),
+      figures: [{ shape: 'lanes', title: `Saga "${value}"`, lanes }],
+    };
+  };
   return verdictOn(count(sagas.size, 'saga'), [finding('still under way', unfinished, explain)], {
     sagas: sagas.size,
   });
@@ -98,11 +136,11 @@ function unfinishedIn(error: Json = null): readonly string[] {
 /** `saga`: false if a saga is half done, or an effect is missing, repeated or in a wrong order. */
 export const saga: Checker = {
   name: 'saga',
-  check(history) {
+  check(history, { logs }) {
     const sagas = sagasIn(history);
     const audits = auditsIn(history);
     const audit = audits.findLast(({ completion }) => completion?.type === 'ok');
     if (audit?.completion === undefined) return withoutLedgers(sagas, audits);
-    return judge(sagas, readLedgers(sagas, audit.completion), audit);
+    return judge(sagas, readLedgers(sagas, audit.completion), audit, logs);
   },
 };

@@ -28,24 +28,26 @@ export interface Flaw {
   readonly kind: keyof typeof FLAWS;
   /** What is wrong, in a sentence or two. */
   readonly text: string;
+  /** The same in one clause, which names at most two steps. */
+  readonly clause: string;
+  /** The effects that contradict the plan or each other. */
+  readonly wrong: readonly Effect[];
+  /** A step that had to be done, and never was. */
+  readonly absent?: string;
 }
 
 export function flawOf(saga: Saga): Flaw | undefined {
   const { plan } = saga;
   const all = transactionsOf(plan);
-  const strange = strangeness(saga, all);
-  if (strange !== undefined) return { kind: 'with a strange effect', text: strange };
-  const repeated = all.map((transaction) => repetition(saga, transaction)).find((text) => text !== undefined);
-  if (repeated !== undefined) return { kind: 'with a repeated effect', text: repeated };
   const state = stateOf(saga, plan);
-  if (state === 'half') return { kind: 'half done', text: halves(saga) };
-  const disorder = disorderIn(saga, plan);
-  if (disorder !== undefined) return { kind: 'in a wrong order', text: disorder };
-  const text = misreport(saga, state);
-  return text === undefined ? undefined : { kind: 'reported wrongly', text };
+  return (
+    strangeness(saga, all) ??
+    all.map((transaction) => repetition(saga, transaction)).find((flaw) => flaw !== undefined) ??
+    (state === 'half' ? halves(saga) : (disorderIn(saga, plan) ?? misreport(saga, state)))
+  );
 }
 
-const named = ({ step, at }: Transaction): string => `"${step}" (at ${at})`;
+const named = ({ step, at }: Transaction | Effect): string => `"${step}" (at ${at})`;
 
 function listed(transactions: readonly Transaction[]): string {
   const names = transactions.map(named);
@@ -58,25 +60,35 @@ function effectsOf({ effects }: Saga, { step }: Transaction): readonly Effect[] 
 }
 
 /** Each effect must be what the plan says, or its opposite. */
-function strangeness({ effects }: Saga, all: readonly Transaction[]): string | undefined {
+function strangeness({ effects }: Saga, all: readonly Transaction[]): Flaw | undefined {
   const strange = [...effects.values()].flat().find(({ kind, at, step, item, add }) => {
     const planned = all.find((transaction) => transaction.step === step);
     return planned?.at !== at || planned.item !== item || planned.add !== (kind === 'done' ? add : 0 - add);
   });
   if (strange === undefined) return undefined;
   const { at, step, item, add } = strange;
-  return `Its step "${step}" has added ${add} to ${item} at ${at}. The plan in its request says something else.`;
+  return {
+    kind: 'with a strange effect',
+    text: `Its step "${step}" has added ${add} to ${item} at ${at}. The plan in its request says something else.`,
+    clause: `"${step}" added ${add} to ${item} at ${at}`,
+    wrong: [strange],
+  };
 }
 
 /** A step may be done once, and then undone once. */
-function repetition(saga: Saga, transaction: Transaction): string | undefined {
+function repetition(saga: Saga, transaction: Transaction): Flaw | undefined {
   const effects = effectsOf(saga, transaction);
-  const count = (kind: Effect['kind']): number => effects.filter((effect) => effect.kind === kind).length;
-  const [done, undone] = [count('done'), count('undone')];
-  if (done > 1) return `Its step ${named(transaction)} took effect ${done} times.`;
-  if (undone > 1)
-    return `Its step ${named(transaction)} was compensated ${undone} times, but was done only once.`;
-  return undone > done ? `Its step ${named(transaction)} was compensated, but was never done.` : undefined;
+  const [done, undone] = ['done', 'undone'].map((kind) => effects.filter((effect) => effect.kind === kind));
+  const flaw = (wrong: readonly Effect[], words: string): Flaw => ({
+    kind: 'with a repeated effect',
+    text: `Its step ${named(transaction)} ${words}.`,
+    clause: `"${transaction.step}" ${words}`,
+    wrong,
+  });
+  if (done.length > 1) return flaw(done, `took effect ${done.length} times`);
+  if (undone.length > 1)
+    return flaw(undone, `was compensated ${undone.length} times, but was done only once`);
+  return undone.length > done.length ? flaw(undone, 'was compensated, but was never done') : undefined;
 }
 
 /** Whether the transaction was in force at this time of the logical clock. */
@@ -94,15 +106,29 @@ function stateOf(saga: Saga, plan: Plan, time = Infinity): State {
   return isDone ? 'done' : 'half';
 }
 
-function halves(saga: Saga): string {
+function halves(saga: Saga): Flaw {
   const done = transactionsOf(saga.plan).filter((transaction) => inForce(saga, transaction, Infinity));
   const missing = missingIn(saga, saga.plan);
-  if (missing.length === 0)
-    return `At the end, ${listed(done)} were done, though some are alternatives to others.`;
-  return (
-    `At the end, ${listed(done)} was done, and ${listed(missing)} was not. ` +
-    'A saga must be done or compensated as a whole.'
-  );
+  if (missing.length === 0) {
+    return {
+      kind: 'half done',
+      text: `At the end, ${listed(done)} were done, though some are alternatives to others.`,
+      clause: 'steps stayed done that are alternatives to each other',
+      wrong: done.flatMap((transaction) => effectsOf(saga, transaction)),
+    };
+  }
+  const [[kept], [lacking]] = [done, missing];
+  const compensation = effectsOf(saga, lacking).filter(({ kind }) => kind === 'undone');
+  const isAbsent = compensation.length === 0;
+  return {
+    kind: 'half done',
+    text:
+      `At the end, ${listed(done)} was done, and ${listed(missing)} was not. ` +
+      'A saga must be done or compensated as a whole.',
+    clause: `"${kept.step}" stayed done, but "${lacking.step}" was ${isAbsent ? 'never done' : 'compensated'}`,
+    wrong: [...effectsOf(saga, kept), ...compensation],
+    ...(isAbsent ? { absent: lacking.step } : {}),
+  };
 }
 
 /** The transactions without which the plan is not done. */
@@ -113,50 +139,65 @@ function missingIn(saga: Saga, plan: Plan): readonly Transaction[] {
 }
 
 /** The first step that was done or undone while its neighbours in the plan were not ready for that. */
-function disorderIn(saga: Saga, plan: Plan): string | undefined {
+function disorderIn(saga: Saga, plan: Plan): Flaw | undefined {
   if (isTransaction(plan)) return undefined;
   const parts = partsOf(plan);
-  const inside = parts.map((part) => disorderIn(saga, part)).find((text) => text !== undefined);
+  const inside = parts.map((part) => disorderIn(saga, part)).find((flaw) => flaw !== undefined);
   if (inside !== undefined || 'parallel' in plan) return inside;
   const steps = parts.flatMap((part, at) => transactionsOf(part).map((transaction) => ({ transaction, at })));
   for (const { transaction, at } of steps) {
-    for (const { kind, clock } of effectsOf(saga, transaction)) {
+    for (const effect of effectsOf(saga, transaction)) {
+      const { kind, clock } = effect;
       const first = (others: readonly Plan[], wanted: State): Plan | undefined =>
         others.find((other) => stateOf(saga, other, clock) !== wanted);
       const wanted = 'first' in plan ? 'undone' : 'done';
       if (kind === 'done') {
         const early = first(parts.slice(0, at), wanted);
-        if (early !== undefined) return outOfTurn(transaction, 'done', early, wanted);
+        if (early !== undefined) return outOfTurn(saga, effect, early, wanted);
       } else if ('sequence' in plan) {
         const late = first(parts.slice(at + 1), 'undone');
-        if (late !== undefined) return outOfTurn(transaction, 'undone', late, 'undone');
+        if (late !== undefined) return outOfTurn(saga, effect, late, 'undone');
       }
     }
   }
   return undefined;
 }
 
-const PARTICIPLES = { done: 'done', undone: 'compensated' };
+export const PARTICIPLES = { done: 'done', undone: 'compensated' };
 
-function outOfTurn(
-  transaction: Transaction,
-  kind: Effect['kind'],
-  other: Plan,
-  wanted: Effect['kind'],
-): string {
+function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind']): Flaw {
+  const { kind, step, clock } = effect;
   const rule = kind === 'done' ? 'The plan has the other order.' : 'Compensations must run in reverse order.';
-  return (
-    `Its step ${named(transaction)} was ${PARTICIPLES[kind]} before ${listed(transactionsOf(other))} was ` +
-    `${PARTICIPLES[wanted]}. ${rule}`
-  );
+  const others = transactionsOf(other);
+  const overtaken = others
+    .flatMap((transaction) => effectsOf(saga, transaction))
+    .find((late) => late.kind === wanted && late.clock >= clock);
+  const before = (what: string): string =>
+    `was ${PARTICIPLES[kind]} before ${what} was ${PARTICIPLES[wanted]}`;
+  const when =
+    overtaken === undefined ? `was ${PARTICIPLES[kind]} out of turn` : before(`"${overtaken.step}"`);
+  return {
+    kind: 'in a wrong order',
+    text: `Its step ${named(effect)} ${before(listed(others))}. ${rule}`,
+    clause: `"${step}" ${when}`,
+    wrong: overtaken === undefined ? [effect] : [effect, overtaken],
+  };
 }
 
-function misreport({ call: { completion } }: Saga, state: State): string | undefined {
-  if (completion?.type === 'ok' && state === 'undone') {
-    return 'Its client was told that it is done, but nothing of it is in the ledgers, or all of it was compensated.';
-  }
-  if (completion?.type === 'fail' && state === 'done') {
-    return 'Its client was told that it failed, but all of its steps are done.';
-  }
-  return undefined;
+function misreport({ call: { completion } }: Saga, state: State): Flaw | undefined {
+  const flaw = (told: string, truth: string, fully = truth): Flaw => ({
+    kind: 'reported wrongly',
+    text: `Its client was told that it ${told}, but ${fully}.`,
+    clause: `its client was told that it ${told}, but ${truth}`,
+    wrong: [],
+  });
+  if (completion?.type === 'ok' && state === 'undone')
+    return flaw(
+      'is done',
+      'no step stayed done',
+      'nothing of it is in the ledgers, or all of it was compensated',
+    );
+  return completion?.type === 'fail' && state === 'done'
+    ? flaw('failed', 'all of its steps are done')
+    : undefined;
 }

@@ -50,6 +50,7 @@ export class Service {
       why === undefined
         ? { kind: 'done', ...base, add, left: left + add }
         : { kind: 'refused', ...base, add: 0, left, why };
+    this.#log(entry);
     this.enter({ entry, lock: isolated && why === undefined, ...along(entry) });
     return entry;
   }
@@ -68,6 +69,7 @@ export class Service {
       known === undefined
         ? { kind: 'refused', ...base, add: 0, left }
         : { kind: 'undone', ...base, add: -add, left: left - add };
+    this.#log(entry);
     this.enter({ entry, ...along(entry) });
     return entry;
   }
@@ -88,6 +90,11 @@ export class Service {
 
   protected enter(change: Change): void {
     this.ledger.record(change);
+  }
+
+  /** The ledger has no times. Reports take them from the log (checkers/saga/figures.ts). */
+  #log({ saga, step, kind, clock }: Entry): void {
+    this.#context.log.info('step', { saga, step, kind, clock });
   }
 
   /** Why the step cannot be done now. */

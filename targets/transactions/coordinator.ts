@@ -156,6 +156,7 @@ export abstract class Coordinator implements RunningNode {
   #begin(steps: readonly Step[], age: number): Transaction {
     const number = this.#next++;
     this.unfinished.add(number);
+    this.context.log.info('began', { transaction: number, steps });
     const homes = Map.groupBy(steps, ([, key]) => this.#homeOf(key));
     const whole = {
       transaction: number,

@@ -68,6 +68,14 @@ describe('progress', () => {
     assert.match(summary, /n1, n2 and n3, left alone, completed no write in/);
     assert.deepEqual(problem?.operations, [4, 6]);
     assert.deepEqual(problem.window, [2 * TICK, 8 * TICK]);
+    assert.deepEqual(
+      problem.figures[0].lanes.map(({ name, marks }) => [name, marks[0].look]),
+      [
+        ['n1, n2, n3', 'state'],
+        ['n4, n5', 'refused'],
+        ['clients', 'wrong'],
+      ],
+    );
     assert.match(
       problem.explanation,
       /n4 and n5 were taken away \(kill\)\. The majority that was left, n1, n2 and n3, .* had 10\.00 s/,
