@@ -3,13 +3,12 @@
  * controls, legends, and the text and tables for readers who cannot see the pictures.
  */
 import type { RunRecord } from '../../harness/run/reporter.ts';
-import { plural } from '../words.ts';
+import { plural, seconds } from '../words.ts';
 import { canvas, markup, numberCells, tableHead, trusted, type Markup } from './markup.ts';
 import { OUTCOMES, OUTCOME_WORDS, placeCalls } from './page/calls.ts';
 import { byCompletion, QUANTILES, toBuckets } from './page/stats.ts';
 import { formatNanos } from './page/view.ts';
 import { walksOf } from './payload.ts';
-import { seconds } from './sections.ts';
 
 /** Rows of the table below the charts. */
 const TABLE_ROWS = 20;
@@ -62,9 +61,9 @@ function walkSection(): Markup {
   return markup`
     <section id="walk" aria-labelledby="walk-title">
       <h2 id="walk-title">Step by step<span id="walk-subject"></span></h2>
-      <p class="hint" id="walk-help">Each operation must take effect at one point within its bar. The line is the
-        longest order that the model allows. A red operation has to come next, but cannot. Dashed operations are not
-        in the order. The picture has the steps near the current one, and is not to scale.
+      <p class="hint" id="walk-help">Each operation must take effect at one point within its bar. The line is an
+        order that the model allows. No red operation can come next. Dashed operations are not in the order. The
+        picture has the steps near the current one, and is not to scale.
         <span class="keyboard-help">Press <kbd>←</kbd> or <kbd>→</kbd> for one step, <kbd>PgUp</kbd> or <kbd>PgDn</kbd>
         for ten, <kbd>Home</kbd> for the first step and <kbd>End</kbd> for the impossible one.</span></p>
       <div class="controls">

@@ -44,13 +44,18 @@ ${uplotFile('dist/uPlot.min.css')}
 .walk-point { z-index: 2; width: 8px; height: 8px; margin: -4px; border-radius: 50%; background: var(--ink); }
 .walk-point.walk-current { box-shadow: 0 0 0 2px var(--panel), 0 0 0 4px var(--ink); margin-top: -2px; }
 
-@media (max-width: 640px) { .keyboard-help { display: none; } }
+@media (max-width: 640px) {
+  .keyboard-help { display: none; }
+  #logs tr { display: flex; flex-wrap: wrap; border-top: 1px solid var(--line); }
+  #logs td { border: 0; padding-block: 2px; }
+  #logs td.wide { flex-basis: 100%; color: var(--muted); }
+}
 @media print {
   .keyboard-help, #readout, #details:not(:has(dl)), #diagram-details:not(:has(dl)), .legend input { display: none; }
   .controls.legend { display: flex; }
   .legend, #walk-picture { print-color-adjust: exact; }
   #walk-picture { max-height: none; overflow: hidden; }
-  #logs, #charts { break-inside: auto; }
+  #walk, #timeline, #messages { break-inside: avoid; }
   .chart { break-inside: avoid; break-before: avoid; }
   .scroll.tall { height: auto; overflow: visible; }
   .tall button.link { display: inline; color: inherit; text-decoration: none; }

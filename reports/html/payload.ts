@@ -5,17 +5,19 @@ import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
+import { sceneOf } from '../scene.ts';
 import { problemGroups } from '../story.ts';
 import { plural } from '../words.ts';
 import { differences, packHistory, packLogs, packTrace, type LogLine } from './page/columns.ts';
 import type { MarkedWindow, PageData, TraceData, WalkData } from './page/data.ts';
-import { windowOf } from './places.ts';
 import type { TracePart } from './trace-part.ts';
 
 /** Most log lines in a page. If there are more, debug lines are left out first, then the oldest lines. */
 export const LOG_LINES_MAX = 100_000;
 /** Most characters of a line's event, of its fields, and of fields that are not text. */
-const LENGTH_MAX = { event: 100, fields: 1000, binary: 60 } as const;
+const LENGTH_MAX = { event: 100, fields: 2000, binary: 60 } as const;
+/** Most characters of all fields together. The more lines there are, the earlier each one is cut. */
+const LOG_LENGTH_MAX = 20e6;
 /** Bytes that were no UTF-8, and characters that are invisible or change the direction of the text around them. */
 const UNPRINTABLE = /(?![\t\n\r])[\p{Cc}\p{Cs}\p{Bidi_Control}\uFFFD]/gu;
 /** Times travel as differences, so one absurd time would spoil all later ones. */
@@ -29,7 +31,7 @@ export function encodePayload(record: RunRecord, lines: readonly LogLine[], trac
     history: packHistory(history),
     faults: results.faults,
     problems: problemGroups(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
-      const window = windowOf(problems[0], history);
+      const window = sceneOf(problems[0], record).period;
       return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
     }),
     walks: walksOf(record),
@@ -67,13 +69,14 @@ export function logLines({ plan, results, logs }: RunRecord): { lines: LogLine[]
     all.length <= LOG_LINES_MAX
       ? all
       : all.filter(({ entry }) => entry.level !== 'debug').slice(-LOG_LINES_MAX);
+  const lengthMax = Math.min(LENGTH_MAX.fields, Math.floor(LOG_LENGTH_MAX / kept.length));
   return {
-    lines: kept.map(({ node, entry }) => toLine(node, entry, zero)),
+    lines: kept.map(({ node, entry }) => toLine(node, entry, zero, lengthMax)),
     omitted: all.length - kept.length,
   };
 }
 
-function toLine(node: string, entry: LogEntry, zero: number): LogLine {
+function toLine(node: string, entry: LogEntry, zero: number, lengthMax: number): LogLine {
   const { time, level, event, node: _, ...rest } = entry;
   const fields = Object.entries(rest).map(([name, value]) =>
     name === 'text' && typeof value === 'string' ? value : `${name}=${JSON.stringify(value)}`,
@@ -83,7 +86,7 @@ function toLine(node: string, entry: LogEntry, zero: number): LogLine {
     ms: Math.min(Math.max(-LOG_MS_MAX, time - zero), LOG_MS_MAX),
     level,
     event: printable(event, LENGTH_MAX.event),
-    fields: printable(fields.join(' '), LENGTH_MAX.fields),
+    fields: printable(fields.join(' '), lengthMax),
   };
 }
 

@@ -6,9 +6,9 @@
 import type { Json } from '../../harness/json.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import type { TraceEntry } from '../../harness/run/results.ts';
+import { sceneOf } from '../scene.ts';
 import { problemGroups } from '../story.ts';
 import { DELIVERED, messageType, type TraceItem } from './page/trace-items.ts';
-import { windowOf } from './places.ts';
 
 /** Most items in a page. */
 export const TRACE_ITEMS_MAX = 100_000;
@@ -33,8 +33,8 @@ export function tracePart(record: RunRecord, max = TRACE_ITEMS_MAX): TracePart |
 }
 
 /** Start of the first problem. If there is none, -Infinity, which keeps the beginning of the trace. */
-function firstProblem({ results, history }: RunRecord): number {
-  const windows = problemGroups(results).map(({ problems }) => windowOf(problems[0], history));
+function firstProblem(record: RunRecord): number {
+  const windows = problemGroups(record.results).map(({ problems }) => sceneOf(problems[0], record).period);
   return windows.find((window) => window !== undefined)?.[0] ?? -Infinity;
 }
 

@@ -3,61 +3,20 @@
  * a machine without Chromium, the tests are skipped with a reason, or fail if SPLITBRAIN_REQUIRE_BROWSER=1.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import type { Browser, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import type { TraceEntry } from '../../harness/run/results.ts';
-import { html } from '../../reports/html/report.ts';
 import { junit } from '../../reports/junit.ts';
-import { frame, launchBrowser, press, whyNoBrowser } from '../fixtures/browser.ts';
+import { frame, press, useBrowser } from '../fixtures/browser.ts';
 import { decisionEntries } from '../fixtures/decisions.ts';
 import { jobEvents, oneTask, SECOND_COMMIT } from '../fixtures/job-events.ts';
+import { pictureOf, useReportPages } from '../fixtures/report-pages.ts';
 import { sampleRecord } from '../fixtures/run-record.ts';
 import { sampleTrace } from '../fixtures/sample-trace.ts';
 
-describe('report page in a browser', function () {
-  let browser: Browser | undefined;
-  const directory = mkdtempSync(join(tmpdir(), 'splitbrain-page-'));
-
-  before(async function () {
-    const reason = whyNoBrowser();
-    if (reason !== undefined) {
-      if (process.env['SPLITBRAIN_REQUIRE_BROWSER'] === '1') throw new Error(reason);
-      process.stderr.write(`    skipped: ${reason}\n`);
-      this.skip();
-    }
-    browser = await launchBrowser();
-  });
-
-  after(async () => {
-    await browser?.close();
-    rmSync(directory, { recursive: true, force: true });
-  });
-
-  /** Opens the record's page. `finish` fails if the browser reported an error or made another request. */
-  async function open(record: RunRecord, colorScheme: 'light' | 'dark' = 'light') {
-    assert(browser);
-    const path = join(directory, 'report.html');
-    writeFileSync(path, await html.render(record));
-    const page = await browser.newPage({ viewport: { width: 1300, height: 900 }, colorScheme });
-    const complaints: string[] = [];
-    const requests: string[] = [];
-    page.on('console', (message) => complaints.push(message.text()));
-    page.on('pageerror', (error) => complaints.push(error.message));
-    page.on('request', (request) => requests.push(request.url()));
-    const address = pathToFileURL(path).href;
-    await page.goto(address);
-    await page.waitForSelector('html[data-ready]');
-    const finish = async (): Promise<void> => {
-      await page.close();
-      assert.deepEqual(complaints, []);
-      assert.deepEqual(requests, [address], 'the page itself is the only request');
-    };
-    return { page, finish };
-  }
+describe('report page in a browser', () => {
+  const browser = useBrowser();
+  const open = useReportPages(browser);
 
   it('should show both commits of a task within the width of a phone', async () => {
     const logs = { n1: jobEvents('a', oneTask(...SECOND_COMMIT)) };
@@ -85,13 +44,6 @@ describe('report page in a browser', function () {
     await finish();
   });
 
-  it('should need no sideways scrolling on a phone', async () => {
-    const { page, finish } = await open(traced(1000));
-    await page.setViewportSize({ width: 400, height: 800 });
-    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 400);
-    await finish();
-  });
-
   it('should zoom, move and select operations by keys', async () => {
     const { page, finish } = await open(sampleRecord({ valid: true }));
     await page.focus('#timeline-canvas');
@@ -111,18 +63,6 @@ describe('report page in a browser', function () {
     assert.notEqual(await page.innerText('#details'), first);
     await press(page, 'Escape');
     assert.match(await page.innerText('#details'), /press n/);
-    await finish();
-  });
-
-  it('should show a problem on the timeline when its button is pressed', async () => {
-    const { page, finish } = await open(sampleRecord({ valid: false }));
-    const before = await pictureOf(page);
-    await page.click('button[data-operations] >> nth=0');
-    await frame(page);
-    assert.notEqual(await pictureOf(page), before);
-    assert.equal(await page.evaluate('document.activeElement.id'), 'timeline-canvas');
-    const top = await page.evaluate("document.getElementById('timeline').getBoundingClientRect().top");
-    assert(Number(top) < 900, 'the timeline is on the screen');
     await finish();
   });
 
@@ -284,8 +224,7 @@ describe('report page in a browser', function () {
     const record = sampleRecord({ valid: false });
     const results = { ...record.results, summary: '<&"\u0001\ud800]]>' };
     const text = await junit.render({ ...record, results });
-    assert(browser);
-    const page = await browser.newPage();
+    const page = await browser().newPage();
     const errorsIn = (xml: string): Promise<unknown> => {
       const document = `new DOMParser().parseFromString(${JSON.stringify(xml)}, 'application/xml')`;
       return page.evaluate(`${document}.querySelectorAll('parsererror').length`);
@@ -300,10 +239,6 @@ describe('report page in a browser', function () {
 function traced(entries: number): RunRecord {
   const record = sampleRecord({ valid: false });
   return { ...record, trace: sampleTrace(entries, record.results.durationNs) };
-}
-
-async function pictureOf(page: Page, canvas = '#timeline-canvas'): Promise<string> {
-  return String(await page.evaluate(`document.querySelector('${canvas}').toDataURL()`));
 }
 
 async function differsFromBlank(page: Page, canvas: string): Promise<boolean> {

@@ -93,7 +93,7 @@ export function toLanes(calls: readonly PlacedCall[], laneCount: number): Lane[]
 /** One number for each call. A loop, because Float64Array.from takes ten times as long. */
 export function column(calls: readonly PlacedCall[], pick: (call: PlacedCall) => number): Float64Array {
   const numbers = new Float64Array(calls.length);
-  calls.forEach((call, place) => (numbers[place] = pick(call)));
+  for (let place = 0; place < calls.length; place++) numbers[place] = pick(calls[place]);
   return numbers;
 }
 

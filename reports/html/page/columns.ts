@@ -8,11 +8,19 @@ import type { Operation } from '../../../harness/history/operation.ts';
 import type { Json } from '../../../harness/json.ts';
 import type { TraceItem } from './trace-items.ts';
 
-/** A column of JSON values: indices into the distinct values, with -1 for an absent value. */
+/** A column of JSON values. A row has the number of a distinct value, from 1, or 0 if its value is absent. */
 interface Dictionary {
   readonly distinct: readonly Json[];
-  readonly indices: readonly number[];
+  /**
+   * One text for each digit of those numbers, the lowest first, with a character for each row. A browser parses a text
+   * many times faster than a list of numbers, and the high digits compress to almost nothing.
+   */
+  readonly digits: readonly string[];
 }
+
+/** The 32 digits are the characters from `0` on. JSON escapes none of them. */
+const DIGIT_BITS = 5;
+const ZERO = 48;
 
 type Dictionaries<Field extends string> = Readonly<Record<Field, Dictionary>>;
 
@@ -36,21 +44,22 @@ export function packHistory(history: readonly Operation[]): HistoryColumns {
 
 /** Names each field, because `valuesAt` is several times slower, and a history can have millions of entries. */
 export function unpackHistory(columns: HistoryColumns): Operation[] {
-  const { process, type, f, value, key, error, node } = columns;
   const times = sums(columns.time);
-  const at = ({ distinct, indices }: Dictionary, row: number): Json => distinct[indices[row]];
   return sums(columns.index).map((index, row) => {
-    const entry: Partial<Record<keyof Operation, Json>> = {
+    const entry: Partial<Record<keyof Operation, Json | undefined>> = {
       index,
       time: times[row],
-      process: at(process, row),
-      type: at(type, row),
-      f: at(f, row),
-      value: at(value, row) ?? null,
+      process: valueAt(columns.process, row),
+      type: valueAt(columns.type, row),
+      f: valueAt(columns.f, row),
+      value: valueAt(columns.value, row) ?? null,
     };
-    if (key.indices[row] >= 0) entry.key = at(key, row);
-    if (node.indices[row] >= 0) entry.node = at(node, row);
-    if (error.indices[row] >= 0) entry.error = at(error, row);
+    const key = valueAt(columns.key, row);
+    if (key !== undefined) entry.key = key;
+    const node = valueAt(columns.node, row);
+    if (node !== undefined) entry.node = node;
+    const error = valueAt(columns.error, row);
+    if (error !== undefined) entry.error = error;
     return entry as Operation;
   });
 }
@@ -105,8 +114,9 @@ export function differences(numbers: readonly number[]): number[] {
 }
 
 export function sums(numbers: readonly number[]): number[] {
-  let sum = 0;
-  return numbers.map((difference) => (sum += difference));
+  const totals = [...numbers];
+  for (let row = 1; row < totals.length; row++) totals[row] += totals[row - 1];
+  return totals;
 }
 
 function dictionaries<Field extends string>(
@@ -121,16 +131,30 @@ function dictionary(values: readonly (Json | undefined)[]): Dictionary {
   const distinct: Json[] = [];
   // Objects are compared by their JSON. They have a map of their own, because a string can have the same text.
   const [simple, objects] = [new Map<Json, number>(), new Map<Json, number>()];
-  const indices = values.map((value) => {
-    if (value === undefined) return -1;
+  const numbers = values.map((value) => {
+    if (value === undefined) return 0;
     const known = typeof value === 'object' && value !== null ? objects : simple;
     const id = known === objects ? JSON.stringify(value) : value;
     const found = known.get(id);
     if (found !== undefined) return found;
-    known.set(id, distinct.length);
-    return distinct.push(value) - 1;
+    known.set(id, distinct.push(value));
+    return distinct.length;
   });
-  return { distinct, indices };
+  const digits: string[] = [];
+  const bytes = new Uint8Array(numbers.length);
+  for (let shift = 0; 2 ** shift <= distinct.length; shift += DIGIT_BITS) {
+    for (let row = 0; row < bytes.length; row++)
+      bytes[row] = ZERO + ((numbers[row] >> shift) % 2 ** DIGIT_BITS);
+    digits.push(new TextDecoder().decode(bytes));
+  }
+  return { distinct, digits };
+}
+
+function valueAt({ distinct, digits }: Dictionary, row: number): Json | undefined {
+  let number = 0;
+  for (let place = 0; place < digits.length; place++)
+    number |= (digits[place].charCodeAt(row) - ZERO) << (place * DIGIT_BITS);
+  return number === 0 ? undefined : distinct[number - 1];
 }
 
 /** The fields of one row, without the absent ones. */
@@ -141,8 +165,8 @@ function valuesAt<Field extends string>(
 ): Partial<Record<Field, Json>> {
   const values: Partial<Record<Field, Json>> = {};
   for (const field of fields) {
-    const { distinct, indices } = columns[field];
-    if (indices[row] >= 0) values[field] = distinct[indices[row]];
+    const value = valueAt(columns[field], row);
+    if (value !== undefined) values[field] = value;
   }
   return values;
 }

@@ -11,7 +11,7 @@ import { element, goTo } from './dom.ts';
 import { Filters } from './filters.ts';
 import { listenToKeys, listenToPointer, stepFrom } from './input.ts';
 import { LogTable } from './logs.ts';
-import { periodOf } from './marked.ts';
+import { periodAround } from './marked.ts';
 import { Overview } from './overview.ts';
 import { byCompletion } from './stats.ts';
 import { forgetColours, redraws, showTip } from './surface.ts';
@@ -19,10 +19,10 @@ import { watchCopyButtons, watchPrinting, watchTheme } from './buttons.ts';
 import { Timeline } from './timeline.ts';
 import { DiagramControls } from './diagram-controls.ts';
 import { TimeView } from './view.ts';
-import { Walk } from './walk.ts';
+import { startWalk } from './walk.ts';
 
 class Page {
-  readonly #data: Pick<PageData, 'faults' | 'problems' | 'walks' | 'logs'>;
+  readonly #data: PageData;
   readonly #calls: readonly PlacedCall[];
   readonly #laneCount: number;
   readonly #view: TimeView;
@@ -37,10 +37,9 @@ class Page {
   #selected: PlacedCall | undefined;
   readonly #schedule: () => void;
 
-  /** Does not keep the packed history, which is as large as the unpacked one. */
-  constructor({ history: packed, ...data }: PageData) {
+  constructor(data: PageData) {
     this.#data = data;
-    const history = unpackHistory(packed);
+    const history = unpackHistory(data.history);
     this.#calls = placeCalls(history, data.concurrency);
     this.#laneCount = Math.max(data.concurrency, countLanes(this.#calls));
     const last = history.reduce((latest, entry) => Math.max(latest, entry.time), 0);
@@ -69,8 +68,7 @@ class Page {
     this.#show(this.#calls);
     this.#draw();
     this.#view.onChange(this.#schedule);
-    const { walks } = this.#data;
-    const walk = walks.length === 0 ? undefined : new Walk(walks, this.#calls);
+    const walk = startWalk(this.#data.walks, this.#calls);
     // It draws at once, because the browser prints without waiting for a frame.
     const repaint = (): void => {
       forgetColours();
@@ -166,7 +164,7 @@ class Page {
     this.#filters.reveal(marked);
     this.#timeline.set({ marked });
     this.#select(undefined);
-    this.#view.show(...(marked.length === 0 ? period : periodOf(marked)));
+    this.#view.show(...(marked.length === 0 ? period : periodAround(marked)));
     this.#trace?.show(...period);
     // Marks change the height of the canvas, so it is drawn before the page scrolls to it.
     this.#timeline.draw();

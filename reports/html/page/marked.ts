@@ -14,7 +14,7 @@ const MARKED_WIDTH = 9;
 const PERIOD_MARGIN = 0.12;
 
 /** The period that shows these calls. Of a call that never returned, only the start counts. */
-export function periodOf(calls: readonly PlacedCall[]): [from: number, to: number] {
+export function periodAround(calls: readonly PlacedCall[]): [from: number, to: number] {
   const from = calls.reduce((first, { start }) => Math.min(first, start), Infinity);
   const to = calls.reduce((last, { start, completion }) => Math.max(last, completion?.time ?? start), from);
   const margin = to === from ? 1e6 : (to - from) * PERIOD_MARGIN;

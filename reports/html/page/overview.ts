@@ -3,8 +3,9 @@
  * the period that the timeline shows. Drag on it to select another period.
  */
 import type { FaultRecord } from '../../../harness/run/results.ts';
+import { OUTCOMES } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
-import { toBuckets, type Completed } from './stats.ts';
+import type { Completed } from './stats.ts';
 import { colour, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
 import { TimeView } from './view.ts';
 
@@ -16,7 +17,7 @@ export class Overview {
   readonly #view: TimeView;
   readonly #faults: readonly FaultRecord[];
   readonly #problems: readonly MarkedWindow[];
-  #bars: readonly number[] = [];
+  readonly #bars = new Uint32Array(BARS);
 
   /** `view` is the timeline's period: the frame shows it, and dragging changes it. */
   constructor(
@@ -32,8 +33,12 @@ export class Overview {
     this.#listen(canvas);
   }
 
-  setCalls(completed: Completed): void {
-    this.#bars = toBuckets(completed, 0, this.#view.max, BARS).map(({ rates }) => rates.ok);
+  setCalls({ ends, outcomes }: Completed): void {
+    this.#bars.fill(0);
+    const ok = OUTCOMES.indexOf('ok');
+    for (let place = 0; place < ends.length; place++) {
+      if (outcomes[place] === ok) this.#bars[Math.floor((ends[place] / this.#view.max) * BARS)]++;
+    }
   }
 
   draw(): void {
@@ -46,8 +51,8 @@ export class Overview {
       const most = Math.max(1, ...this.#bars);
       const width = surface.plotWidth / BARS;
       context.fillStyle = colour('ok');
-      this.#bars.forEach((rate, place) => {
-        const height = (rate / most) * (HEIGHT - 8);
+      this.#bars.forEach((count, place) => {
+        const height = (count / most) * (HEIGHT - 8);
         context.fillRect(MARGIN_LEFT + place * width, HEIGHT - height, width + 0.5, height);
       });
       const [from, to] = [surface.x(this.#view.from), surface.x(this.#view.to)];

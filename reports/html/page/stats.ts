@@ -2,7 +2,7 @@
  * Latency and throughput in buckets of time. Quantiles are exact (nearest rank over all latencies in the bucket). A
  * histogram would blur the tail, and the tail is where faults show.
  */
-import { column, lowerBound, OUTCOMES, type Outcome, type PlacedCall } from './calls.ts';
+import { lowerBound, OUTCOMES, type Outcome, type PlacedCall } from './calls.ts';
 
 /** The quantiles in the charts; 1 is the maximum. */
 export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];
@@ -23,17 +23,24 @@ export interface Completed {
   readonly ends: Float64Array;
   readonly latencies: Float64Array;
   /** Positions in OUTCOMES. */
-  readonly outcomes: Float64Array;
+  readonly outcomes: Uint8Array;
 }
 
 /** Leaves out calls without a completion: they have no latency. */
 export function byCompletion(calls: readonly PlacedCall[]): Completed {
   const completed = calls.filter((call) => call.completion !== undefined).sort((a, b) => a.end - b.end);
-  return {
-    ends: column(completed, (call) => call.end),
-    latencies: column(completed, (call) => call.end - call.start),
-    outcomes: column(completed, (call) => OUTCOMES.indexOf(call.outcome)),
-  };
+  const { length } = completed;
+  const [ends, latencies, outcomes] = [
+    new Float64Array(length),
+    new Float64Array(length),
+    new Uint8Array(length),
+  ];
+  completed.forEach(({ start, end, outcome }, place) => {
+    ends[place] = end;
+    latencies[place] = end - start;
+    outcomes[place] = OUTCOMES.indexOf(outcome);
+  });
+  return { ends, latencies, outcomes };
 }
 
 export function toBuckets(completed: Completed, from: number, to: number, count: number): Bucket[] {

@@ -13,7 +13,18 @@ import { Steps, type Step } from './walk-steps.ts';
 /** The picture has this many steps before and after the step for which it was drawn. */
 const REACH = 24;
 
-export class Walk {
+/** Shows the first walk, if there is one. A `button[data-walk]` opens that of its group. */
+export function startWalk(walks: readonly WalkData[], calls: readonly PlacedCall[]): Walk | undefined {
+  const view = walks.length === 0 ? undefined : new Walk(walks[0], calls);
+  for (const button of document.querySelectorAll<HTMLButtonElement>('button[data-walk]')) {
+    const walk = walks.find(({ number }) => number === Number(button.dataset.walk));
+    if (walk === undefined) button.hidden = true;
+    else button.addEventListener('click', () => view?.visit(walk));
+  }
+  return view;
+}
+
+class Walk {
   readonly #picture = element('walk-picture', HTMLElement);
   readonly #number = element('walk-number', HTMLInputElement);
   readonly #calls: readonly PlacedCall[];
@@ -22,33 +33,28 @@ export class Walk {
   /** The step for which the picture was drawn. */
   #middle = Infinity;
 
-  /** Shows the first of the walks. A `button[data-walk]` opens that of its group. */
-  constructor(walks: readonly WalkData[], calls: readonly PlacedCall[]) {
+  constructor(first: WalkData, calls: readonly PlacedCall[]) {
     this.#calls = calls;
-    this.#steps = this.#open(walks[0]);
+    this.#steps = this.#open(first);
     this.#moveTo(this.#steps.possible);
     this.#listen();
-    for (const button of document.querySelectorAll<HTMLButtonElement>('button[data-walk]')) {
-      const walk = walks.find(({ number }) => number === Number(button.dataset.walk));
-      if (walk === undefined) button.hidden = true;
-      else
-        button.addEventListener('click', () => {
-          this.#steps = this.#open(walk);
-          this.#moveTo(this.#steps.possible);
-          goTo(element('walk', HTMLElement), this.#picture);
-        });
-    }
   }
 
-  /** Scrolls the picture, and not the page, until the current step's point is left of the middle. */
+  /** Takes the reader to the impossible step of this walk. */
+  visit(walk: WalkData): void {
+    this.#steps = this.#open(walk);
+    this.#moveTo(this.#steps.possible);
+    goTo(element('walk', HTMLElement), this.#picture);
+  }
+
+  /** Scrolls the picture, and not the page, until the current step's point is in the middle. */
   centre(): void {
     const picture = this.#picture;
     const point = picture.querySelector<HTMLElement>('.walk-point.walk-current');
-    if (point === null) return;
-    picture.scrollTo(
-      point.offsetLeft - picture.clientWidth / 2 + 100,
-      point.offsetTop - picture.clientHeight / 2,
-    );
+    const names = picture.querySelector('.walk-names');
+    if (point === null || names === null) return;
+    const [width, height] = [picture.clientWidth - names.clientWidth, picture.clientHeight];
+    picture.scrollTo(point.offsetLeft - width / 2, point.offsetTop - height / 2);
   }
 
   #open(walk: WalkData): Steps {
