@@ -19,7 +19,7 @@ import {
   type Kept,
 } from '../cap.ts';
 import { verdictWords } from '../words.ts';
-import { markup, numberCells, tableHead, type Markup } from './markup.ts';
+import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
 import { framedPage } from './frame.ts';
 
 const OWN_STYLE = `
@@ -94,21 +94,22 @@ function partitionSection({ targets, phases }: CapReport): Markup | undefined {
     .filter(({ cell }) => cell.minority !== undefined)
     .sort((a, b) => (b.cell.minority ?? 0) - (a.cell.minority ?? 0));
   if (rows.length === 0) return undefined;
+  const table = markup`<table class="own">
+    ${tableHead('Target', '#Minority', '#Majority', '#Back after', 'Promises')}
+    <tbody>${rows.map(
+      ({ name, cell }) => markup`<tr>
+        <th scope="row"><a href="#${name}">${name}</a></th>
+        ${shareCell(cell.minority)}${shareCell(cell.majority)}${numberCells(recovery(cell, phases))}
+        <td>${promises(cell)}</td></tr>`,
+    )}</tbody>
+  </table>`;
   return markup`
     <section id="partitions">
       <h2>What a partition costs</h2>
       <p>While nodes cannot hear each other, a system can answer clients on both sides, or keep its data consistent, but
         not both. A system that answers the minority has to merge later what both sides wrote. A system that refuses it
         has nothing to merge. The shares are those of the clients on each side, the most available target first.</p>
-      <div class="scroll"><table class="own">
-        ${tableHead('Target', '#Minority', '#Majority', '#Back after', 'Promises')}
-        <tbody>${rows.map(
-          ({ name, cell }) => markup`<tr>
-            <th scope="row"><a href="#${name}">${name}</a></th>
-            ${shareCell(cell.minority)}${shareCell(cell.majority)}${numberCells(recovery(cell, phases))}
-            <td>${promises(cell)}</td></tr>`,
-        )}</tbody>
-      </table></div>
+      ${scrolling('Both sides of a partition', table)}
     </section>`;
 }
 
@@ -139,15 +140,16 @@ function comparison({ targets }: CapReport): Markup | undefined {
     const cells = targets.map(({ cells: own }) => own[place]);
     return markup`<tr><th scope="row">${familyWords({ family })}</th>${cells.map(compared)}</tr>`;
   });
+  const table = markup`<table class="compare">
+    <thead><tr><th>Faults</th>${heads}</tr></thead><tbody>${rows}</tbody>
+  </table>`;
   return markup`
     <section id="all">
       <h2>All targets, all faults</h2>
       <p class="hint">${SIGNS.kept} promises kept, ${SIGNS.broken} broken, ${SIGNS.unknown} undecided,
         ${SIGNS['not tested']} not tested, ${SIGNS['not claimed']} none made, ${NOTHING} cannot happen. The number is
         the share of requests served during the fault.</p>
-      <div class="scroll"><table class="compare">
-        <thead><tr><th>Faults</th>${heads}</tr></thead><tbody>${rows}</tbody>
-      </table></div>
+      ${scrolling('Targets side by side', table)}
     </section>`;
 }
 
@@ -203,14 +205,15 @@ function targetSection({ name, summary, workload, nodes, cells }: CapTarget, { p
           <td>${promises(cell)}</td></tr>`
       : markup`<tr><th scope="row">${familyWords(cell)}</th><td colspan="5">${promises(cell)}</td></tr>`,
   );
+  const table = markup`<table class="own">
+    ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Back after', 'Promises')}
+    <tbody>${rows}</tbody>
+  </table>`;
   return markup`
     <section id="${name}">
       <h2>${name}</h2>
       <p>${summary.replace(/\.$/, '')}. Workload ${workload}, ${nodes} nodes.</p>
-      <div class="scroll"><table class="own">
-        ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Back after', 'Promises')}
-        <tbody>${rows}</tbody>
-      </table></div>
+      ${scrolling('Requests served', table)}
       <details><summary>Runs and claims</summary>${claimTable(cells)}${runTable(cells, phases)}</details>
     </section>`;
 }
@@ -226,8 +229,9 @@ function claimTable(cells: readonly CapCell[]): Markup {
         }</td></tr>`,
     ),
   );
-  return markup`<div class="scroll"><table>
-    ${tableHead('Faults', 'Claim', 'Checker', 'Verdict')}<tbody>${rows}</tbody></table></div>`;
+  const table = markup`<table>
+    ${tableHead('Faults', 'Claim', 'Checker', 'Verdict')}<tbody>${rows}</tbody></table>`;
+  return scrolling('Claims', table);
 }
 
 function runTable(cells: readonly CapCell[], phases: CapReport['phases']): Markup {
@@ -238,7 +242,8 @@ function runTable(cells: readonly CapCell[], phases: CapReport['phases']): Marku
         ${numberCells(percent(run.served), recovery(run, phases))}</tr>`,
     ),
   );
-  return markup`<div class="scroll"><table>
+  const table = markup`<table>
     ${tableHead('Faults', 'Seed', 'What happened', 'What was seen of it', '#Served', '#Back after')}
-    <tbody>${rows}</tbody></table></div>`;
+    <tbody>${rows}</tbody></table>`;
+  return scrolling('Runs', table);
 }

@@ -14,8 +14,8 @@ import { originWords } from './suite.ts';
 import { banner, section, type View } from './view.ts';
 
 export interface Progress {
-  /** The last line of the harness's log. */
-  readonly phase: string;
+  /** The last lines of the harness's log. */
+  readonly phases: readonly string[];
   /** The time of the last entry of the history. */
   readonly elapsedNs: number;
   readonly counts: OutcomeCounts;
@@ -69,7 +69,7 @@ export function deleteView({ path, sentence }: SuiteRun): View {
   return { title: `delete ${path}`, regions: { question } };
 }
 
-function progressSections({ phase, elapsedNs, counts, rates, faults, latest }: Progress): Markup {
+function progressSections({ phases, elapsedNs, counts, rates, faults, latest }: Progress): Markup {
   const tiles = Object.entries({
     'Time in the test': timeWords(elapsedNs),
     'Per second': formatCount(rates.at(-1)?.all ?? 0),
@@ -78,7 +78,8 @@ function progressSections({ phase, elapsedNs, counts, rates, faults, latest }: P
     info: formatCount(counts.info),
     Faults: formatCount(faults.length),
   }).map(([name, value]) => markup`<div><dt>${name}</dt><dd>${value}</dd></div>`);
-  const now = markup`<p>Last step: ${phase}</p><dl class="tiles">${tiles}</dl>${ratesChart(rates)}`;
+  const now = markup`<dl class="tiles">${tiles}</dl>${ratesChart(rates)}
+    <h3>Latest phases</h3><pre>${phases.join('\n')}</pre>`;
   return markup`${section('progress', 'Progress', now)}<div class="columns">
     ${section('faults', 'Latest faults', faultsTable(faults))}
     ${section('latest', 'Latest operations', operationsTable(latest))}</div>`;
@@ -94,7 +95,7 @@ function ratesChart(rates: Progress['rates']): Markup {
   );
   const words = `Operations in each of the last ${plural(rates.length, 'second')}, up to ${formatCount(most)}`;
   return markup`<svg class="rates" viewBox="0 0 ${RATE_SECONDS} ${most}" preserveAspectRatio="none" role="img"
-    aria-label="${words}">${bars}</svg><p class="hint">${words}. The pale top of a bar is fail and info.</p>`;
+    aria-label="${words}">${bars}</svg><p class="hint">${words}. The top part of a bar is fail and info.</p>`;
 }
 
 /** The faults in force come first. */

@@ -110,13 +110,16 @@ function againstBaseline(name: string, earlier: readonly SuiteRun[], where = 'in
 }
 
 /** The commit of the target's newest run is the present one. Its runs at all other commits are the baseline. */
-function againstCommits(name: string, runs: readonly SuiteRun[]): Age {
+function againstCommits(name: string, all: readonly SuiteRun[]): Age {
+  if (all.findLast(({ failure }) => failure === name)?.commit === undefined) {
+    return { isNew: false, novelty: 'unknown: its first run names no commit' };
+  }
+  const runs = all.filter(({ commit }) => commit !== undefined);
   const present = runs[0].commit;
-  if (present === undefined) return { isNew: false, novelty: 'unknown: the newest run names no commit' };
   const earlier = runs.filter(({ commit }) => commit !== present);
   const age = againstBaseline(name, earlier, 'at an earlier commit');
   const persists = runs.some(({ commit, failure }) => commit === present && failure === name);
-  return persists ? age : { ...age, novelty: `${age.novelty}, and not at ${present}` };
+  return persists ? age : { ...age, novelty: `${age.novelty}, and not at the newest` };
 }
 
 /** The verdict of the whole store, and a sentence. Only a store in which every run passed is a pass. */
@@ -130,9 +133,9 @@ export function headlineOf({ runs, failures }: Suite): {
   const fresh = failures.filter(({ isNew }) => isNew).length;
   const wanted = failures.filter(({ first }) => first.variant !== undefined).length;
   const found = [
-    `${plural(failures.length, 'distinct failure')} in ${plural(byTarget(runs).size, 'target')}`,
+    plural(failures.length, 'distinct failure'),
     ...(fresh === 0 ? [] : [`${fresh} new`]),
-    ...(wanted === 0 ? [] : [`${wanted} of variants that are wrong on purpose`]),
+    ...(wanted === 0 ? [] : [`${wanted} in variants that are wrong on purpose`]),
   ];
   return { state, counts: words, found: `${found.join(', ')}.` };
 }

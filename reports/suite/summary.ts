@@ -64,7 +64,8 @@ function matrix({ runs, families }: Suite): string[] {
   return [
     '### Targets and faults',
     [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n'),
-    `${SIGNS.fail} failed, ${SIGNS.unknown} unknown, ${SIGNS.pass} passed, ${SIGNS.running} running, ${NOT_TESTED} not tested.`,
+    `${SIGNS.fail} failed, ${SIGNS.unknown} unknown, ${SIGNS.pass} passed, ${SIGNS.running} running, ` +
+      `${NOT_TESTED} not tested.`,
     ...(untested.length === 0 ? [] : [`Not tested in any run: ${escaped(untested.join(', '))}.`]),
   ];
 }

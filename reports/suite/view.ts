@@ -4,7 +4,7 @@
  * every later one.
  */
 import { framedPage } from '../html/frame.ts';
-import { markup, type Child, type Markup } from '../html/markup.ts';
+import { hashOf, markup, type Child, type Markup } from '../html/markup.ts';
 import { bundledScript } from '../html/script.ts';
 import type { RunState } from './runs.ts';
 
@@ -20,7 +20,9 @@ export const SIGNATURE = 'Made by splitbrain from the runs in the store.';
 /** `live`: served, and the page's own address also gives its changes as server-sent events. */
 export function viewPage({ title, regions }: View, mode: 'file' | 'served' | 'live'): string {
   const served = mode !== 'file';
-  const parts = Object.entries(regions).map(([name, html]) => markup`<div id="region-${name}">${html}</div>`);
+  const parts = Object.entries(regions).map(
+    ([name, part]) => markup`<div id="region-${name}" data-hash="${hashOf(part.html)}">${part}</div>`,
+  );
   return framedPage({
     title,
     about: title,
@@ -61,7 +63,9 @@ const STYLE = `
 .is-running { --edge: var(--accent); } .is-other, .is-untested { --edge: var(--muted); }
 .links { display: flex; gap: 8px 18px; align-items: center; white-space: nowrap; }
 main .links { flex-wrap: wrap; margin: 0 0 16px; } button.danger { color: var(--bad); border-color: var(--bad); }
-#filters { margin: 0 0 16px; } #filters select { max-width: 150px; } #filters input { min-width: 0; width: 140px; }
+#filters { display: grid; grid-template-columns: repeat(auto-fit, minmax(105px, 1fr)); gap: 6px 10px; align-items: end;
+  margin: 0 0 16px; } #filters label { display: block; color: var(--muted); font-size: 13px; }
+#filters [name] { width: 100%; min-width: 0; height: 30px; } #clear { line-height: 30px; }
 .failure { display: grid; grid-template-columns: minmax(0, 4fr) minmax(0, 3fr); gap: 4px 32px; padding: 12px 0;
   border-top: 1px solid var(--line); align-items: start; }
 .failure p, .failure h3 { margin: 0 0 3px; } .failure dl { font-size: 13px; } .failure .badge { min-width: 0; }
@@ -87,6 +91,7 @@ main .links { flex-wrap: wrap; margin: 0 0 16px; } button.danger { color: var(--
 .tiles dd { margin: 0; font-size: 24px; font-weight: 600; font-variant-numeric: tabular-nums; }
 .rates { display: block; width: 100%; height: 90px; border-bottom: 1px solid var(--line); margin-bottom: 4px; }
 .rates .all { fill: var(--info); opacity: .5; } .rates .ok { fill: var(--ok); }
+#latest td:last-child { overflow-wrap: anywhere; } #latest .number { padding-right: 10px; }
 .files { columns: 300px; list-style: none; padding: 0; margin: 0; line-height: 26px; font-size: 14px; }
 .pair { table-layout: fixed; overflow-wrap: anywhere; } .pair th:first-child { width: 22%; padding-left: 8px; }
 .pair tbody th { font-weight: 400; } .pair .differs { background: var(--fault-band); }

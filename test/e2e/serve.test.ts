@@ -15,7 +15,7 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
-import type { Browser, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { list } from 'tar';
 import { serveCommand } from '../../harness/cli/serve/command.ts';
 import { refusalOf } from '../../harness/cli/serve/guard.ts';
@@ -23,7 +23,7 @@ import { writeSuite } from '../../harness/cli/suite.ts';
 import { ownMark } from '../../harness/cluster/owner.ts';
 import { noteFacts } from '../../harness/store/running.ts';
 import { seriousFindings } from '../fixtures/accessibility.ts';
-import { launchBrowser, whyNoBrowser } from '../fixtures/browser.ts';
+import { useBrowser } from '../fixtures/browser.ts';
 import { storeRun } from '../fixtures/store.ts';
 import { splitbrain, temporaryDirectory, type CliResult } from './cli.ts';
 
@@ -123,19 +123,16 @@ describe('splitbrain serve', () => {
   });
 
   describe('in a browser', () => {
-    let browser: Browser;
+    const browser = useBrowser();
     let page: Page;
     const errors: string[] = [];
 
-    before(async function () {
-      if (whyNoBrowser() !== undefined && process.env['SPLITBRAIN_REQUIRE_BROWSER'] !== '1') this.skip();
-      browser = await launchBrowser();
-      page = await browser.newPage();
+    before(async () => {
+      page = await browser().newPage();
       page.on('pageerror', ({ message }) => errors.push(message));
       page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
     });
     afterEach(() => assert.deepEqual(errors.splice(0), []));
-    after(() => browser?.close());
 
     const shown = (text: string | RegExp) => page.getByText(text).first().waitFor();
 
@@ -186,9 +183,9 @@ describe('splitbrain serve', () => {
       const line = `${JSON.stringify({ time: 31e9, process: 0, type: 'ok', f: 'peek', value: TAGS })}\n`;
       appendFileSync(file('history.jsonl'), line.slice(0, 20));
       await page.getByRole('link', { name: 'Watch other' }).click();
-      await shown('Last step: starting');
+      await shown('Latest phases');
       appendFileSync(file('harness.log'), '2026-03-01T12:00:00.000Z healing\n');
-      await shown('Last step: healing');
+      await shown('12:00:00 healing');
       appendFileSync(file('history.jsonl'), line.slice(20));
       await shown(TAGS);
       await assertReadable();
@@ -204,9 +201,10 @@ describe('splitbrain serve', () => {
     });
 
     it('should not let a page in the store act on the server', async () => {
-      const script = `fetch('/delete?run=${passed}', { method: 'POST' }).catch(() => document.write('refused ' + origin))`;
+      const script = `fetch('/delete?run=${passed}', { method: 'POST' })
+        .catch(() => document.write('refused ' + origin))`;
       writeFileSync(join(store, passed, 'own.html'), `<script>${script}</script>`);
-      const other = await browser.newPage();
+      const other = await browser().newPage();
       await other.goto(`${origin}/file?run=${passed}&name=own.html`, { waitUntil: 'commit' });
       await other.getByText('refused null').waitFor();
       assert.ok(existsSync(join(store, passed)));

@@ -11,6 +11,7 @@ import type { Operation } from '../../history/operation.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { parseLine, readFacts } from '../../store/shapes.ts';
 
+const PHASES_MAX = 3;
 const LATEST_MAX = 12;
 const NANOS_PER_SECOND = 1e9;
 
@@ -28,7 +29,7 @@ export class ProgressReader {
   readonly #counts = { ok: 0, fail: 0, info: 0 };
   readonly #bySecond = new Map<number, { ok: number; all: number }>();
   readonly #latest: Operation[] = [];
-  #phase = 'starting';
+  #phases: readonly string[] = [];
   #elapsedNs = 0;
 
   constructor(directory: string) {
@@ -38,12 +39,14 @@ export class ProgressReader {
   }
 
   async read(): Promise<Progress> {
-    await this.#log.read((line) => (this.#phase = line.replace(/^\S+Z /, '')));
+    await this.#log.read((line) => {
+      this.#phases = [...this.#phases, line.replace(/^\S+T(\S+)\.\d+Z/, '$1')].slice(-PHASES_MAX);
+    });
     await this.#history.read((line) => this.#take(line));
     const now = Math.floor(this.#elapsedNs / NANOS_PER_SECOND);
     const length = Math.min(now, RATE_SECONDS);
     return {
-      phase: this.#phase,
+      phases: this.#phases,
       elapsedNs: this.#elapsedNs,
       counts: { ...this.#counts },
       rates: Array.from({ length }, (_, place) => this.#rateIn(now - length + place)),

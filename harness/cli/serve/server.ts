@@ -1,15 +1,17 @@
 /**
- * The routes of `splitbrain serve`. A request names a run and a file, and both must be on the store's own listing. No
- * path is ever made from a request, so neither `..`, an encoding nor a link leads out of the store.
+ * The routes of `splitbrain serve`. A request names a run and a file, and both must be on the store's own listing. So
+ * neither `..`, an encoding nor a link leads out of the store.
  */
 import { createReadStream, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { createGzip } from 'node:zlib';
 import { createAdaptorServer, type ServerType } from '@hono/node-server';
 import { Hono, type Context } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { streamSSE } from 'hono/streaming';
-import { create } from 'tar';
+import { create, type Pack } from 'tar';
+import { hashOf } from '../../../reports/html/markup.ts';
 import { html } from '../../../reports/html/report.ts';
 import { compareView } from '../../../reports/suite/compare-view.ts';
 import { deleteView, goneView, runView, type StoredFile } from '../../../reports/suite/run-view.ts';
@@ -18,6 +20,7 @@ import { suiteView } from '../../../reports/suite/suite-view.ts';
 import { errorView, viewPage, type View } from '../../../reports/suite/view.ts';
 import { UsageError } from '../../errors.ts';
 import { listFiles, removeFromStore } from '../../store/list.ts';
+import { isRunning } from '../../store/load.ts';
 import { Catalogue } from '../catalogue.ts';
 import { slowProgress } from '../suite.ts';
 import { SAFE_HEADERS, STORED_FILE_POLICY, refusalOf } from './guard.ts';
@@ -65,7 +68,7 @@ function listedRun(catalogue: Catalogue, path = ''): SuiteRun {
 
 function endedRun(context: Context, catalogue: Catalogue): SuiteRun {
   const run = listedRun(catalogue, context.req.query('run'));
-  if (run.state !== 'running') return run;
+  if (!isRunning(join(catalogue.store, run.path))) return run;
   throw new HTTPException(409, { message: `${run.path} is still running. Wait for its end, or stop it.` });
 }
 
@@ -79,16 +82,15 @@ async function live(context: Context, look: () => Promise<View>): Promise<Respon
   }
   context.header('Vary', 'Accept');
   return streamSSE(context, async (stream) => {
-    let sent = new Map<string, string>();
+    const sent = new Map<string, string>();
     while (!stream.aborted) {
       const begun = performance.now();
-      const regions = new Map(
-        Object.entries((await look()).regions).map(([name, part]) => [name, part.html]),
-      );
+      const changed = Object.entries((await look()).regions)
+        .map(([name, part]) => ({ name, hash: hashOf(part.html), ...part }))
+        .filter(({ name, hash }) => sent.get(name) !== hash);
       const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_WORK * (performance.now() - begun));
-      const changed = [...regions].filter(([name, text]) => sent.get(name) !== text);
       if (changed.length > 0) await stream.writeSSE({ data: JSON.stringify(changed) });
-      sent = regions;
+      for (const { name, hash } of changed) sent.set(name, hash);
       await stream.sleep(Math.max(PAUSE_MS_MIN, pauseMs));
     }
   });
@@ -141,9 +143,16 @@ function archive(context: Context, catalogue: Catalogue): Response {
     'Content-Type': 'application/gzip',
     'Content-Disposition': `attachment; filename="${prefix}.tar.gz"`,
   };
-  return send(context, headers, () =>
-    Readable.from(create({ cwd, prefix, gzip: true, portable: true }, names)),
-  );
+  return send(context, headers, () => gzipped(create({ cwd, prefix, portable: true }, names)));
+}
+
+/** After a cancelled download the rest is read and dropped, because tar closes only the files that it has read. */
+function gzipped(pack: Pack): Readable {
+  const gzip = createGzip().on('close', () => {
+    pack.unpipe(gzip);
+    pack.resume();
+  });
+  return pack.on('error', (error) => gzip.destroy(error as Error)).pipe(gzip);
 }
 
 /** Opens nothing for HEAD, because no reader would close it. */

@@ -16,11 +16,16 @@ function listen(): void {
   events.addEventListener('error', () => (lost.hidden = false));
   events.addEventListener('message', ({ data }: MessageEvent<string>) => {
     lost.hidden = true;
-    // The server makes regions with `markup`, which escapes all text.
-    for (const [name, html] of JSON.parse(data) as [string, string][]) {
-      element(`region-${name}`, HTMLElement).innerHTML = html;
+    const changed = (JSON.parse(data) as { name: string; hash: string; html: string }[])
+      .map((sent) => ({ ...sent, region: element(`region-${sent.name}`, HTMLElement) }))
+      // A new connection brings all regions. An unchanged one keeps its focus and its scroll position.
+      .filter(({ region, hash }) => region.dataset.hash !== hash);
+    for (const { region, hash, html } of changed) {
+      region.dataset.hash = hash;
+      // The server makes regions with `markup`, which escapes all text.
+      region.innerHTML = html;
     }
-    suite?.load();
+    if (changed.length > 0) suite?.load();
   });
 }
 

@@ -74,7 +74,9 @@ describe('the suite of a store', () => {
     storeRun(store, 2, true, at('aaa'));
     assert.equal(await novelty(), 'yes: not seen in 1 run at an earlier commit');
     storeRun(store, 6, true, at('ccc'));
-    assert.equal(await novelty(), 'no: seen at an earlier commit, and not at ccc');
+    assert.equal(await novelty(), 'no: seen at an earlier commit, and not at the newest');
+    storeRun(store, 0, false);
+    assert.equal(await novelty(), 'unknown: its first run names no commit');
   });
 
   it('should compare with a baseline', async () => {
