@@ -158,6 +158,8 @@ function short(value: Operation['value']): string {
   return shortened(typeof value === 'string' ? value : show(value), 60);
 }
 
-export function shortened(text: string, lengthMax: number): string {
-  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
+/** Cuts a text to a length. Its last `tail` characters stay. */
+export function shortened(text: string, lengthMax: number, tail = 0): string {
+  if (text.length <= lengthMax) return text;
+  return `${text.slice(0, lengthMax - 1 - tail)}…${text.slice(text.length - tail)}`;
 }

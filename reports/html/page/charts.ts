@@ -27,8 +27,8 @@ const TOP = 10;
 const BUCKETS_MAX = 100;
 /** Up to this many visible calls, each one is also drawn as a dot. Beyond it, only those with an unknown outcome. */
 const DOTS_MAX = 2000;
-/** The bottom of the logarithmic scale, in nanoseconds. */
-const LATENCY_MIN = 1e5;
+/** The latency chart shows powers of ten of nanoseconds, from 100 µs on. */
+const POWER_MIN = 5;
 
 interface Line {
   readonly name: string;
@@ -54,15 +54,9 @@ const LATENCY: ChartKind = {
     { name: 'p99', colour: 'text', dash: [] },
     { name: 'max', colour: 'text', dash: [2, 3] },
   ],
-  // Distribution 3 is the logarithmic one.
-  scale: { distr: 3, range: (_, __, most) => [LATENCY_MIN, Math.max(LATENCY_MIN * 10, most) * 1.25] },
-  axis: {
-    splits: (_, __, least, most) =>
-      Array.from({ length: Math.log10(most / least) + 1 }, (___, power) => least * 10 ** power),
-    filter: (_, ticks) => ticks,
-    values: (_, ticks) => ticks.map(formatNanos),
-  },
-  values: ({ latencies }) => latencies?.map((nanos) => Math.max(LATENCY_MIN, nanos)),
+  scale: { range: (_, __, most) => [POWER_MIN, Math.max(POWER_MIN + 1, most) + 0.1] },
+  axis: { incrs: [1, 2], space: 16, values: (_, powers) => powers.map((power) => formatNanos(10 ** power)) },
+  values: ({ latencies }) => latencies?.map(powerOf),
 };
 
 const THROUGHPUT: ChartKind = {
@@ -151,7 +145,7 @@ export class Charts {
       for (let place = first; place < last; place++) {
         if (outcomes[place] !== rank) continue;
         const x = Math.round(surface.x(ends[place]));
-        const y = TOP + Math.max(0, Math.round(plot.valToPos(Math.max(LATENCY_MIN, latencies[place]), 'y')));
+        const y = TOP + Math.max(0, Math.round(plot.valToPos(powerOf(latencies[place]), 'y')));
         if (!drawn.has(x * HEIGHT + y)) context.fillRect(x - size / 2, y - size / 2, size, size);
         drawn.add(x * HEIGHT + y);
       }
@@ -197,6 +191,10 @@ function optionsOf(kind: ChartKind, view: TimeView, width: number): uPlot.Option
     ],
     series: [{}, ...lines],
   };
+}
+
+function powerOf(nanos: number): number {
+  return Math.log10(Math.max(10 ** POWER_MIN, nanos));
 }
 
 function bucketWords({ from, to, rates, latencies }: Bucket, span: number): string {

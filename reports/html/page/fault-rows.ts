@@ -62,5 +62,5 @@ export function fitWords({ context }: Surface, text: string, x: number, y: numbe
   const fitting = Math.floor(room / 6.2);
   if (fitting < 3) return;
   context.fillStyle = colour('label');
-  context.fillText(shortened(text, fitting), x, y + 0.5);
+  context.fillText(shortened(text, fitting), x, y + 0.5, room);
 }

@@ -16,6 +16,8 @@ const ROW = 32;
 const BAR = 22;
 /** Most characters of a label. The words above the picture tell the current step in full. */
 const LABEL_MAX = 28;
+/** A long label keeps its end, because lists and texts grow there. */
+const LABEL_TAIL = 16;
 
 interface Point {
   readonly x: number;
@@ -100,7 +102,7 @@ function box(look: string, words: string, { from, to }: Omit<WalkBar, 'point'>, 
   const made = make(
     'div',
     { className: `walk-bar ${look}`, title: words },
-    make('span', {}, shortened(words, LABEL_MAX)),
+    make('span', {}, shortened(words, LABEL_MAX, LABEL_TAIL)),
   );
   made.style.width = `${(to - from) * CHARACTER}px`;
   return placed(made, { x: from * CHARACTER, y: row * ROW });
