@@ -11,8 +11,8 @@ import type { Reporter, RunRecord } from '../harness/run/reporter.ts';
 import { NANOS_PER_MS } from '../harness/time.ts';
 import { DELIVERED } from './html/page/trace-items.ts';
 import { logLines } from './html/payload.ts';
-import { windowOf } from './html/places.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
+import { sceneOf } from './scene.ts';
 import { sentenceOf } from './story.ts';
 import { problemsOf } from './words.ts';
 
@@ -107,7 +107,8 @@ function render(record: RunRecord): string {
 }
 
 /** The test itself, its faults, and the problems that have a place in time. */
-function periods({ results, history }: RunRecord): TraceEvent[] {
+function periods(record: RunRecord): TraceEvent[] {
+  const { results } = record;
   const { durationNs, summary } = results;
   const test = {
     pid: GROUPS.Clients,
@@ -124,7 +125,7 @@ function periods({ results, history }: RunRecord): TraceEvent[] {
     args,
   }));
   const problems = problemsOf(results).flatMap(({ problem }) => {
-    const window = windowOf(problem, history);
+    const window = sceneOf(problem, record).period;
     const args = { title: problem.title, explanation: problem.explanation };
     return window === undefined
       ? []

@@ -35,7 +35,7 @@ export interface Earlier {
   readonly failure?: Failure;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro;
-  /** The command that made a simulated run. */
+  /** The test or search that made a simulated run. */
   readonly command?: string;
   /** The faults as the plan described them; absent when they were given one by one. */
   readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>;
@@ -79,7 +79,8 @@ async function ofRun(directory: string): Promise<Earlier> {
     versions: plan.versions,
     ...(failure === undefined ? {} : { failure }),
     ...(asksForFaults(plan) ? { asked: askedBy(plan) } : {}),
-    ...(simulated ? { history: historyIn(directory), command: plan.command } : {}),
+    ...(simulated ? { history: historyIn(directory) } : {}),
+    ...(simulated && !plan.command.startsWith('npx splitbrain replay') ? { command: plan.command } : {}),
     ...(repro === undefined ? {} : { repro }),
     complete: complete && results.gaps?.includes('history') !== true,
     notes: simulated ? notes : [...notes, elsewhere(plan.runtime)],

@@ -5,7 +5,7 @@
 import { messageOf } from '../errors.ts';
 import type { Checker } from '../history/checker.ts';
 import { insideThread } from '../thread.ts';
-import { runChecker, type CheckMessage, type CheckWork } from './check-run.ts';
+import { applicable, runChecker, type CheckMessage, type CheckWork } from './check-run.ts';
 import { findWorkload, loadTarget } from './load-target.ts';
 import type { CheckResult } from './results.ts';
 
@@ -28,7 +28,7 @@ post({ kind: 'plan', checkers: [...checkers.keys()] });
 for (const [place, checker] of [...checkers.values()].entries()) {
   if (Atomics.compareExchange(work.next, 0, place, place + 1) !== place) continue;
   post({ kind: 'begun', checker: checker.name });
-  const result = checker.applies?.(history) === false ? undefined : asJson(await check(checker));
+  const result = applicable([checker], history).length === 0 ? undefined : asJson(await check(checker));
   post({ kind: 'result', checker: checker.name, result });
 }
 
@@ -44,7 +44,7 @@ async function check(checker: Checker): Promise<CheckResult> {
   const logs = gaps.includes('logs') ? watched : work.logs;
   const timeoutMs = Math.max(1, deadline - performance.now());
   const result = await runChecker(checker, history, { logs, timeoutMs, startedMs });
-  if (result.valid === 'unknown' || (result.valid === false && isPrefixClosed(checker))) return result;
+  if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return doubted(result, "the nodes' logs are incomplete");
   const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;
   return lacksFinal && !result.valid

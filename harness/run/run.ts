@@ -166,7 +166,8 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   const follower = await follow(request, history);
   reserveRoom(directory);
   try {
-    const outcome = await withCluster(request, recorder, follower, log);
+    // Once the nodes are gone, they cannot take the room. The end of the history may need a little of it.
+    const outcome = await withCluster(request, recorder, follower, log).finally(() => releaseRoom(directory));
     await log.attempt('The faults that happened could not be written', () =>
       writeRunFile(directory, RUN_FILES.faults, scheduleText(outcome.happened)),
     );
@@ -177,8 +178,6 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
     const problems = [{ title: 'The run did not end', explanation: error.message }];
     return { ...log.noted, problems, history, notes: [], error };
   } finally {
-    // The nodes are gone and cannot take the room. The end of the history may need a little of it.
-    releaseRoom(directory);
     await follower?.close();
     await log.attempt('The history could not be written to its end', () => recorder.close());
   }

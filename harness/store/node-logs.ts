@@ -15,7 +15,6 @@ const OUTPUT_BYTES_MAX = 10_000;
 const UNPRINTABLE_SHARE = 0.25;
 const UNPRINTABLE = /[^\P{Cc}\t\r]|\uFFFD/gu;
 const NEWLINE = 0x0a;
-const BRACE = 0x7b;
 /** The event of the entry that stands for the unread rest of a log. */
 const UNREAD = 'rest-of-log-not-read';
 
@@ -82,9 +81,9 @@ function linesOf(bytes: Buffer, linesMax: number): { lines: Line[]; end: number 
 }
 
 function lineOf(bytes: Buffer): Line {
-  const entry = bytes[0] === BRACE ? parseLine(bytes.toString(), isLogEntry) : undefined;
-  if (entry !== undefined) return entry;
   const text = bytes.toString('utf8', 0, OUTPUT_BYTES_MAX);
+  const entry = text.trimStart().startsWith('{') ? parseLine(bytes.toString(), isLogEntry) : undefined;
+  if (entry !== undefined) return entry;
   const unprintable = text.length - text.replaceAll(UNPRINTABLE, '').length;
   if (unprintable > text.length * UNPRINTABLE_SHARE) return bytes.length;
   return bytes.length > OUTPUT_BYTES_MAX

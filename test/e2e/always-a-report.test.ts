@@ -12,18 +12,19 @@ describe('the report of a failing run', () => {
   beforeEach(() => (cwd = troubledProject((scratch = temporaryDirectory()).path)));
   afterEach(() => scratch.remove());
 
-  async function run(line: string, expected: number | null): Promise<string> {
-    const { code, stdout, stderr } = await splitbrain(line.split(' '), { cwd });
+  async function run(line: string, expected: number | null, env = {}): Promise<string> {
+    const { code, stdout, stderr } = await splitbrain(line.split(' '), { cwd, env });
     assert.equal(code, expected, stdout + stderr);
     return stderr;
   }
 
-  it('should outlive checkers that throw, exit, or return malformed evidence', async () => {
-    await run(`${TEST} --workload unruly`, 1);
+  it('should outlive checkers that throw, exit, exhaust their heap, or return malformed evidence', async () => {
+    await run(`${TEST} --workload unruly`, 1, { NODE_OPTIONS: '--max-old-space-size=128' });
     const { page, checks, read } = newestRun(cwd);
     const expected = {
       throwing: 'unknown',
       leaving: 'unknown',
+      hoarding: 'unknown',
       sloppy: false,
       unwritable: false,
       linearizable: false,

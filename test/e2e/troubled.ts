@@ -1,4 +1,4 @@
-/** A project whose target loses its values when it is killed. Each workload adds a way to keep a run from its report. */
+/** A project whose target loses its values when it is killed. Each workload adds a threat to the run's report. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './cli.ts';
@@ -11,7 +11,8 @@ ${FORGETFUL_NODE.replace('serve({', 'serve({ spin() { limitEvents(500); for (;;)
 const kill = process.kill.bind(process);
 const die = () => kill(process.pid, 'SIGKILL');
 const verdict = (valid, more) => ({ valid, summary: 'as it is', problems: [], ...more });
-const checkers = (checks) => [...Object.entries(checks).map(([name, check]) => ({ name, check })), ...register.checkers];
+const checkers = (checks) =>
+  [...Object.entries(checks).map(([name, check]) => ({ name, check })), ...register.checkers];
 // Right for a whole run, and a false alarm for a part of one.
 const hasty = checkers({
   ended: (history) => verdict(history.at(-1).key === 'end'),
@@ -27,6 +28,7 @@ const workloads = {
   unruly: { checkers: checkers({
     throwing() { throw new Error('lost'); },
     leaving: () => process.exit(3),
+    hoarding() { for (const hoard = []; ; ) hoard.push(new Array(10_000).fill(0.5)); },
     sloppy: () => verdict(false, { problems: [null, { title: 'Sloppy', figures: [{ shape: 'lanes' }] }] }),
     unwritable: () => verdict(false, { details: { count: 1n } }),
   }) },
