@@ -5,7 +5,8 @@
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import { plural, seconds } from '../words.ts';
 import { canvas, markup, numberCells, tableHead, trusted, type Markup } from './markup.ts';
-import { OUTCOMES, OUTCOME_WORDS, placeCalls } from './page/calls.ts';
+import { OUTCOMES } from './page/call-table.ts';
+import { OUTCOME_WORDS, placeCalls } from './page/calls.ts';
 import { byCompletion, QUANTILES, toBuckets } from './page/stats.ts';
 import { formatNanos } from './page/view.ts';
 import { walksOf } from './payload.ts';

@@ -2,14 +2,11 @@
  * Lays out calls (an invocation with its completion) in lanes, one lane for each client thread. A thread runs one call
  * at a time, so its lane is sorted both by start and by end, and binary search finds the visible calls.
  */
-import { pairCalls, type Operation } from '../../../harness/history/operation.ts';
+import type { History, Operation } from '../../../harness/history/operation.ts';
 import { show } from '../../../harness/history/words.ts';
 import { canonical, type Json } from '../../../harness/json.ts';
-
-export type Outcome = 'ok' | 'fail' | 'info';
-
-/** In the order of drawing: `info` comes last, on top of the others. */
-export const OUTCOMES: readonly Outcome[] = ['ok', 'fail', 'info'];
+import { CallTable, OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
+import { entriesOf } from './columns.ts';
 
 export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   ok: 'ok: it happened',
@@ -17,88 +14,40 @@ export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   info: 'info: unknown whether it happened',
 };
 
-/** A call with its lane. Times in nanoseconds since the start of the test. */
-export interface PlacedCall {
-  readonly invoke: Operation;
-  readonly completion: Operation | undefined;
-  readonly outcome: Outcome;
-  readonly start: number;
-  /** Time of the completion, or the end of the history if there is none. */
-  readonly end: number;
-  readonly lane: number;
+/** The table of a history that is not packed. */
+export function placeCalls(history: History, concurrency: number): CallTable {
+  return new CallTable(entriesOf(history), concurrency);
 }
+
+/** Whether the call in this row of the table is shown. */
+export type RowFilter = (row: number) => boolean;
 
 export interface Lane {
   readonly number: number;
-  /** In order of time. */
-  readonly calls: readonly PlacedCall[];
+  readonly table: CallTable;
+  /** The rows of the lane's calls, in order of time, and the ends of these calls. */
+  readonly rows: Int32Array;
   readonly ends: Float64Array;
 }
 
-export function placeCalls(history: readonly Operation[], concurrency: number): PlacedCall[] {
-  const last = history.reduce((latest, entry) => Math.max(latest, entry.time), 0);
-  const pairs = pairCalls(history);
-  const laneOf = assignLanes(pairs, last, concurrency);
-  return pairs.map(({ invoke, completion }) => ({
-    invoke,
-    completion,
-    outcome: completion === undefined || completion.type === 'invoke' ? 'info' : completion.type,
-    start: invoke.time,
-    end: completion?.time ?? last,
-    lane: laneOf.get(invoke.process) ?? 0,
+/** Keeps lanes without calls, so that filters do not move the other lanes. */
+export function toLanes(table: CallTable, isShown: RowFilter = () => true): Lane[] {
+  const counts = new Int32Array(table.laneCount);
+  for (let row = 0; row < table.length; row++) if (isShown(row)) counts[table.lanes[row]]++;
+  const lanes = [...counts].map((count, number) => ({
+    number,
+    table,
+    rows: new Int32Array(count),
+    ends: new Float64Array(count),
   }));
-}
-
-/**
- * The lane of a process is its number modulo the number of threads, as Jepsen numbers processes. Histories from other
- * tools may number them differently. If the lane is busy, the process goes to the first free lane.
- */
-function assignLanes(
-  pairs: ReturnType<typeof pairCalls>,
-  last: number,
-  concurrency: number,
-): Map<Operation['process'], number> {
-  const spans = new Map<Operation['process'], { from: number; to: number }>();
-  for (const { invoke, completion } of pairs) {
-    const to = completion?.time ?? last;
-    const span = spans.get(invoke.process);
-    if (span === undefined) spans.set(invoke.process, { from: invoke.time, to });
-    else span.to = Math.max(span.to, to);
-  }
-  // Without a known concurrency, there may be no lane yet.
-  const busyUntil: (number | undefined)[] = Array.from({ length: concurrency }, () => -Infinity);
-  const lanes = new Map<Operation['process'], number>();
-  for (const [process, { from, to }] of spans) {
-    const free = (lane: number): boolean => (busyUntil[lane] ?? -Infinity) <= from;
-    const own = typeof process === 'number' && concurrency > 0 ? process % concurrency : 0;
-    const other = free(own) ? own : busyUntil.findIndex((_, lane) => free(lane));
-    const lane = other === -1 ? busyUntil.length : other;
-    busyUntil[lane] = to;
-    lanes.set(process, lane);
+  for (let row = table.length - 1; row >= 0; row--) {
+    if (!isShown(row)) continue;
+    const { number, rows, ends } = lanes[table.lanes[row]];
+    const place = --counts[number];
+    rows[place] = row;
+    ends[place] = table.ends[row];
   }
   return lanes;
-}
-
-/** Keeps lanes without calls, so that filters do not move the other lanes. */
-export function toLanes(calls: readonly PlacedCall[], laneCount: number): Lane[] {
-  const lanes: PlacedCall[][] = Array.from({ length: laneCount }, () => []);
-  for (const call of calls) lanes[call.lane].push(call);
-  return lanes.map((members, number) => ({
-    number,
-    calls: members,
-    ends: column(members, (call) => call.end),
-  }));
-}
-
-/** One number for each call. A loop, because Float64Array.from takes ten times as long. */
-export function column(calls: readonly PlacedCall[], pick: (call: PlacedCall) => number): Float64Array {
-  const numbers = new Float64Array(calls.length);
-  for (let place = 0; place < calls.length; place++) numbers[place] = pick(calls[place]);
-  return numbers;
-}
-
-export function countLanes(calls: readonly PlacedCall[]): number {
-  return calls.reduce((count, call) => Math.max(count, call.lane + 1), 0);
 }
 
 /** Position of the first number >= `value` in a sorted array, or the array's length if there is none. */
@@ -117,8 +66,8 @@ export function lowerBound(sorted: Float64Array, value: number): number {
 export function callAt(lane: Lane, time: number, tolerance: number): PlacedCall | undefined {
   const next = lowerBound(lane.ends, time);
   const distance = (call: PlacedCall): number => Math.max(call.start - time, time - call.end, 0);
-  return lane.calls
-    .slice(Math.max(0, next - 1), next + 1)
+  return [...lane.rows.subarray(Math.max(0, next - 1), next + 1)]
+    .map((row) => lane.table.at(row))
     .filter((call) => distance(call) <= tolerance)
     .sort((a, b) => distance(a) - distance(b))[0];
 }
@@ -136,13 +85,14 @@ export interface CallFilter {
   readonly outcomes: ReadonlySet<Outcome>;
 }
 
-export function passes(filter: CallFilter, call: PlacedCall): boolean {
-  return (
-    filter.outcomes.has(call.outcome) &&
-    (filter.lane === undefined || filter.lane === call.lane) &&
-    (filter.f === undefined || filter.f === call.invoke.f) &&
-    (filter.key === undefined || (call.invoke.key !== undefined && filter.key === keyWords(call.invoke.key)))
-  );
+export function rowFilter(table: CallTable, { lane, key, f, outcomes }: CallFilter): RowFilter {
+  const [keyAt, fAt] = [table.invoked('key'), table.invoked('f')];
+  const isKey = (own: Json | undefined): boolean => own !== undefined && keyWords(own) === key;
+  return (row) =>
+    outcomes.has(OUTCOMES[table.outcomes[row]]) &&
+    (lane === undefined || lane === table.lanes[row]) &&
+    (f === undefined || f === fAt(row)) &&
+    (key === undefined || isKey(keyAt(row)));
 }
 
 /** `write x: 7`, `read x → 7`, `cas [1,2]`. */

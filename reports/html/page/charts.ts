@@ -4,11 +4,12 @@
  * while the view moves.
  */
 import uPlot from 'uplot';
-import { lowerBound, OUTCOMES } from './calls.ts';
+import { OUTCOMES } from './call-table.ts';
+import { lowerBound } from './calls.ts';
 import type { PageData } from './data.ts';
 import { element } from './dom.ts';
 import { listenToKeys, listenToPointer } from './input.ts';
-import { byCompletion, toBuckets, type Bucket, type Completed } from './stats.ts';
+import { bucketOf, type Bucket, type Completed } from './stats.ts';
 import {
   AXIS_HEIGHT,
   colour,
@@ -25,6 +26,7 @@ import { formatMoment, formatNanos, niceStep, timeTicks, type TimeView } from '.
 const HEIGHT = 190;
 const TOP = 10;
 const BUCKETS_MAX = 100;
+const KNOWN_BUCKETS_MAX = 10_000;
 /** Up to this many visible calls, each one is also drawn as a dot. Beyond it, only those with an unknown outcome. */
 const DOTS_MAX = 2000;
 /** The latency chart shows powers of ten of nanoseconds, from 100 µs on. */
@@ -74,10 +76,13 @@ export class Charts {
   readonly #redraws: readonly (() => void)[];
   readonly #readout = element('readout', HTMLElement);
   readonly #hint = this.#readout.textContent;
-  #completed = byCompletion([]);
+  #completed: Completed;
+  /** Buckets by their period. A pan needs few new ones, and sorting their latencies is most of a frame's work. */
+  readonly #known = new Map<string, Bucket>();
   #buckets: readonly Bucket[] = [];
 
-  constructor(view: TimeView, run: Pick<PageData, 'faults' | 'problems'>) {
+  constructor(view: TimeView, run: Pick<PageData, 'faults' | 'problems'>, completed: Completed) {
+    this.#completed = completed;
     this.#view = view;
     this.#run = run;
     this.#redraws = [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
@@ -85,13 +90,21 @@ export class Charts {
 
   setCalls(completed: Completed): void {
     this.#completed = completed;
+    this.#known.clear();
   }
 
   draw(): void {
     const length = niceStep(this.#view.span / BUCKETS_MAX);
     const from = Math.floor(this.#view.from / length) * length;
     const count = Math.ceil((this.#view.to - from) / length);
-    this.#buckets = toBuckets(this.#completed, from, from + count * length, count);
+    if (this.#known.size > KNOWN_BUCKETS_MAX) this.#known.clear();
+    this.#buckets = Array.from({ length: count }, (_, place) => {
+      const start = from + place * length;
+      const period = `${start}+${length}`;
+      const bucket = this.#known.get(period) ?? bucketOf(this.#completed, start, start + length);
+      this.#known.set(period, bucket);
+      return bucket;
+    });
     for (const redraw of this.#redraws) redraw();
   }
 

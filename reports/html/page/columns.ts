@@ -4,7 +4,7 @@
  * and reader share this file because they must agree.
  */
 import type { LogEntry } from '../../../harness/history/checker.ts';
-import type { Operation } from '../../../harness/history/operation.ts';
+import type { History, Operation } from '../../../harness/history/operation.ts';
 import type { Json } from '../../../harness/json.ts';
 import type { TraceItem } from './trace-items.ts';
 
@@ -42,26 +42,37 @@ export function packHistory(history: readonly Operation[]): HistoryColumns {
   };
 }
 
-/** Names each field, because `valuesAt` is several times slower, and a history can have millions of entries. */
+/** A history that is read field by field, so that the page need not unpack millions of entries. */
+export interface Entries {
+  readonly length: number;
+  column<Field extends keyof Operation>(field: Field): (place: number) => Operation[Field];
+}
+
+export function entriesOf(history: History): Entries {
+  return { length: history.length, column: (field) => (place) => history[place][field] };
+}
+
+export function packedEntries(columns: HistoryColumns): Entries {
+  const totals = { index: sums(columns.index), time: sums(columns.time) };
+  const column = (field: keyof Operation): ((place: number) => Json | undefined) => {
+    const values = field === 'index' || field === 'time' ? totals[field] : columns[field];
+    return 'distinct' in values ? (place) => valueAt(values, place) : (place) => values[place];
+  };
+  return { length: totals.index.length, column } as Entries;
+}
+
+export function entryAt(entries: Entries, place: number): Operation {
+  const entry: Partial<Record<keyof Operation, Json>> = { value: null };
+  for (const field of ['index', 'time', ...HISTORY_FIELDS] as const) {
+    const value = entries.column(field)(place);
+    if (value !== undefined) entry[field] = value;
+  }
+  return entry as Operation;
+}
+
 export function unpackHistory(columns: HistoryColumns): Operation[] {
-  const times = sums(columns.time);
-  return sums(columns.index).map((index, row) => {
-    const entry: Partial<Record<keyof Operation, Json | undefined>> = {
-      index,
-      time: times[row],
-      process: valueAt(columns.process, row),
-      type: valueAt(columns.type, row),
-      f: valueAt(columns.f, row),
-      value: valueAt(columns.value, row) ?? null,
-    };
-    const key = valueAt(columns.key, row);
-    if (key !== undefined) entry.key = key;
-    const node = valueAt(columns.node, row);
-    if (node !== undefined) entry.node = node;
-    const error = valueAt(columns.error, row);
-    if (error !== undefined) entry.error = error;
-    return entry as Operation;
-  });
+  const entries = packedEntries(columns);
+  return Array.from(columns.index, (_, place) => entryAt(entries, place));
 }
 
 /** A line of a node's log. */

@@ -3,7 +3,8 @@
  */
 import type { Json } from '../../../harness/json.ts';
 import type { FaultRecord } from '../../../harness/run/results.ts';
-import { callWords, OUTCOME_WORDS, type PlacedCall } from './calls.ts';
+import type { PlacedCall } from './call-table.ts';
+import { callWords, OUTCOME_WORDS } from './calls.ts';
 import { facts, make } from './dom.ts';
 import { formatNanos } from './view.ts';
 

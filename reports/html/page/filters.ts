@@ -3,7 +3,8 @@
  * what each colour means.
  */
 import type { Json } from '../../../harness/json.ts';
-import { keyWords, OUTCOMES, passes, type CallFilter, type PlacedCall } from './calls.ts';
+import { OUTCOMES, type CallTable, type PlacedCall } from './call-table.ts';
+import { keyWords, rowFilter, type RowFilter } from './calls.ts';
 import { element, fillSelect } from './dom.ts';
 
 /** A run can have more keys than a browser can list. The reader types the others. */
@@ -15,49 +16,45 @@ export class Filters {
   readonly #f = element('filter-f', HTMLSelectElement);
   readonly #boxes = OUTCOMES.map((outcome) => element(`outcome-${outcome}`, HTMLInputElement));
   readonly #chosenF: () => string | undefined;
+  readonly #table: CallTable;
   readonly #apply: () => void;
 
-  /** Fills the filters from the calls. After each change of a filter, calls `changed` with the calls that pass. */
-  constructor(
-    calls: readonly PlacedCall[],
-    laneCount: number,
-    changed: (calls: readonly PlacedCall[]) => void,
-  ) {
-    const keys = new Set<Json>();
-    const functions = new Set<string>();
-    for (const { invoke } of calls) {
-      functions.add(invoke.f);
-      if (invoke.key !== undefined && keys.size < SUGGESTED_KEYS_MAX) keys.add(invoke.key);
+  /** Fills the filters from the calls. After each change of a filter, calls `changed`. */
+  constructor(table: CallTable, changed: (isShown: RowFilter) => void) {
+    this.#table = table;
+    const [keys, functions] = [new Set<Json>(), new Set<string>()];
+    const [keyAt, fAt] = [table.invoked('key'), table.invoked('f')];
+    for (let row = 0; row < table.length; row++) {
+      functions.add(fAt(row));
+      const key = keyAt(row);
+      if (key !== undefined && keys.size < SUGGESTED_KEYS_MAX) keys.add(key);
     }
     fillSelect(
       this.#lane,
-      Array.from({ length: laneCount }, (_, number) => `client ${number}`),
+      Array.from({ length: table.laneCount }, (_, number) => `client ${number}`),
     );
     element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
     this.#chosenF = fillSelect(this.#f, [...functions].sort());
-    this.#apply = () => {
-      const filter = this.#filter();
-      changed(calls.filter((call) => passes(filter, call)));
-    };
+    this.#apply = () => changed(this.#filter());
     for (const control of [this.#lane, this.#key, this.#f, ...this.#boxes])
       control.addEventListener('input', this.#apply);
   }
 
   /** Resets the filters if they hide one of these calls. */
   reveal(calls: readonly PlacedCall[]): void {
-    const filter = this.#filter();
-    if (calls.every((call) => passes(filter, call))) return;
+    const isShown = this.#filter();
+    if (calls.every(({ row }) => isShown(row))) return;
     for (const control of [this.#lane, this.#key, this.#f]) control.value = '';
     for (const box of this.#boxes) box.checked = true;
     this.#apply();
   }
 
-  #filter(): CallFilter {
-    return {
+  #filter(): RowFilter {
+    return rowFilter(this.#table, {
       lane: this.#lane.value === '' ? undefined : Number(this.#lane.value),
       key: this.#key.value === '' ? undefined : this.#key.value,
       f: this.#chosenF(),
       outcomes: new Set(OUTCOMES.filter((_, place) => this.#boxes[place].checked)),
-    };
+    });
   }
 }

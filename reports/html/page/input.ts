@@ -3,8 +3,8 @@
  *
  * The wheel zooms only while the timeline has the focus or Ctrl is pressed. Otherwise it scrolls the page.
  */
-import type { Lane, PlacedCall } from './calls.ts';
-import { lowerBound } from './calls.ts';
+import type { PlacedCall } from './call-table.ts';
+import { lowerBound, type Lane } from './calls.ts';
 import type { Surface } from './surface.ts';
 import type { TimeView } from './view.ts';
 
@@ -114,15 +114,15 @@ export function stepFrom(
   where: 'time' | 'lane',
 ): PlacedCall | undefined {
   const firstOnShow = (lane: Lane, time: number): PlacedCall | undefined =>
-    lane.calls[Math.min(lowerBound(lane.ends, time), lane.calls.length - 1)];
-  const filled = lanes.filter((lane) => lane.calls.length > 0);
+    lane.table.at(lane.rows[Math.min(lowerBound(lane.ends, time), lane.rows.length - 1)]);
+  const filled = lanes.filter((lane) => lane.rows.length > 0);
   if (selected === undefined) return filled[0] && firstOnShow(filled[0], view.from);
   if (where === 'lane') {
     const candidates = filled.filter((lane) => Math.sign(lane.number - selected.lane) === direction);
     const lane = direction === 1 ? candidates[0] : candidates.at(-1);
     return lane && firstOnShow(lane, selected.start);
   }
-  const { calls } = lanes[selected.lane];
-  const place = calls.indexOf(selected);
-  return place === -1 ? undefined : calls[place + direction];
+  const { table, rows } = lanes[selected.lane];
+  const place = rows.indexOf(selected.row);
+  return place !== -1 && place + direction in rows ? table.at(rows[place + direction]) : undefined;
 }

@@ -2,9 +2,10 @@
  * The page's script: reads the payload and fills the linearization, the timeline, the charts, the message diagram and
  * the logs. Verdict, problems and tables are static HTML and readable without it.
  */
-import { countLanes, placeCalls, toLanes, type Lane, type PlacedCall } from './calls.ts';
+import { CallTable, type PlacedCall } from './call-table.ts';
+import { toLanes, type Lane, type RowFilter } from './calls.ts';
 import { Charts } from './charts.ts';
-import { unpackHistory, unpackLogs } from './columns.ts';
+import { packedEntries, unpackLogs } from './columns.ts';
 import { readPayload, type PageData } from './data.ts';
 import { showDetails, tipWords } from './details.ts';
 import { element, goTo } from './dom.ts';
@@ -23,8 +24,7 @@ import { startWalk } from './walk.ts';
 
 class Page {
   readonly #data: PageData;
-  readonly #calls: readonly PlacedCall[];
-  readonly #laneCount: number;
+  readonly #calls: CallTable;
   readonly #view: TimeView;
   readonly #timeline: Timeline;
   readonly #overview: Overview;
@@ -33,21 +33,20 @@ class Page {
   /** Undefined if the run was not traced. */
   readonly #trace: DiagramControls | undefined;
   readonly #tip = element('tip', HTMLElement);
-  #lanes: readonly Lane[] = [];
+  #lanes: readonly Lane[];
   #selected: PlacedCall | undefined;
   readonly #schedule: () => void;
 
   constructor(data: PageData) {
     this.#data = data;
-    const history = unpackHistory(data.history);
-    this.#calls = placeCalls(history, data.concurrency);
-    this.#laneCount = Math.max(data.concurrency, countLanes(this.#calls));
-    const last = history.reduce((latest, entry) => Math.max(latest, entry.time), 0);
+    this.#calls = new CallTable(packedEntries(data.history), data.concurrency);
+    this.#lanes = toLanes(this.#calls);
+    const { last } = this.#calls;
     const { faults, problems } = data;
     const end = faults.reduce((latest, fault) => Math.max(latest, fault.end ?? fault.start), last);
     // One nanosecond more, so that the view includes the last event.
     this.#view = new TimeView(end + 1);
-    const content = { lanes: [], faults, problems, marked: [], selected: undefined };
+    const content = { lanes: this.#lanes, faults, problems, marked: [], selected: undefined };
     this.#timeline = new Timeline(element('timeline-canvas', HTMLCanvasElement), this.#view, content);
     this.#overview = new Overview(
       element('overview-canvas', HTMLCanvasElement),
@@ -55,17 +54,15 @@ class Page {
       faults,
       problems,
     );
-    this.#charts = new Charts(this.#view, this.#data);
+    const completed = byCompletion(this.#calls);
+    this.#overview.setCalls(completed);
+    this.#charts = new Charts(this.#view, data, completed);
     this.#trace = data.trace && new DiagramControls(data.trace, faults, problems);
     this.#schedule = redraws(this.#timeline.surface, () => this.#draw());
-    this.#filters = new Filters(this.#calls, this.#laneCount, (calls) => {
-      this.#show(calls);
-      this.#schedule();
-    });
+    this.#filters = new Filters(this.#calls, (isShown) => this.#filter(isShown));
   }
 
   start(): void {
-    this.#show(this.#calls);
     this.#draw();
     this.#view.onChange(this.#schedule);
     const walk = startWalk(this.#data.walks, this.#calls);
@@ -85,12 +82,13 @@ class Page {
     this.#trace?.start(this.#view);
   }
 
-  #show(calls: readonly PlacedCall[]): void {
-    this.#lanes = toLanes(calls, this.#laneCount);
+  #filter(isShown: RowFilter): void {
+    this.#lanes = toLanes(this.#calls, isShown);
     this.#timeline.set({ lanes: this.#lanes });
-    const completed = byCompletion(calls);
+    const completed = byCompletion(this.#calls, isShown);
     this.#charts.setCalls(completed);
     this.#overview.setCalls(completed);
+    this.#schedule();
   }
 
   #draw(): void {
@@ -158,9 +156,7 @@ class Page {
 
   /** Fits the timeline to the calls that have these entries, or to the period if there are none. */
   #showOnTimeline(period: [from: number, to: number], indices: ReadonlySet<number>): void {
-    const marked = this.#calls.filter(
-      ({ invoke, completion }) => indices.has(invoke.index) || (completion && indices.has(completion.index)),
-    );
+    const marked = this.#calls.named(indices);
     this.#filters.reveal(marked);
     this.#timeline.set({ marked });
     this.#select(undefined);

@@ -2,7 +2,7 @@
  * Makes room on the timeline for the calls that a problem names. True to scale, such a call can be thinner than a
  * pixel, lie under its neighbour, or be one of hundreds of rows. So marked calls get a least width and tall rows.
  */
-import type { PlacedCall } from './calls.ts';
+import type { PlacedCall } from './call-table.ts';
 
 /** Rows shrink if there are many, so that about 60 clients fit on a screen. */
 const LANE_HEIGHT = { max: 24, min: 7, shared: 420 } as const;

@@ -3,7 +3,7 @@
  * the period that the timeline shows. Drag on it to select another period.
  */
 import type { FaultRecord } from '../../../harness/run/results.ts';
-import { OUTCOMES } from './calls.ts';
+import { OUTCOMES } from './call-table.ts';
 import type { MarkedWindow } from './data.ts';
 import type { Completed } from './stats.ts';
 import { colour, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';

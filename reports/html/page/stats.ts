@@ -2,7 +2,8 @@
  * Latency and throughput in buckets of time. Quantiles are exact (nearest rank over all latencies in the bucket). A
  * histogram would blur the tail, and the tail is where faults show.
  */
-import { lowerBound, OUTCOMES, type Outcome, type PlacedCall } from './calls.ts';
+import type { CallTable, Outcome } from './call-table.ts';
+import { lowerBound, type RowFilter } from './calls.ts';
 
 /** The quantiles in the charts; 1 is the maximum. */
 export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];
@@ -27,19 +28,16 @@ export interface Completed {
 }
 
 /** Leaves out calls without a completion: they have no latency. */
-export function byCompletion(calls: readonly PlacedCall[]): Completed {
-  const completed = calls.filter((call) => call.completion !== undefined).sort((a, b) => a.end - b.end);
-  const { length } = completed;
-  const [ends, latencies, outcomes] = [
-    new Float64Array(length),
-    new Float64Array(length),
-    new Uint8Array(length),
-  ];
-  completed.forEach(({ start, end, outcome }, place) => {
-    ends[place] = end;
-    latencies[place] = end - start;
-    outcomes[place] = OUTCOMES.indexOf(outcome);
-  });
+export function byCompletion(table: CallTable, isShown?: RowFilter): Completed {
+  const rows = isShown === undefined ? table.completed : table.completed.filter(isShown);
+  const [ends, latencies] = [new Float64Array(rows.length), new Float64Array(rows.length)];
+  const outcomes = new Uint8Array(rows.length);
+  for (let place = 0; place < rows.length; place++) {
+    const row = rows[place];
+    ends[place] = table.ends[row];
+    latencies[place] = table.ends[row] - table.starts[row];
+    outcomes[place] = table.outcomes[row];
+  }
   return { ends, latencies, outcomes };
 }
 
@@ -50,7 +48,7 @@ export function toBuckets(completed: Completed, from: number, to: number, count:
   );
 }
 
-function bucketOf({ ends, latencies, outcomes }: Completed, from: number, to: number): Bucket {
+export function bucketOf({ ends, latencies, outcomes }: Completed, from: number, to: number): Bucket {
   const [first, last] = [lowerBound(ends, from), lowerBound(ends, to)];
   const counts = [0, 0, 0];
   const successes = new Float64Array(last - first);

@@ -4,16 +4,8 @@
  * pixels, even with a hundred thousand calls.
  */
 import type { FaultRecord } from '../../../harness/run/results.ts';
-import {
-  callAt,
-  callWords,
-  lowerBound,
-  OUTCOMES,
-  toLanes,
-  type Lane,
-  type Outcome,
-  type PlacedCall,
-} from './calls.ts';
+import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
+import { callAt, callWords, lowerBound, type Lane } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
 import { drawFaultRows, FAULT_ROW, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
 import { laneHeights, spreadOut } from './marked.ts';
@@ -35,13 +27,17 @@ const WORDS_HEIGHT = 13;
 /** Thickness of the ring around a marked or selected call. */
 const RING = 2;
 
-/** Where a call is drawn, in CSS pixels. */
-interface Box {
-  readonly call: PlacedCall;
+/** A rectangle in CSS pixels. */
+interface Area {
   readonly x: number;
   readonly y: number;
   readonly width: number;
   readonly height: number;
+}
+
+/** Where a call is drawn. */
+interface Box extends Area {
+  readonly call: PlacedCall;
 }
 
 export interface TimelineContent {
@@ -126,25 +122,26 @@ export class Timeline {
   }
 
   /** Draws wide calls one by one and merges narrow calls by pixel. */
-  #drawLane(lane: Lane): void {
+  #drawLane({ number, table, rows, ends }: Lane): void {
     const { context, plotWidth } = this.surface;
     const pixels = new Int8Array(Math.ceil(plotWidth) + 1).fill(-1);
-    for (let place = lowerBound(lane.ends, this.#view.from); place < lane.calls.length; place++) {
-      const call = lane.calls[place];
-      if (call.start > this.#view.to) break;
-      const from = this.surface.x(call.start);
-      const to = this.surface.x(call.end);
-      if (to - from < NARROW_WIDTH) {
-        keepWorst(pixels, from - MARGIN_LEFT, to - MARGIN_LEFT, OUTCOMES.indexOf(call.outcome));
-        continue;
+    const [first, scale] = [this.#view.from, plotWidth / this.#view.span];
+    for (let place = lowerBound(ends, first); place < rows.length; place++) {
+      const row = rows[place];
+      const from = Math.max(0, (table.starts[row] - first) * scale);
+      const to = (ends[place] - first) * scale;
+      if (from > plotWidth) break;
+      if (to - from < NARROW_WIDTH) keepWorst(pixels, from, to, table.outcomes[row]);
+      else {
+        const outcome = OUTCOMES[table.outcomes[row]];
+        const area = this.#areaOf({ lane: number, outcome }, MARGIN_LEFT + from, MARGIN_LEFT + to - 1);
+        this.#fill(area, outcome);
+        if (this.#content.marked.length === 0) this.#writeInside(area, () => callWords(table.at(row)));
       }
-      const box = this.#boxOf(call, Math.max(MARGIN_LEFT, from), to - 1);
-      this.#fill(box);
-      if (this.#content.marked.length === 0) this.#writeInside(box);
     }
     const runs = [...runsOf(pixels)];
     OUTCOMES.forEach((outcome, rank) => {
-      const { y, height } = this.#band(lane.number, outcome);
+      const { y, height } = this.#band(number, outcome);
       context.fillStyle = colour(outcome);
       for (const run of runs) {
         if (run.rank === rank) context.fillRect(MARGIN_LEFT + run.from, y, run.to - run.from, height);
@@ -153,23 +150,23 @@ export class Timeline {
   }
 
   /** Not only the colour tells the outcome: the box of a failed call is lower. */
-  #band(lane: number, outcome: Outcome): Pick<Box, 'y' | 'height'> {
+  #band(lane: number, outcome: Outcome): Pick<Area, 'y' | 'height'> {
     const room = this.#tops[lane + 1] - this.#tops[lane];
     const full = (room * 5) / 6;
     const height = outcome === 'fail' ? full * FAIL_HEIGHT : full;
     return { y: Math.round(this.#tops[lane] + full - height), height: Math.max(1, Math.round(height)) };
   }
 
-  #boxOf(call: PlacedCall, from: number, to: number): Box {
+  #areaOf(call: Pick<PlacedCall, 'lane' | 'outcome'>, from: number, to: number): Area {
     const { y, height } = this.#band(call.lane, call.outcome);
-    return { call, x: Math.round(from), y, width: Math.max(1, Math.round(to) - Math.round(from)), height };
+    return { x: Math.round(from), y, width: Math.max(1, Math.round(to) - Math.round(from)), height };
   }
 
-  #fill({ call, x, y, width, height }: Box): void {
+  #fill({ x, y, width, height }: Area, outcome: Outcome): void {
     const { context } = this.surface;
-    context.fillStyle = colour(call.outcome);
+    context.fillStyle = colour(outcome);
     context.fillRect(x, y, width, height);
-    if (call.outcome !== 'info') return;
+    if (outcome !== 'info') return;
     // An open end, because the call may still take effect later.
     context.beginPath();
     context.moveTo(x + width, y);
@@ -178,9 +175,9 @@ export class Timeline {
     context.fill();
   }
 
-  #writeInside({ call, x, y, width, height }: Box): void {
+  #writeInside({ x, y, width, height }: Area, words: () => string): void {
     if (width < WORDS_WIDTH_MIN || height < WORDS_HEIGHT - 2) return;
-    fitWords(this.surface, callWords(call), x + 4, y + height / 2, width - 8);
+    fitWords(this.surface, words(), x + 4, y + height / 2, width - 8);
   }
 
   /** Draws the marked calls and the selection on top of the lanes. All rings come first, so that none covers a call. */
@@ -188,21 +185,25 @@ export class Timeline {
     const { surface } = this;
     const { lanes, marked, selected } = this.#content;
     const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
-    this.#marked = toLanes(inView, lanes.length).map(({ calls }) => {
+    this.#marked = lanes.map(({ number }) => {
+      const calls = inView.filter(({ lane }) => lane === number);
       const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
       return spreadOut(extents, MARGIN_LEFT + RING, MARGIN_LEFT + surface.plotWidth).map(
-        ({ from, to }, place) => this.#boxOf(calls[place], from, to - RING),
+        ({ from, to }, place) => ({ call: calls[place], ...this.#areaOf(calls[place], from, to - RING) }),
       );
     });
     const boxes = this.#marked.flat();
     for (const box of boxes) this.#drawRing(box, 'bad');
-    for (const box of boxes) this.#fill(box);
+    for (const box of boxes) this.#fill(box, box.call.outcome);
     for (const row of this.#marked) this.#labelMarked(row);
     // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
     Object.assign(surface.canvas, { markedBoxes: boxes });
     if (selected === undefined) return;
-    const box = boxes.find(({ call }) => call === selected);
-    this.#drawRing(box ?? this.#boxOf(selected, surface.x(selected.start), surface.x(selected.end)), 'focus');
+    const box = boxes.find(({ call }) => call.row === selected.row);
+    this.#drawRing(
+      box ?? this.#areaOf(selected, surface.x(selected.start), surface.x(selected.end)),
+      'focus',
+    );
   }
 
   /** Writes the words of a short call after or before it, if its neighbours leave the room. */
@@ -215,7 +216,8 @@ export class Timeline {
       const next = row.at(place + 1)?.x ?? MARGIN_LEFT + plotWidth;
       const x = [box.x + box.width, box.x - needed].find((left) => free <= left && left + needed <= next);
       free = box.x + box.width;
-      if (x === undefined || needed <= box.width || box.height < WORDS_HEIGHT) this.#writeInside(box);
+      if (x === undefined || needed <= box.width || box.height < WORDS_HEIGHT)
+        this.#writeInside(box, () => words);
       else {
         context.clearRect(x + 6, box.y, needed - 12, box.height);
         context.fillStyle = colour('text');
@@ -225,7 +227,7 @@ export class Timeline {
     });
   }
 
-  #drawRing({ x, y, width, height }: Box, name: 'bad' | 'focus'): void {
+  #drawRing({ x, y, width, height }: Area, name: 'bad' | 'focus'): void {
     const { context } = this.surface;
     context.strokeStyle = colour(name);
     context.lineWidth = RING;

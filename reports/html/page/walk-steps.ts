@@ -4,7 +4,8 @@
  */
 import type { Call } from '../../../harness/history/operation.ts';
 import { canonical } from '../../../harness/json.ts';
-import { column, lowerBound, type PlacedCall } from './calls.ts';
+import type { CallTable } from './call-table.ts';
+import { lowerBound } from './calls.ts';
 import { sums } from './columns.ts';
 import type { WalkData } from './data.ts';
 
@@ -26,16 +27,17 @@ export class Steps {
   /** Number of the first impossible step. */
   readonly possible: number;
   readonly #data: WalkData;
-  readonly #calls: readonly PlacedCall[];
+  readonly #calls: CallTable;
   /** The indices of the invocations: of all calls, and of the steps. */
   readonly #invocations: Float64Array;
   readonly #order: readonly number[];
 
-  /** `calls` are all calls of the history, in order of invocation. */
-  constructor(data: WalkData, calls: readonly PlacedCall[]) {
+  constructor(data: WalkData, calls: CallTable) {
     this.#data = data;
     this.#calls = calls;
-    this.#invocations = column(calls, ({ invoke }) => invoke.index);
+    this.#invocations = new Float64Array(calls.length);
+    const index = calls.invoked('index');
+    for (let row = 0; row < calls.length; row++) this.#invocations[row] = index(row);
     this.#order = sums(data.order).concat(data.stuck.map(({ operation }) => operation));
     this.count = this.#order.length;
     this.possible = data.order.length;
@@ -46,7 +48,7 @@ export class Steps {
     const possible = number < this.possible;
     return {
       number,
-      call: this.#calls[lowerBound(this.#invocations, this.#order[number])],
+      call: this.#calls.at(lowerBound(this.#invocations, this.#order[number])),
       possible,
       before: states[Math.min(number, this.possible)],
       after: possible ? states[number + 1] : stuck[number - this.possible].why,
@@ -59,12 +61,14 @@ export class Steps {
     const to = Math.max(...steps.map(({ call }) => (call.completion ?? call.invoke).index));
     const ordered = new Set(this.#order.filter((index) => from <= index && index <= to));
     const key = canonical(steps[0].call.invoke.key ?? null);
-    return this.#calls
-      .slice(lowerBound(this.#invocations, from), lowerBound(this.#invocations, to))
-      .filter(
-        ({ invoke, outcome }) =>
-          outcome !== 'fail' && !ordered.has(invoke.index) && canonical(invoke.key ?? null) === key,
-      )
-      .slice(0, OTHERS_MAX);
+    const keyAt = this.#calls.invoked('key');
+    const others: Call[] = [];
+    const end = lowerBound(this.#invocations, to);
+    for (let row = lowerBound(this.#invocations, from); row < end && others.length < OTHERS_MAX; row++) {
+      if (ordered.has(this.#invocations[row]) || canonical(keyAt(row) ?? null) !== key) continue;
+      const call = this.#calls.at(row);
+      if (call.outcome !== 'fail') others.push(call);
+    }
+    return others;
   }
 }

@@ -3,7 +3,7 @@
  * around the current one are drawn, so the picture has the same size for an order of any length.
  */
 import { callWords, nodeOf, show } from '../../../harness/history/words.ts';
-import type { PlacedCall } from './calls.ts';
+import type { CallTable } from './call-table.ts';
 import type { WalkData } from './data.ts';
 import { element, facts, goTo, make } from './dom.ts';
 import { onKeys } from './input.ts';
@@ -14,7 +14,7 @@ import { Steps, type Step } from './walk-steps.ts';
 const REACH = 24;
 
 /** Shows the first walk, if there is one. A `button[data-walk]` opens that of its group. */
-export function startWalk(walks: readonly WalkData[], calls: readonly PlacedCall[]): Walk | undefined {
+export function startWalk(walks: readonly WalkData[], calls: CallTable): Walk | undefined {
   const view = walks.length === 0 ? undefined : new Walk(walks[0], calls);
   for (const button of document.querySelectorAll<HTMLButtonElement>('button[data-walk]')) {
     const walk = walks.find(({ number }) => number === Number(button.dataset.walk));
@@ -27,13 +27,13 @@ export function startWalk(walks: readonly WalkData[], calls: readonly PlacedCall
 class Walk {
   readonly #picture = element('walk-picture', HTMLElement);
   readonly #number = element('walk-number', HTMLInputElement);
-  readonly #calls: readonly PlacedCall[];
+  readonly #calls: CallTable;
   #steps: Steps;
   #current = 0;
   /** The step for which the picture was drawn. */
   #middle = Infinity;
 
-  constructor(first: WalkData, calls: readonly PlacedCall[]) {
+  constructor(first: WalkData, calls: CallTable) {
     this.#calls = calls;
     this.#steps = this.#open(first);
     this.#moveTo(this.#steps.possible);

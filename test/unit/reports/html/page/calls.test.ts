@@ -1,17 +1,10 @@
 /** Lanes, binary search, filters and merged pixels: what the timeline draws, without a canvas. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import type { Operation } from '../../../../../harness/history/operation.ts';
-import {
-  callAt,
-  callWords,
-  countLanes,
-  lowerBound,
-  OUTCOMES,
-  passes,
-  placeCalls,
-  toLanes,
-} from '../../../../../reports/html/page/calls.ts';
+import { pairCalls, type Operation } from '../../../../../harness/history/operation.ts';
+import { CallTable, OUTCOMES } from '../../../../../reports/html/page/call-table.ts';
+import { callAt, callWords, lowerBound, rowFilter, toLanes } from '../../../../../reports/html/page/calls.ts';
+import { packedEntries, packHistory } from '../../../../../reports/html/page/columns.ts';
 import { stepFrom } from '../../../../../reports/html/page/input.ts';
 import { keepWorst, runsOf } from '../../../../../reports/html/page/pixels.ts';
 import { TimeView } from '../../../../../reports/html/page/view.ts';
@@ -21,9 +14,33 @@ function entry(index: number, time: number, process: number, type: Operation['ty
   return { index, time, process, type, f: 'read', value: null };
 }
 
+function tableOf(history: readonly Operation[], concurrency: number): CallTable {
+  return new CallTable(packedEntries(packHistory(history)), concurrency);
+}
+
+function callsOf(history: readonly Operation[], concurrency: number) {
+  const table = tableOf(history, concurrency);
+  return Array.from({ length: table.length }, (_, row) => table.at(row));
+}
+
 describe('calls on the timeline', () => {
+  it('should pair entries like the checkers do, even in a damaged history', () => {
+    const entries = fc.array(
+      fc.tuple(fc.constantFrom(0, 1, 'nemesis'), fc.constantFrom('invoke', ...OUTCOMES)),
+      { size: 'medium' },
+    );
+    const property = fc.property(entries, (drawn) => {
+      const history = drawn.map(([process, type], index) => entry(index, index, process, type));
+      assert.deepEqual(
+        callsOf(history, 2).map(({ invoke, completion }) => ({ invoke, completion })),
+        pairCalls(history),
+      );
+    });
+    fc.assert(property, { seed: 1 });
+  });
+
   it('should put every process into the lane of its thread', () => {
-    const calls = placeCalls(sampleRecord({ valid: true }).history, 10);
+    const calls = callsOf(sampleRecord({ valid: true }).history, 10);
     assert(
       calls.some(({ invoke }) => Number(invoke.process) >= 10),
       'the sample has retired processes',
@@ -49,11 +66,8 @@ describe('calls on the timeline', () => {
             ])
             .sort((a, b) => a.time - b.time)
             .map((operation, index) => ({ ...operation, index }));
-          const calls = placeCalls(history, concurrency);
-          for (const lane of toLanes(calls, countLanes(calls))) {
-            lane.calls
-              .slice(1)
-              .forEach((call, place) => assert((lane.calls[place]?.end ?? Infinity) <= call.start));
+          for (const { table, rows, ends } of toLanes(tableOf(history, concurrency))) {
+            rows.slice(1).forEach((row, place) => assert(ends[place] <= table.starts[row]));
           }
         },
       ),
@@ -61,7 +75,7 @@ describe('calls on the timeline', () => {
   });
 
   it('should take a call without completion as info that lasts to the end', () => {
-    const [open, done] = placeCalls(
+    const [open, done] = callsOf(
       [entry(0, 5, 0, 'invoke'), entry(1, 6, 1, 'invoke'), entry(2, 90, 1, 'ok')],
       2,
     );
@@ -71,11 +85,10 @@ describe('calls on the timeline', () => {
 
   it('should find the call under a moment, the nearest within the tolerance, and none beyond it', () => {
     const [lane] = toLanes(
-      placeCalls(
+      tableOf(
         [entry(0, 10, 0, 'invoke'), entry(1, 20, 0, 'ok'), entry(2, 40, 0, 'invoke'), entry(3, 50, 0, 'ok')],
         1,
       ),
-      1,
     );
     assert(lane);
     assert.equal(callAt(lane, 15, 0)?.start, 10);
@@ -99,10 +112,11 @@ describe('calls on the timeline', () => {
   });
 
   it('should filter by lane, key, function and outcome', () => {
-    const calls = placeCalls(sampleRecord({ valid: true }).history, 10);
+    const calls = callsOf(sampleRecord({ valid: true }).history, 10);
     const outcomes = new Set(OUTCOMES);
-    const count = (filter: Partial<Parameters<typeof passes>[0]>): number =>
-      calls.filter((call) => passes({ outcomes, ...filter }, call)).length;
+    const table = tableOf(sampleRecord({ valid: true }).history, 10);
+    const count = (filter): number =>
+      [...calls.keys()].filter(rowFilter(table, { outcomes, ...filter })).length;
     assert.equal(count({}), calls.length);
     assert.equal(count({ f: 'read' }) + count({ f: 'write' }) + count({ f: 'cas' }), calls.length);
     assert.equal(
@@ -119,7 +133,7 @@ describe('calls on the timeline', () => {
         { ...entry(0, 0, 0, 'invoke'), ...invoke },
         { ...entry(1, 1, 0, 'ok'), value },
       ];
-      const [call] = placeCalls(history, 1);
+      const [call] = callsOf(history, 1);
       assert(call);
       return callWords(call);
     };
@@ -129,14 +143,14 @@ describe('calls on the timeline', () => {
   });
 
   it('should step along a lane and across lanes', () => {
-    const calls = placeCalls(sampleRecord({ valid: true }).history, 10);
-    const lanes = toLanes(calls, 10);
+    const lanes = toLanes(tableOf(sampleRecord({ valid: true }).history, 10));
     const view = new TimeView(30e9);
     const first = stepFrom(lanes, undefined, view, 1, 'time');
-    assert.equal(first, lanes[0]?.calls[0]);
+    assert.equal(first.row, lanes[0].rows[0]);
+    assert.equal(stepFrom(lanes, first, view, -1, 'time'), undefined);
     const second = stepFrom(lanes, first, view, 1, 'time');
-    assert.equal(second, lanes[0]?.calls[1]);
-    assert.equal(stepFrom(lanes, second, view, -1, 'time'), first);
+    assert.equal(second.row, lanes[0].rows[1]);
+    assert.deepEqual(stepFrom(lanes, second, view, -1, 'time'), first);
     assert.equal(stepFrom(lanes, second, view, 1, 'lane')?.lane, 1);
     assert.equal(stepFrom(lanes, second, view, -1, 'lane'), undefined);
   });

@@ -37,7 +37,7 @@ describe('walk through a linearization', () => {
 
   it('should show calls outside the order only if they have the same key', () => {
     const others = steps.othersDuring(all);
-    assert(others.length > 0 && all.every(({ call }) => !others.includes(call)));
+    assert(others.length > 0 && all.every(({ call }) => others.every(({ row }) => row !== call.row)));
     const [{ invoke }] = others;
     const moved = stepsIn(record.history.with(invoke.index, { ...invoke, key: 'other' }));
     assert(moved.othersDuring(all).every((call) => call.invoke.index !== invoke.index));

@@ -1,0 +1,165 @@
+/**
+ * All calls of a history as columns of numbers, in order of invocation. A page with a million calls would spend seconds
+ * on making an object for each. So the pictures read the columns, and a call becomes an object only when it is shown.
+ */
+import type { Operation, ProcessId } from '../../../harness/history/operation.ts';
+import { entryAt, type Entries } from './columns.ts';
+
+export type Outcome = 'ok' | 'fail' | 'info';
+
+/** In the order of drawing: `info` comes last, on top of the others. */
+export const OUTCOMES: readonly Outcome[] = ['ok', 'fail', 'info'];
+
+/** A call with its lane. Times in nanoseconds since the start of the test. */
+export interface PlacedCall {
+  /** Its position in the table. */
+  readonly row: number;
+  readonly invoke: Operation;
+  readonly completion: Operation | undefined;
+  readonly outcome: Outcome;
+  readonly start: number;
+  /** Time of the completion, or the end of the history if there is none. */
+  readonly end: number;
+  readonly lane: number;
+}
+
+const NONE = -1;
+
+export class CallTable {
+  readonly length: number;
+  /** The time of the history's last entry. */
+  readonly last: number;
+  readonly starts: Float64Array;
+  readonly ends: Float64Array;
+  /** Positions in OUTCOMES. */
+  readonly outcomes: Uint8Array;
+  readonly lanes: Int32Array;
+  readonly laneCount: number;
+  /** The rows of the calls that have a completion, in order of their ends. */
+  readonly completed: readonly number[];
+  readonly #entries: Entries;
+  readonly #pairs: Pairs;
+
+  constructor(entries: Entries, concurrency: number) {
+    this.#entries = entries;
+    this.#pairs = pair(entries);
+    const { invocations, completions, owners, processes, completed, last } = this.#pairs;
+    const [time, type] = [entries.column('time'), entries.column('type')];
+    this.length = invocations.length;
+    this.last = last;
+    this.starts = new Float64Array(this.length);
+    this.ends = new Float64Array(this.length).fill(last);
+    this.outcomes = new Uint8Array(this.length).fill(OUTCOMES.indexOf('info'));
+    for (let row = 0; row < this.length; row++) {
+      this.starts[row] = time(invocations[row]);
+      if (completions[row] === NONE) continue;
+      this.ends[row] = time(completions[row]);
+      this.outcomes[row] = OUTCOMES.indexOf(type(completions[row]) as Outcome);
+    }
+    this.completed = completed.sort((a, b) => this.ends[a] - this.ends[b]);
+    const lanes = this.#assignLanes(processes, concurrency);
+    this.lanes = owners.map((owner) => lanes[owner]);
+    this.laneCount = lanes.reduce((count, lane) => Math.max(count, lane + 1), concurrency);
+  }
+
+  at(row: number): PlacedCall {
+    const { invocations, completions } = this.#pairs;
+    return {
+      row,
+      invoke: entryAt(this.#entries, invocations[row]),
+      completion: completions[row] === NONE ? undefined : entryAt(this.#entries, completions[row]),
+      outcome: OUTCOMES[this.outcomes[row]],
+      start: this.starts[row],
+      end: this.ends[row],
+      lane: this.lanes[row],
+    };
+  }
+
+  /** Reads one field of the invocations, by row. */
+  invoked<Field extends keyof Operation>(field: Field): (row: number) => Operation[Field] {
+    const column = this.#entries.column(field);
+    return (row) => column(this.#pairs.invocations[row]);
+  }
+
+  /** The calls whose invocation or completion has one of these indices. */
+  named(indices: ReadonlySet<number>): PlacedCall[] {
+    const { invocations, completions } = this.#pairs;
+    const index = this.#entries.column('index');
+    const isNamed = (place: number): boolean => place !== NONE && indices.has(index(place));
+    const calls: PlacedCall[] = [];
+    for (let row = 0; row < this.length; row++) {
+      if (isNamed(invocations[row]) || isNamed(completions[row])) calls.push(this.at(row));
+    }
+    return calls;
+  }
+
+  /**
+   * The lane of a process is its number modulo the number of threads, as Jepsen numbers processes. Histories from other
+   * tools may number them differently. If the lane is busy, the process goes to the first free lane.
+   */
+  #assignLanes(processes: readonly Process[], concurrency: number): number[] {
+    // Without a known concurrency, there may be no lane yet.
+    const busyUntil: (number | undefined)[] = Array.from({ length: concurrency }, () => -Infinity);
+    return processes.map(({ id, firstRow, lastRow }) => {
+      const free = (lane: number): boolean => (busyUntil[lane] ?? -Infinity) <= this.starts[firstRow];
+      const own = concurrency > 0 ? id % concurrency : 0;
+      const other = free(own) ? own : busyUntil.findIndex((_, lane) => free(lane));
+      const lane = other === -1 ? busyUntil.length : other;
+      busyUntil[lane] = this.ends[lastRow];
+      return lane;
+    });
+  }
+}
+
+interface Process {
+  readonly id: number;
+  readonly firstRow: number;
+  lastRow: number;
+}
+
+interface Pairs {
+  /** By row: the positions of the call's entries in the history, and that of its process in `processes`. */
+  readonly invocations: Int32Array;
+  readonly completions: Int32Array;
+  readonly owners: Int32Array;
+  readonly processes: readonly Process[];
+  readonly completed: number[];
+  readonly last: number;
+}
+
+/** Like `pairCalls`, without objects. */
+function pair(entries: Entries): Pairs {
+  const [process, type, time] = [entries.column('process'), entries.column('type'), entries.column('time')];
+  const [invocations, completions, owners] = [0, NONE, 0].map((blank) =>
+    new Int32Array(entries.length).fill(blank),
+  );
+  const known = new Map<ProcessId, number>();
+  const processes: Process[] = [];
+  const completed: number[] = [];
+  let [rows, last] = [0, 0];
+  for (let place = 0; place < entries.length; place++) {
+    last = Math.max(last, time(place));
+    const id = process(place);
+    let owner = known.get(id);
+    if (typeof id === 'number' && type(place) === 'invoke') {
+      if (owner === undefined) {
+        owner = processes.push({ id, firstRow: rows, lastRow: rows }) - 1;
+        known.set(id, owner);
+      }
+      invocations[rows] = place;
+      owners[rows] = owner;
+      processes[owner].lastRow = rows++;
+    } else if (owner !== undefined && completions[processes[owner].lastRow] === NONE) {
+      completions[processes[owner].lastRow] = place;
+      completed.push(processes[owner].lastRow);
+    }
+  }
+  return {
+    invocations: invocations.subarray(0, rows),
+    completions,
+    owners: owners.subarray(0, rows),
+    processes,
+    completed,
+    last,
+  };
+}
