@@ -148,6 +148,7 @@ function inventionProblem({ operation, key, value }: Invention): Problem {
  */
 export const agreement: Checker = {
   name: 'agreement',
+  prefixClosed: true,
   check(history, { logs }) {
     const notes = notesIn(logs);
     const groups = [...Map.groupBy(notes, ({ service }) => service).values()];

@@ -8,12 +8,12 @@
  */
 import assert from 'node:assert/strict';
 import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
-import type { Call, History } from '../harness/history/operation.ts';
+import type { History } from '../harness/history/operation.ts';
 import type { Json } from '../harness/json.ts';
 import { show } from '../harness/history/words.ts';
 import { freshness, inUnits, measureStaleness, type KeyStaleness } from './weaker/staleness.ts';
 import { undecided } from './workloads/findings.ts';
-import { blame, callFinder } from './workloads/blame.ts';
+import { blame, callAt } from './workloads/blame.ts';
 
 const NANOS_PER_MS = 1e6;
 const PROBLEMS_MAX = 20;
@@ -30,13 +30,17 @@ function titleOf(what: string, key: Json): string {
 function problemsOf(
   { key, deltaNs, conflict, garbage }: KeyStaleness,
   maxNs: number,
-  callAt: (invoked: number) => Call,
+  history: History,
 ): Problem[] {
   const unwritten = garbage.map(({ text, invoked }) => ({
     title: titleOf('Unexpected value', key),
     explanation: `Operation ${invoked} is a ${text}, but no client had begun to write that value.`,
     operations: [invoked],
-    ...blame('unexpected value', callAt(invoked), 'returned a value that no client had begun to write'),
+    ...blame(
+      'unexpected value',
+      callAt(invoked, history),
+      'returned a value that no client had begun to write',
+    ),
   }));
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
@@ -51,7 +55,7 @@ function problemsOf(
       operations: [seen.invoked, read.invoked],
       ...blame(
         'stale read',
-        callAt(read.invoked),
+        callAt(read.invoked, history),
         `returned ${show(value)}, which ${age}; the limit is ${inUnits(maxNs)}`,
       ),
       mismatch: { expected: `${show(newer)} or a newer value`, got: show(value) },
@@ -66,11 +70,10 @@ function check(history: History, maxNs: number): Verdict {
   const summary = `${result.summary} The limit is ${inUnits(maxNs)}.`;
   if (valid === 'unknown') return undecided('Not every read tells which write it saw', why ?? '');
   const bad = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
-  const callAt = callFinder(history);
   return {
     valid,
     summary,
-    problems: valid ? [] : bad.flatMap((key) => problemsOf(key, maxNs, callAt)).slice(0, PROBLEMS_MAX),
+    problems: valid ? [] : bad.flatMap((key) => problemsOf(key, maxNs, history)).slice(0, PROBLEMS_MAX),
     details: { keys: keys.length, deltaNs, stale: bad.length },
   };
 }

@@ -119,6 +119,7 @@ function contested(leaders: readonly Act[], votes: readonly Act[] = []): Problem
 /** False if there were two elections in one term. `unknown` if no node ever led. */
 export const electionSafety: Checker = {
   name: 'election-safety',
+  prefixClosed: true,
   check(_history, { logs }) {
     const all = actsIn(logs, EVENT);
     const terms = Map.groupBy(all, termOf);

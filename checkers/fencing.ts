@@ -166,6 +166,7 @@ function check(history: History): ReturnType<Checker['check']> {
  */
 export const fencing: Checker = {
   name: 'fencing',
+  prefixClosed: true,
   applies: (history) => history.some(asksForLock),
   check,
 };

@@ -8,6 +8,7 @@ export { consensus } from './consensus.ts';
 export { agreement } from './agreement.ts';
 export { convergence } from './convergence.ts';
 export { durability } from './durability/checker.ts';
+export { withKeyLives } from './key-life.ts';
 export { electionSafety } from './election-safety.ts';
 export { errors } from './errors.ts';
 export { eventualRelease } from './eventual-release.ts';
@@ -54,6 +55,7 @@ export { models } from './models/index.ts';
 export { Choice, defineModel, oneOf } from './models/model.ts';
 
 export type { SequentialJob } from './batch-result.ts';
+export type { KeyPlaces, Locator, Move, MoveStep } from './key-life.ts';
 export type { DurabilityOptions } from './durability/checker.ts';
 export type { StalenessBound } from './bounded-staleness.ts';
 export type { Hold, HoldFindings, Overlap } from './holds.ts';

@@ -88,6 +88,7 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
 export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS): Checker {
   return {
     name: 'log-patterns',
+    prefixClosed: true,
     check(_history, { logs }) {
       const nodes = Object.entries(logs);
       const lines = nodes.reduce((sum, [, log]) => sum + log.length, 0);

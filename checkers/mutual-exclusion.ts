@@ -23,5 +23,6 @@ import { overlapVerdict } from './overlaps.ts';
  */
 export const mutualExclusion: Checker = {
   name: 'mutual-exclusion',
+  prefixClosed: true,
   check: (history) => overlapVerdict('lock', history, findOverlaps(history, endOfLease)),
 };

@@ -64,7 +64,7 @@ export function shrunkWords({ faults, finished }: NonNullable<RunRepro['shrunk']
   const list = faults.length > 3 ? `${faults.slice(0, 3).join('; ')}; …` : faults.join('; ');
   const count = plural(faults.length, 'fault');
   return finished
-    ? `Shrinking showed that it needs ${count} (${list}).`
+    ? `Shrinking showed that it needs ${count} (in the repro, ${list}).`
     : `Shrinking left ${count} (${list}), and fewer may do.`;
 }
 

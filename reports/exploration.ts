@@ -4,8 +4,8 @@
  */
 import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/time.ts';
-import { cut, headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
-import { formatCount, plural, targetWords } from './words.ts';
+import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
+import { cut, formatCount, plural, targetWords } from './words.ts';
 
 export interface ExplorationState {
   readonly runs: number;
@@ -61,6 +61,8 @@ export interface ExplorationReport extends ExplorationState {
 export interface FoundFailure {
   readonly kind: string;
   readonly summary: string;
+  /** The sentence with which its report begins. */
+  readonly sentence?: string;
   readonly seed: string;
   /** Number of runs until the search found it. */
   readonly after: number;
@@ -204,7 +206,7 @@ function nextLines(report: ExplorationReport, room: number): string[] {
 /** A failure gets fewer lines if it is not the only one. */
 function foundLines(found: FoundFailure, isOnly: boolean, room: number): string[] {
   const { kind, summary, seed, after, directory, report, command, shrunk, further } = found;
-  const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${summary}`;
+  const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),

@@ -5,7 +5,7 @@
  * `unknown` becomes an error, never a pass. A claim that the target does not make under the run's faults becomes
  * skipped. So the file and the exit code always agree.
  */
-import type { Problem, Validity } from '../harness/history/checker.ts';
+import { leadLines, type Problem, type Validity } from '../harness/history/checker.ts';
 import type { Reporter, RunRecord } from '../harness/run/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/run/results.ts';
 import {
@@ -127,10 +127,11 @@ function harnessOutcome(problems: readonly Problem[]): Outcome {
   return { kind: 'error', message: first.title, text: problems.map(problemText).join('\n\n') };
 }
 
-function problemText({ title, explanation, operations = [] }: Problem): string {
+function problemText(problem: Problem): string {
+  const { title, explanation, operations = [] } = problem;
   const where =
     operations.length === 0 ? '' : `\nOperations (indices in history.jsonl): ${operations.join(', ')}`;
-  return `${title}\n${explanation}${where}`;
+  return [title, ...leadLines(problem), `${explanation}${where}`].join('\n');
 }
 
 function renderCase(suite: string, { name, seconds, outcome }: TestCase): string {

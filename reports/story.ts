@@ -2,8 +2,8 @@
  * The story of a run that did not pass: one sentence, the cause, where else it was seen, why to believe it, and how to
  * repeat it. The page, the terminal and the Markdown summary all tell it from here, so they say the same.
  */
-import type { Problem, Validity } from '../harness/history/checker.ts';
-import { listWords, mismatchWords } from '../harness/history/words.ts';
+import { mismatchWords, type Problem, type Validity } from '../harness/history/checker.ts';
+import { listWords } from '../harness/history/words.ts';
 import { canonical } from '../harness/json.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/run/results.ts';
@@ -40,6 +40,9 @@ export interface Reason {
   readonly holds: Validity;
   readonly words: string;
 }
+
+/** Most checkers explain only their first ten or twenty problems. */
+const EXPLAINED_MIN = 10;
 
 /** In the order of `problemsOf`, so the first group is the reason for the verdict. */
 export function problemGroups(results: RunResults): ProblemGroup[] {
@@ -91,18 +94,20 @@ export function groupStory(group: ProblemGroup, record: RunRecord): Story {
     mismatch: mismatchWords(problem),
     suspects,
     cause: causeWords(scene, suspects, record),
-    also: others.length === 0 ? undefined : alsoWords(scene, others, record),
+    also: others.length === 0 ? undefined : alsoWords(scene, group, record),
   };
 }
 
-function alsoWords({ key }: Scene, others: readonly Problem[], record: RunRecord): string {
+function alsoWords({ key }: Scene, { foundBy, problems }: ProblemGroup, record: RunRecord): string {
+  const others = problems.slice(1);
   const keys = new Set(
     others.map((other) => canonical(other.key ?? sceneOf(other, record).key ?? key ?? null)),
   );
   keys.delete(canonical(key ?? null));
-  // Checkers explain only the first problems of a kind, so there may be more.
-  if (keys.size === 0) return `Also seen at least ${plural(others.length, 'more time')}`;
-  return `Also seen on ${plural(keys.size, 'other key')}`;
+  const explained = record.results.checks.find(({ checker }) => checker === foundBy)?.problems.length ?? 0;
+  const least = explained < EXPLAINED_MIN ? '' : 'at least ';
+  if (keys.size === 0) return `Also seen ${least}${plural(others.length, 'more time')}`;
+  return `Also seen on ${least}${plural(keys.size, 'other key')}`;
 }
 
 /** `Broken claim: linearizable`, or the failed checks if no claim rests on them. */
@@ -167,16 +172,20 @@ function replay({ replays }: RunResults): Reason {
 }
 
 /** One command that repeats the run from a checkout, and what may keep it from giving the same result. */
-export function repeatOf({ plan }: RunRecord): {
+export function repeatOf({ plan, repro }: RunRecord): {
   readonly command: string;
   readonly caveats: readonly string[];
 } {
-  const { checkout, command, runtime } = plan;
+  const { checkout, runtime } = plan;
+  // A checkout may lack the file that such a command reads. The page has the repro.
+  const needsRepro = repro !== undefined && / replay | --schedule /.test(plan.command);
+  const command = needsRepro ? repro.command : plan.command;
   // The plan may come from a file, and the reader pastes this into a shell.
   const commit = /^[\da-f]{7,12}/.exec(checkout?.commit ?? '')?.[0];
   return {
     command: commit === undefined ? command : `git checkout ${commit} && ${command}`,
     caveats: [
+      ...(needsRepro ? ['Save repro.json from the report there first.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
       ...(runtime === 'sim' ? [] : ['Real nodes behave differently each time, so the result may differ.']),
     ],

@@ -259,5 +259,3 @@ function capped(lines: readonly string[], linesMax: number): string[] {
   if (lines.length <= linesMax) return [...lines];
   return [...lines.slice(0, linesMax - 1), `… and ${lines.length - linesMax + 1} more`];
 }
-
-export { cut };

@@ -4,8 +4,9 @@
  */
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, type LanesFigure, type RingFigure } from '../../harness/history/figure.ts';
-import type { Call } from '../../harness/history/operation.ts';
+import type { History } from '../../harness/history/operation.ts';
 import { capitalized, nodeOf } from '../../harness/history/words.ts';
+import { callAt } from '../workloads/blame.ts';
 import { isCycle, orderIn, plainName } from './anomalies.ts';
 import type { AnomalyExample } from './report.ts';
 
@@ -43,17 +44,13 @@ const GIVEN = {
 /** Anomalies in which the transactions contradict each other, and no single one is wrong. */
 const MUTUAL = ['lost-update', 'incompatible-order', 'cyclic-versions', 'no-version-order'];
 
-export function pictureOf(
-  name: string,
-  example: AnomalyExample,
-  callAt: (invoked: number) => Call,
-): Partial<Problem> {
+export function pictureOf(name: string, example: AnomalyExample, history: History): Partial<Problem> {
   const { explanation, transactions, cycle } = example;
   const kind = kindOf(name);
   const meaning = MEANINGS[plainName(name)] ?? explanation;
   const sentence = `${capitalized(kind)}: ${meaning}${GIVEN[orderIn(name)]}.`;
   if (transactions.length === 0) return { kind, sentence };
-  const calls = transactions.map(({ invoked }) => callAt(invoked));
+  const calls = transactions.map(({ invoked }) => callAt(invoked, history));
   const isMutual = cycle.length > 0 || MUTUAL.includes(name);
   const lanes: LanesFigure = {
     shape: 'lanes',

@@ -258,7 +258,10 @@ function upTo({ prefix }: KeyResult): string[] {
 /** The end of the longest order, and the operations that cannot follow it. */
 function furthest(key: KeyResult): string[] {
   if (key.stuck.length === 0) return [];
-  return [longest(key, 'The longest order'), others(key.stuck.slice(1))];
+  return [
+    longest(key, 'The longest order found'),
+    ...(key.stuck.length > 1 ? [others(key.stuck.slice(1))] : []),
+  ];
 }
 
 function indicesOf(
@@ -288,7 +291,6 @@ function longest({ explained, completed, last, state }: KeyResult, order: string
 
 /** The operations that could have come next instead, but cannot. */
 function others(beside: readonly OperationEvidence[]): string {
-  if (beside.length === 0) return 'No other operation could come next.';
   const more = beside.length - OTHERS_SHOWN;
   const named = beside.slice(0, OTHERS_SHOWN).map(inWords).join('; ');
   return `Other operations cannot come next either: ${named}${more > 0 ? `; and ${more} more` : ''}.`;

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
-import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
+import { callsAt, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords, subjectOf } from '../../harness/history/words.ts';
 
 /** `did` completes "Read on n5 …". */
@@ -15,7 +15,9 @@ export function blame(kind: string, call: Call, did: string): Pick<Problem, 'kin
 
 /** `6 ms earlier`: from the end of one call to the start of a later one. */
 export function earlierWords({ invoke, completion = invoke }: Call, later: Call): string {
-  return `${spanWords(later.invoke.time - completion.time)} earlier`;
+  const nanos = later.invoke.time - completion.time;
+  // In a history without times, they are the indices.
+  return nanos > later.invoke.index - completion.index ? `${spanWords(nanos)} earlier` : 'before it began';
 }
 
 /** Calls with labels of their own, for values that are too long to draw. The last call is the wrong one. */
@@ -26,13 +28,9 @@ export function labelledCalls(title: string, ...calls: (readonly [Call, label: s
   return { shape: 'lanes', title, lanes };
 }
 
-/** Finds calls by the index of their invocation. The first search pairs them, so a passing check costs nothing. */
-export function callFinder(history: History): (invoked: number) => Call {
-  let calls: ReadonlyMap<number, Call> | undefined;
-  return (invoked) => {
-    calls ??= new Map(pairCalls(history).map((call) => [call.invoke.index, call]));
-    const call = calls.get(invoked);
-    assert(call !== undefined, 'evidence names only calls of its history');
-    return call;
-  };
+/** The call that evidence names by an index. */
+export function callAt(index: number, history: History): Call {
+  const call = callsAt([index], history).at(0);
+  assert(call !== undefined, 'evidence names only calls of its history');
+  return call;
 }

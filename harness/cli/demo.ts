@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { EXIT, HarnessError } from '../errors.ts';
 import type { TestOptions } from './plan.ts';
 import type { Watch } from './cluster-steps.ts';
-import { terminalObserver, terminalWidth, useColour } from './terminal.ts';
+import { summaryOptions, terminalObserver } from './terminal.ts';
 import { type FinishedRun, runOnce, seedsOf } from './test.ts';
 
 const TARGET = 'raft';
@@ -158,6 +158,6 @@ async function one(options: TestOptions, watch: Watch): Promise<FinishedRun | un
   const [seed] = seedsOf(undefined, 1);
   const run = await runOnce(prepared, options, seed, watch);
   const { directory, record } = run;
-  say(terminalSummary(record, { colour: useColour(), width: terminalWidth(), directory }));
+  say(terminalSummary(record, summaryOptions(directory)));
   return watch.signal.aborted ? undefined : run;
 }

@@ -16,6 +16,7 @@ import { fromHere, quoted } from '../shell.ts';
 import { noteFacts } from '../store/running.ts';
 import { saveRun, troubleWords } from '../store/save.ts';
 import type { ExplorationReport } from '../../reports/index.ts';
+import { storyOf } from '../../reports/story.ts';
 import type { ExploreOptions, PreparedExploration } from './explore-plan.ts';
 import { commandOf } from './explore-words.ts';
 import { amendRun, keepRepro, showing, shrinkInto } from './failed-run.ts';
@@ -61,9 +62,11 @@ async function keep(found: Found, shrinkMs: number, keeping: Keeping): Promise<K
   const write = isFatal(failure.kind) ? writeApart : writeHere;
   const { directory, record } = await showing(WRITING, watch, () => write(scenario, keeping));
   const repro = keepRepro(directory, { scenario, failure });
+  const sentence = record?.results.valid === false ? storyOf(record)?.problem.sentence : undefined;
   const base = {
     kind: failure.kind,
     summary: failure.summary,
+    ...(sentence === undefined ? {} : { sentence }),
     seed: scenario.seed,
     after,
     directory: fromHere(directory),

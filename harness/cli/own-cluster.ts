@@ -7,9 +7,12 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { MEMORY_MIB_MIN } from '../cluster/docker/settings.ts';
+import { ownMark } from '../cluster/owner.ts';
 import { messageOf, UsageError } from '../errors.ts';
 import { clusterNodes, nodeNames } from '../run/cluster-nodes.ts';
 import type { Target } from '../run/target.ts';
+import { RUN_FILES } from '../store/directory.ts';
+import { noteFacts } from '../store/running.ts';
 import { reapLeftovers, requireRuntime, type Watch } from './cluster-steps.ts';
 import { findRuntime } from './registry.ts';
 
@@ -59,6 +62,8 @@ export async function withOwnCluster<T>(
   const say = (line: string): void => observer.phase(line);
   await requireRuntime(runtime);
   await reapLeftovers(runtime, say);
+  // Keeps `splitbrain serve` from deleting the directory.
+  noteFacts(directory, { owner: ownMark() });
   const nodes = nodeNames(rest.nodes);
   const seed = randomUUID().slice(0, 8);
   const cluster = runtime.create({
@@ -78,6 +83,7 @@ export async function withOwnCluster<T>(
       say(`logs could not be collected: ${messageOf(error)}`);
     });
     await cluster.stop();
+    rmSync(join(directory, RUN_FILES.running), { force: true });
     for (const node of nodes)
       rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
   }

@@ -5,7 +5,7 @@
 import { UsageError } from '../errors.ts';
 import { CRASH, isFatal } from '../explore/pool.ts';
 import { reproIn } from '../explore/run-repro.ts';
-import type { Validity } from '../history/checker.ts';
+import { leadLines, type Validity } from '../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../run/check-run.ts';
 import { locateTarget } from '../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../run/load-target.ts';
@@ -126,7 +126,9 @@ export function renderRechecked({ directory, valid, checks, notes }: Rechecked):
         `  ${checker.padEnd(width)}  ${word[`${own}`].padEnd(7)}  ${summary}`,
     ),
     ...notes.map((note) => `  Note: ${note}`),
-    ...problems.slice(0, 3).map(({ title, explanation }) => `\n${title}\n${explanation}`),
+    ...problems
+      .slice(0, 3)
+      .flatMap((problem) => ['', problem.title, ...leadLines(problem), problem.explanation]),
     ...(problems.length > 3 ? [`\n… and ${problems.length - 3} more; --json has them all.`] : []),
   ].join('\n');
 }

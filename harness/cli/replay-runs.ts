@@ -30,7 +30,7 @@ import {
 } from './replay-words.ts';
 import { reportRunAways } from './run-away-report.ts';
 import type { Watch } from './cluster-steps.ts';
-import { terminalWidth, useColour } from './terminal.ts';
+import { summaryOptions } from './terminal.ts';
 import { exitCodeOf } from './test.ts';
 import { verify } from './verify.ts';
 import { version } from '../version.ts';
@@ -95,7 +95,7 @@ export async function replaySimulated(replay: Replay): Promise<number> {
     sayJson(run, { comparison, repeated });
   } else {
     const { directory } = run;
-    say(terminalSummary(record, { colour: useColour(), width: terminalWidth(), directory }));
+    say(terminalSummary(record, summaryOptions(directory)));
     if (comparison !== undefined) sayLabelled('Replay', comparisonWords(comparison, earlier));
     const found = decisive(record.results, false);
     if (earlier.failure !== undefined && !cut) sayLabelled('Failure', failureWords(earlier.failure, found));

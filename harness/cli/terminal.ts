@@ -3,7 +3,8 @@
  * overwrites the live line; other outputs repeat it every few seconds. Progress goes to standard error, so standard
  * output holds only results.
  */
-import { liveLine } from '../../reports/index.ts';
+import { fromHere } from '../shell.ts';
+import { liveLine, type TerminalOptions } from '../../reports/index.ts';
 import { printable } from '../../reports/job-words.ts';
 import type { LiveCounts, RunObserver } from '../run/drive.ts';
 
@@ -26,6 +27,11 @@ export function knownWidth(): number | undefined {
 /** Columns for a summary. */
 export function terminalWidth(): number {
   return knownWidth() ?? 100;
+}
+
+/** For the summary of the run in this directory. A relative path usually fits on one line. */
+export function summaryOptions(directory: string): TerminalOptions {
+  return { colour: useColour(), width: terminalWidth(), directory: fromHere(directory) };
 }
 
 /** Keeps the control characters of a file away from the terminal. */

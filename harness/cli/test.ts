@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { Command, Option } from 'commander';
-import { EXIT, HarnessError, UsageError } from '../errors.ts';
+import { EXIT, HarnessError, UsageError, messageOf } from '../errors.ts';
 import { type Validity, worst } from '../history/checker.ts';
 import type { RunRecord } from '../run/reporter.ts';
 import {
@@ -17,7 +17,7 @@ import {
   wholeNumber,
 } from './plan.ts';
 import type { Watch } from './cluster-steps.ts';
-import { terminalObserver, terminalWidth, useColour } from './terminal.ts';
+import { summaryOptions, terminalObserver } from './terminal.ts';
 
 const EXAMPLES = `
 Examples:
@@ -156,9 +156,20 @@ async function runSuite(
     const passed = verdicts.at(-1) === true && !harnessFailed;
     if (signal.aborted || harnessFailed || (options.failFast === true && !passed)) break;
   }
+  if (count > 1 && !signal.aborted) await writeSuitePage(options.out, watch);
   if (count > 1 && options.json !== true) process.stdout.write(`${tally(verdicts, count)}\n`);
   // An interruption is no failure of the harness: the verdict of the interrupted run is unknown.
   return signal.aborted ? exitCodeOf([...verdicts, 'unknown'], false) : exitCodeOf(verdicts, harnessFailed);
+}
+
+/** The verdicts stand even if the page cannot be written. */
+async function writeSuitePage(store: string, { observer }: Watch): Promise<void> {
+  const { writeSuite } = await import('./suite.ts');
+  try {
+    observer.phase(`the suite page: ${(await writeSuite(store)).page}`);
+  } catch (error) {
+    observer.phase(`no suite page: ${messageOf(error)}`);
+  }
 }
 
 /** The seeds of a suite: the given one, or a drawn one, and its successors. */
@@ -225,7 +236,7 @@ async function printRun({ directory, record }: FinishedRun, json: boolean): Prom
     return;
   }
   const { terminalSummary } = await import('../../reports/index.ts');
-  const summary = terminalSummary(record, { colour: useColour(), width: terminalWidth(), directory });
+  const summary = terminalSummary(record, summaryOptions(directory));
   process.stdout.write(`${summary}\n`);
 }
 

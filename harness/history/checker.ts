@@ -111,6 +111,11 @@ export interface Checker {
    */
   applies?(history: History): boolean;
   check(history: History, context: CheckContext): Verdict | Promise<Verdict>;
+  /**
+   * True if a violation in the beginning of a run remains one, whatever follows. The checker can then fail a run that
+   * was killed before its final operations, or whose logs are incomplete. `online` implies it.
+   */
+  readonly prefixClosed?: boolean;
   /** Starts a check that follows the run, so that `--fail-fast` can stop at the first violation. Optional. */
   online?(): Promise<OnlineCheck>;
 }
@@ -123,4 +128,16 @@ export function worst(validities: Iterable<Validity>): Validity {
     if (validity === 'unknown') result = 'unknown';
   }
   return result;
+}
+
+/** `Expected 5, got nothing.` */
+export function mismatchWords({ mismatch }: Problem): string | undefined {
+  return mismatch && `Expected ${mismatch.expected}, got ${mismatch.got}.`;
+}
+
+/** The line with which a report begins, if the problem has one besides its title. */
+export function leadLines(problem: Problem): string[] {
+  return problem.sentence === undefined
+    ? []
+    : [`${problem.sentence} ${mismatchWords(problem) ?? ''}`.trimEnd()];
 }

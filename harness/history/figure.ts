@@ -65,7 +65,7 @@ export interface TableFigure {
 
 export type Figure = LanesFigure | RingFigure | TableFigure;
 
-/** The longest order that a model allows, up to the impossible step. Operations are indices of invocations. */
+/** An order that the model allows, up to the impossible step. Operations are indices of invocations. */
 export interface Linearization {
   readonly order: readonly number[];
   /** In words: the initial state, then the state after each operation of `order`. */

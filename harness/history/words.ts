@@ -76,12 +76,3 @@ export function listWords(items: readonly string[]): string {
     ? items.join('')
     : `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`;
 }
-
-/** `Expected 5, got nothing.` */
-export function mismatchWords({
-  mismatch,
-}: {
-  readonly mismatch?: Record<'expected' | 'got', string>;
-}): string | undefined {
-  return mismatch && `Expected ${mismatch.expected}, got ${mismatch.got}.`;
-}

@@ -54,7 +54,7 @@ async function check(checker: Checker): Promise<CheckResult> {
 
 /** Whether a violation in the beginning of a run remains one, whatever follows. An online check promises that. */
 function isPrefixClosed(checker: Checker): boolean {
-  return checker.online !== undefined || Reflect.get(checker, 'prefixClosed') === true;
+  return checker.online !== undefined || checker.prefixClosed === true;
 }
 
 function doubted(result: CheckResult, why: string): CheckResult {

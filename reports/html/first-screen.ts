@@ -3,7 +3,15 @@
  * cause, why to believe it, and how to repeat it. The rest of the page proves it.
  */
 import type { RunRecord, RunRepro } from '../../harness/run/reporter.ts';
-import { brokenWords, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from '../story.ts';
+import {
+  brokenWords,
+  problemGroups,
+  reasonsToBelieve,
+  repeatOf,
+  sentenceOf,
+  storyOf,
+  type Story,
+} from '../story.ts';
 import { cut, plural, setupWords, targetWords, verdictWords } from '../words.ts';
 import { drawFigure } from './figures.ts';
 import { markup, type Child, type Markup } from './markup.ts';
@@ -28,10 +36,18 @@ export function firstScreen(record: RunRecord): Markup {
         <p><strong>${hasFailed ? `${brokenWords(results)}.` : meaning}</strong>
           ${targetWords(plan)}: ${setupWords(plan)}. Exit code ${exitCode}.</p>
       </div>
+      ${caution(record)}
       ${story === undefined ? '' : evidence(story, record)}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeat(record)}</div>
       ${story === undefined ? '' : elsewhere(story, record)}
     </div>`;
+}
+
+/** What the reader must know before trusting the rest: the run was cut short, or the page leaves something out. */
+function caution({ results: { valid, notes = [], harnessProblems } }: RunRecord): Child {
+  const troubles = valid === false ? harnessProblems.slice(0, 1).map(sentenceOf) : [];
+  const words = [...troubles, ...notes.slice(0, 1)].join(' ');
+  return words === '' ? '' : markup`<p class="caution">${cut(words, SENTENCE_MAX)}</p>`;
 }
 
 function evidence(story: Story, record: RunRecord): Markup {
@@ -66,18 +82,18 @@ function repeat(record: RunRecord): Markup {
   return markup`<div id="repeat"><h2>Repeat it</h2>
     <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
-    ${record.repro === undefined ? '' : download(record.repro)}</div>`;
+    ${record.repro === undefined ? '' : download(record.repro, command)}</div>`;
 }
 
 /** The file is inside the link, so the page alone is enough to repeat the failure. */
-function download({ text, command, shrunk }: RunRepro): Markup {
+function download({ text, command, shrunk }: RunRepro, given: string): Markup {
   const size =
     shrunk === undefined
       ? 'not shrunk'
       : `shrunk to ${plural(shrunk.operations, 'operation')} on ${plural(shrunk.nodes, 'node')}`;
   const address = `data:application/json;base64,${Buffer.from(text).toString('base64')}`;
-  return markup`<p class="hint">Or <a download="repro.json" href="${address}">download repro.json</a> (${size}) and run
-    <code>${command}</code></p>`;
+  const use = given.endsWith(command) ? '' : markup` for <code>${command}</code>`;
+  return markup`<p class="hint"><a download="repro.json" href="${address}">Download repro.json</a> (${size})${use}</p>`;
 }
 
 function elsewhere(story: Story, record: RunRecord): Markup {

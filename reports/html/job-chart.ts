@@ -13,7 +13,7 @@ import {
   type Stage,
   type Task,
 } from '../../harness/history/jobs.ts';
-import { cut } from '../terminal.ts';
+import { cut } from '../words.ts';
 import { markup, type Markup } from './markup.ts';
 
 const ROW_PX = 22;

@@ -3,6 +3,7 @@
  * their jobs. A run has hundreds of jobs, and a job can have thousands of tasks. So the section shows a
  * bounded number, those with trouble first, and says what it leaves out.
  */
+import { callsAt } from '../../harness/history/operation.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import { formatDuration } from '../../harness/time.ts';
 import { attemptWords, commitWords, counterWords, effortWords, jobName } from '../job-words.ts';
@@ -17,11 +18,9 @@ import {
   type Task,
 } from '../../harness/history/jobs.ts';
 import { problemGroups } from '../story.ts';
-import { cut } from '../terminal.ts';
-import { formatCount, plural } from '../words.ts';
+import { cut, formatCount, plural } from '../words.ts';
 import { chartLegend, jobChart } from './job-chart.ts';
 import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
-import { operationsOf } from './places.ts';
 import { framedPage } from './frame.ts';
 
 const JOBS_MAX = 20;
@@ -52,7 +51,7 @@ export function blameIn({ results, history }: RunRecord): Blame {
   const blame = new Map<string, string>();
   for (const [place, { problems }] of problemGroups(results).entries())
     for (const problem of problems)
-      for (const { key } of operationsOf(problem, history))
+      for (const { key } of callsAt(problem.operations ?? [], history).map(({ invoke }) => invoke))
         if (typeof key === 'string' && !blame.has(key))
           blame.set(key, `Problem ${place + 1}: ${problem.title}`);
   return blame;

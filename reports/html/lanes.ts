@@ -3,7 +3,7 @@
  * gap of seconds takes no more room than one of microseconds, and the browser widens each bar until its label fits. The
  * picture is text: it needs no script, and it can be searched, printed and read aloud.
  */
-import type { Lane, LanesFigure, Mark, Moment } from '../../harness/history/figure.ts';
+import type { LanesFigure, Mark, Moment } from '../../harness/history/figure.ts';
 import { spanWords } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/run/reporter.ts';
 import type { FaultRecord } from '../../harness/run/results.ts';
@@ -21,6 +21,10 @@ const FAULT_LABEL_MAX = 50;
 /** The axis gives the lengths of the longest gaps. */
 const GAPS_NAMED = 12;
 const CRASHES_A_LANE = 2;
+const CRASH_EVENTS = new Map([
+  ['died-at-fail-point', 'crashed'],
+  ['started', 'restarted'],
+]);
 
 /** A mark with its times in nanoseconds. An end outside the picture is infinite. */
 interface Bar {
@@ -67,22 +71,35 @@ function rowsOf(
   { suspects, scene }: Story,
   record: RunRecord,
 ): Row[] {
-  const crashes = record.results.faults.filter(
-    (fault) => fault.confirmed && stopsNodes(fault) && isDuring(fault, period),
+  const stops = record.results.faults.filter(
+    (fault) =>
+      fault.confirmed && stopsNodes(fault) && stateOf(fault) !== undefined && isDuring(fault, period),
   );
-  const crashesOf = ({ node }: Lane): FaultRecord[] =>
-    crashes.filter(({ nodes }) => node !== undefined && nodes.includes(node)).slice(0, CRASHES_A_LANE);
-  const rows = lanes.map((lane) => ({
-    name: lane.name,
-    bars: [
-      ...lane.marks.map((mark) => barOf(mark, record)),
-      ...crashesOf(lane).map((fault) => faultBar(fault, stateOf(fault), period)),
-    ],
-  }));
-  const marked = new Set(lanes.flatMap(crashesOf));
+  const marked = new Set<FaultRecord>();
+  const rows = lanes.map((lane) => {
+    const { name, node, marks } = lane;
+    const bars = marks.map((mark) => barOf(mark, record));
+    if (node === undefined || lanes.find((first) => first.node === node) !== lane) return { name, bars };
+    const own = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
+    for (const fault of own) marked.add(fault);
+    const crashes = own.map((fault) => faultBar(fault, stateOf(fault), period));
+    return { name, bars: [...bars, ...(own.length > 0 ? crashes : loggedCrash(node, period, record))] };
+  });
   const others = suspects.filter((fault) => !marked.has(fault) && fault.start <= period[1]);
   const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
+}
+
+/** The node's first crash in this period, by its log. A fault that waits for a crash point does not tell the moment. */
+function loggedCrash(node: string, [from, to]: Period, record: RunRecord): Bar[] {
+  const log = Object.hasOwn(record.logs, node) ? record.logs[node] : [];
+  const boot = log.find(({ event }) => event === 'started');
+  for (const entry of log) {
+    const [label, time] = [CRASH_EVENTS.get(entry.event), timeOf({ logged: entry.time }, record)];
+    if (label !== undefined && entry !== boot && time >= from && time <= to)
+      return [{ from: time, to: time, label, look: 'struck' }];
+  }
+  return [];
 }
 
 function barOf({ from, to = from, label, look }: Mark, record: RunRecord): Bar {

@@ -7,7 +7,7 @@
  */
 import type { Reporter, RunRecord } from '../../harness/run/reporter.ts';
 import { decisionsIn } from '../decisions.ts';
-import { jobsIn } from '../jobs.ts';
+import { jobsIn } from '../../harness/history/jobs.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
 import { firstScreen } from './first-screen.ts';

@@ -226,5 +226,3 @@ export function badge(valid: Validity, decisive: boolean, word: string = verdict
 export function verdictClass(valid: Validity): string {
   return valid === true ? 'is-pass' : valid === false ? 'is-fail' : 'is-unknown';
 }
-
-export { seconds };

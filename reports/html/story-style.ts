@@ -12,6 +12,7 @@ export const STORY_STYLE = `
 .first-screen .verdict { border: 0; padding: 0; margin: 0; } .first-screen .verdict > * { min-width: 0; }
 .first-screen h1 { font-size: clamp(18px, 2vw, 24px); }
 .first-screen .verdict p { max-width: none; font-size: 14px; } .first-screen .verdict strong { color: var(--text); }
+.caution { border-left: 4px solid var(--doubt); margin: 10px 0; padding-left: 10px; max-width: none; }
 .answers { display: flex; flex-wrap: wrap; gap: 8px 28px; border-top: 1px solid var(--line); margin-top: 12px;
   padding-top: 10px; }
 .answers > div { flex: 3 1 280px; min-width: 0; } .answers > #belief { flex: 1 1 250px; }

@@ -103,9 +103,12 @@ function countFacts({ results }: RunRecord): Facts {
 
 function latencyFacts({ history, plan }: RunRecord): Facts {
   const end = (history.at(-1)?.time ?? 0) + 1;
-  const functions = Map.groupBy(placeCalls(history, plan.concurrency), ({ invoke }) => invoke.f);
-  return [...functions].map(([f, calls]) => {
-    const [{ latencies }] = toBuckets(byCompletion(calls), 0, end, 1);
+  const calls = placeCalls(history, plan.concurrency);
+  const fAt = calls.invoked('f');
+  const functions = new Set(Array.from({ length: calls.length }, (_, row) => fAt(row)));
+  return [...functions].map((f) => {
+    const completed = byCompletion(calls, (row) => fAt(row) === f);
+    const [{ latencies }] = toBuckets(completed, 0, end, 1);
     const name = (quantile: number): string => (quantile === 1 ? 'max' : `p${100 * quantile}`);
     return [
       f,

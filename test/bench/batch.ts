@@ -21,7 +21,7 @@ import { equal, type JsonObject } from '../../harness/json.ts';
 import { createRandom } from '../../harness/random.ts';
 import { loadTarget } from '../../harness/run/load-target.ts';
 import { effortWords } from '../../reports/job-words.ts';
-import type { Job, JobChange, Stage } from '../../reports/jobs.ts';
+import type { Job, JobChange, Stage } from '../../harness/history/jobs.ts';
 import { examples } from '../../targets/batch/jobs/index.ts';
 import { targets } from '../../targets/index.ts';
 import { medianOf, type Benchmark, type Measurement } from './benchmark.ts';

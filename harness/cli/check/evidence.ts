@@ -15,8 +15,8 @@ import type {
   ZoneEvidence,
 } from '../../../checkers/index.ts';
 import { problemOf, summaryOf, wrongKeys } from '../../../checkers/linearizable/index.ts';
-import { mismatchWords, show } from '../../history/words.ts';
-import type { Problem, Validity, Verdict } from '../../history/checker.ts';
+import { show } from '../../history/words.ts';
+import { leadLines, type Problem, type Validity, type Verdict } from '../../history/checker.ts';
 import { formatDuration, NANOS_PER_MS } from '../../time.ts';
 
 const ROWS_SHOWN = 12;
@@ -223,9 +223,7 @@ export function problems({ problems: all }: Verdict): readonly string[] {
 
 /** The sentence with which a report begins, and then the explanation. */
 function told(problem: Problem): string[] {
-  const { sentence, title, explanation } = problem;
-  const first = sentence === undefined ? [] : ['', `${sentence} ${mismatchWords(problem) ?? ''}`.trimEnd()];
-  return [...first, '', `${title}. ${explanation}`];
+  return ['', ...leadLines(problem), `${problem.title}. ${problem.explanation}`];
 }
 
 /** A paragraph of operations. Nothing without rows. */

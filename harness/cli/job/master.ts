@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { printable } from '../../../reports/job-words.ts';
-import { JobBook, type Job, type JobChange } from '../../../reports/jobs.ts';
+import { JobBook, type Job, type JobChange } from '../../history/jobs.ts';
 import { RemoteFiles } from '../../../targets/dfs/remote.ts';
 import { callNode } from '../../cluster/call.ts';
 import type { Reply } from '../../cluster/cluster.ts';

@@ -1,7 +1,7 @@
 /** `splitbrain job watch`: follows all jobs of a running cluster, from the oldest event that its master has. */
 import { jobName, newsOf, printable, progressLine } from '../../../reports/job-words.ts';
-import { JobBook, type JobChange } from '../../../reports/jobs.ts';
-import { cut } from '../../../reports/terminal.ts';
+import { JobBook, type JobChange } from '../../history/jobs.ts';
+import { cut } from '../../../reports/words.ts';
 import { sleep } from '../../time.ts';
 import { interruptibly, type Watch } from '../cluster-steps.ts';
 import { untilAborted } from '../own-cluster.ts';

@@ -82,7 +82,7 @@ describe('story of a run', () => {
     const repro = (finished) => ({ shrunk: { faults: ['kill: n1 killed'], finished } });
     assert.match(
       causeOf([earlier, CUT], repro(true)),
-      /^n5 was killed .* it needs 1 fault \(kill: n1 killed\)/,
+      /^n5 was killed .* it needs 1 fault \(in the repro, kill: n1 killed\)/,
     );
     assert.match(causeOf([earlier, CUT], repro(false)), /Shrinking left 1 fault .* fewer may do/);
   });

@@ -149,7 +149,7 @@ describe('linearizable', () => {
     assert.match(problem.explanation, /^Process 2's read → 1 \(index 7–8\) is not allowed in the state 2\./);
     assert.match(
       problem.explanation,
-      /The history up to index 8 suffices to show it, and no less does\. The longest order covers /,
+      /The history up to index 8 suffices to show it, and no less does\. The longest order found covers /,
     );
     assert.match(
       problem.explanation,
