@@ -2,6 +2,7 @@
  * The cause of a problem: the node that answered, and the faults that were in force. A fault at the same time is a
  * suspect and no proof. Only shrinking shows that a fault is needed, so only its result is worded that way.
  */
+import { PROGRESS } from '../harness/history/progress.ts';
 import { capitalized, listWords, nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/run/reporter.ts';
 import type { FaultRecord } from '../harness/run/results.ts';
@@ -27,8 +28,10 @@ export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunReco
   const isNeeded = ({ family }: FaultRecord): boolean =>
     repro?.shrunk?.faults.some((words) => words.startsWith(family)) === true;
   const weight = (fault: FaultRecord): number =>
-    8 * Number(isNeeded(fault)) +
-    4 * Number(fault.confirmed) +
+    16 * Number(isNeeded(fault)) +
+    8 * Number(fault.confirmed) +
+    // That fault only tests progress after all others, so it lies in every long scene.
+    4 * Number(fault.family !== PROGRESS) +
     2 * Number(stopsNodes(fault) || fault.family === 'partition') +
     Number(nodes.some((node) => strikes(fault, node)));
   const during = begun.filter((fault) => isDuring(fault, period));
@@ -126,13 +129,14 @@ export function stateOf({ nodes, description }: FaultRecord): string | undefined
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
   const { start, end, confirmed } = fault;
-  const clause = faultClause(fault, concerned).replace(/ killed$/, ' killed and down');
+  const clause = faultClause(fault, concerned).replace(/(was|were) killed$/, '$& and down');
   const when = end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
   const told = clause === fault.description ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
   return `${told}${confirmed ? '' : ', but no probe confirmed that'}.`;
 }
 
 function periodWords(period: Period): string {
+  if (period[1] < 0) return 'before the clients began';
   const [from, to] = period.map(secondsWords);
   return from === to ? `at ${from}` : `from ${from} to ${to}`;
 }

@@ -36,7 +36,9 @@ export function sceneOf(problem: Problem, run: Run): Scene {
   );
   const figures = problem.figures ?? drawn(calls, culprit);
   const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
-  const times = moments.map((moment) => timeOf(moment, run));
+  // A figure may go on after the wrong answer, but what came then cannot have caused it.
+  const end = Math.max(culprit?.completion?.time ?? Infinity, ...window);
+  const times = moments.map((moment) => Math.min(end, timeOf(moment, run)));
   const keys = new Set(calls.map(({ invoke }) => canonical(invoke.key ?? null)));
   const answering = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(
     (call) => nodeOf(call) ?? [],

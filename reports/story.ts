@@ -185,7 +185,7 @@ export function repeatOf({ plan, repro }: RunRecord): {
   return {
     command: commit === undefined ? command : `git checkout ${commit} && ${command}`,
     caveats: [
-      ...(needsRepro ? ['Save repro.json from the report there first.'] : []),
+      ...(needsRepro ? ['Download repro.json from the report first.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
       ...(runtime === 'sim' ? [] : ['Real nodes behave differently each time, so the result may differ.']),
     ],

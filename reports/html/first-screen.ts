@@ -60,7 +60,8 @@ function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
   const sentences = story?.cause ?? [];
   const mistake = results.valid === false ? plan.mistake : undefined;
   if (sentences.length === 0 && mistake === undefined) return '';
-  return markup`<div id="cause"><h2>Cause</h2><p>${sentences.join(' ')}</p>
+  const lines = sentences.map((sentence) => markup`<span>${sentence}</span> `);
+  return markup`<div id="cause"><h2>Cause</h2><p>${lines}</p>
     ${mistake === undefined ? '' : markup`<p class="hint">This variant is broken on purpose: ${mistake}</p>`}</div>`;
 }
 

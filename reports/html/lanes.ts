@@ -83,7 +83,8 @@ function rowsOf(
     const own = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
     for (const fault of own) marked.add(fault);
     const crashes = own.map((fault) => faultBar(fault, stateOf(fault), period));
-    return { name, bars: [...bars, ...(own.length > 0 ? crashes : loggedCrash(node, period, record))] };
+    const earlier = loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record);
+    return { name, bars: [...bars, ...earlier, ...crashes] };
   });
   const others = suspects.filter((fault) => !marked.has(fault) && fault.start <= period[1]);
   const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period));

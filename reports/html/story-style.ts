@@ -17,6 +17,7 @@ export const STORY_STYLE = `
   padding-top: 10px; }
 .answers > div { flex: 3 1 280px; min-width: 0; } .answers > #belief { flex: 1 1 250px; }
 .answers h2 { font-size: 15px; } .answers p { margin-bottom: 6px; } .answers pre { font-size: 12px; padding: 6px 8px; }
+#cause span { display: block; margin-bottom: 3px; line-height: 1.35; }
 #command span { display: inline-block; max-width: 100%; }
 .answers ul { list-style: none; margin: 0; padding: 0; font-size: 14px; } .answers li { display: flex; }
 .answers li span { flex: 0 0 20px; color: var(--edge); font-weight: 700; }
