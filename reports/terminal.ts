@@ -1,7 +1,7 @@
 /**
  * What a test shows in the terminal: a status line while it runs, then a summary with the broken claim, the story
- * that the page tells, and where to look next. The summary is the first and often the only thing that people read, so it
- * fits on one screen (24 lines) whatever happened.
+ * that the page tells, and where to look next. The summary is the first and often the only thing that people read, so
+ * it fits on one screen (24 lines) whatever happened.
  */
 import type { Validity } from '../harness/history/checker.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';

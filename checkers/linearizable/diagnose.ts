@@ -73,13 +73,11 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
     ...(witness === undefined || inForce === undefined
       ? {}
       : { inForce: { since: invoked[witness], words: inForce } }),
-    shown: shown
-      .slice(0, SHOWN_MAX)
-      .map((call) => ({
-        invoked: invoked[call],
-        returned: calls.hasCrashed(call) ? null : returned[call],
-        text: rules.text(call),
-      })),
+    shown: shown.slice(0, SHOWN_MAX).map((call) => ({
+      invoked: invoked[call],
+      returned: calls.hasCrashed(call) ? null : returned[call],
+      text: rules.text(call),
+    })),
   };
 }
 

@@ -100,5 +100,6 @@ function download({ text, command, shrunk }: RunRepro, given: string): Markup {
 function elsewhere(story: Story, record: RunRecord): Markup {
   const others = problemGroups(record.results).filter(({ decides }) => decides).length - 1;
   const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
-  return markup`<div class="elsewhere">${alsoSeen(story, record)}<a href="#problems">The full evidence${more}</a></div>`;
+  return markup`<div class="elsewhere">${alsoSeen(story, record)}
+    <a href="#problems">The full evidence${more}</a></div>`;
 }

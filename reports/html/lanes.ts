@@ -56,11 +56,13 @@ export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecor
   });
   const bands = overlaps.map((bar) => {
     const place = axis.place(bar);
-    return markup`<i class="band ${place}"></i><div class="lane"><span class="overlap ${place}">${bar.label}</span></div>`;
+    return markup`<i class="band ${place}"></i>
+      <div class="lane"><span class="overlap ${place}">${bar.label}</span></div>`;
   });
+  const grid = markup`<div class="time-grid lines-${axis.lastLine}">${lanes}${bands}${axis.ruler()}</div>`;
   const left = all.length - drawn.size;
   return markup`
-    ${scrolling(figure.title, markup`<div class="time-grid lines-${axis.lastLine}">${lanes}${bands}${axis.ruler()}</div>`)}
+    ${scrolling(figure.title, grid)}
     ${left === 0 ? '' : markup`<p class="hint">Left out: ${plural(left, 'bar')}. results.json has all.</p>`}`;
 }
 
@@ -161,8 +163,9 @@ class Axis {
     const gaps = times.slice(1).map((to, place) => ({ from: times[place], to, length: to - times[place] }));
     const named = gaps.toSorted((a, b) => b.length - a.length).slice(0, GAPS_NAMED);
     const cells = gaps.map((gap) => {
+      const rank = gap === named[0] ? ' longest' : '';
       const words = named.includes(gap) ? spanWords(gap.length) : '';
-      return markup`<span class="${this.place(gap)}${gap === named[0] ? ' longest' : ''}"><small>${words}</small></span>`;
+      return markup`<span class="${this.place(gap)}${rank}"><small>${words}</small></span>`;
     });
     return markup`<div class="lane ruler"><b>from ${seconds(times[0])}</b>${cells}</div>`;
   }

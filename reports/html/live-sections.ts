@@ -50,7 +50,7 @@ export function timelineSection(record: RunRecord): Markup {
       </div>
       <canvas id="overview-canvas" role="img" aria-label="The whole run, its faults, and the visible period"></canvas>
       <div class="canvas-frame">
-        ${canvas('timeline-canvas', 'application', 'Timeline of operations by client', 'timeline-help')}
+        ${canvas('timeline-canvas', 'Timeline of operations by client', 'timeline-help')}
         <div id="tip" class="tip" hidden></div>
       </div>
       <div id="details" class="chosen" role="status" aria-live="polite" aria-label="Selected operation"></div>

@@ -54,9 +54,9 @@ export function scrolling(label: string, content: Child): Markup {
 }
 
 /** A canvas that the keyboard can reach. `label` is for screen readers; `help` is the id of a longer text for them. */
-export function canvas(id: string, role: 'application' | 'img', label: string, help?: string): Markup {
-  const description = help === undefined ? '' : markup` aria-describedby="${help}"`;
-  return markup`<canvas id="${id}" tabindex="0" role="${role}" aria-label="${label}"${description}></canvas>`;
+export function canvas(id: string, label: string, help: string): Markup {
+  return markup`<canvas id="${id}" tabindex="0" role="application" aria-label="${label}"
+    aria-describedby="${help}"></canvas>`;
 }
 
 function toHtml(child: Child): string {

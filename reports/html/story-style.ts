@@ -3,7 +3,8 @@ import { GRID_LINES_MAX } from './lanes.ts';
 
 const GRID_LINES = Array.from({ length: GRID_LINES_MAX }, (_, place) => {
   const line = place + 2;
-  return `.from-${line}{grid-column-start:${line}}.to-${line}{grid-column-end:${line}}.lines-${line}{--columns:${place}}`;
+  return `.from-${line}{grid-column-start:${line}}.to-${line}{grid-column-end:${line}}
+.lines-${line}{--columns:${place}}`;
 }).join('');
 
 export const STORY_STYLE = `

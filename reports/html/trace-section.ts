@@ -26,7 +26,7 @@ export function traceSection({ items, omitted }: TracePart): Markup {
       ${controls()}
       <p id="diagram-count" class="hint" role="status"></p>
       <div class="canvas-frame">
-        ${canvas('diagram-canvas', 'application', label, 'diagram-help')}
+        ${canvas('diagram-canvas', label, 'diagram-help')}
         <div id="diagram-tip" class="tip" hidden></div>
       </div>
       <div id="diagram-details" class="chosen" role="status" aria-live="polite" aria-label="Selected event"></div>

@@ -5,6 +5,7 @@
 import type { History, Operation } from '../../../harness/history/operation.ts';
 import { show } from '../../../harness/history/words.ts';
 import { canonical, type Json } from '../../../harness/json.ts';
+import { lowerBound } from './bisect.ts';
 import { CallTable, OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { entriesOf } from './columns.ts';
 
@@ -48,18 +49,6 @@ export function toLanes(table: CallTable, isShown: RowFilter = () => true): Lane
     ends[place] = table.ends[row];
   }
   return lanes;
-}
-
-/** Position of the first number >= `value` in a sorted array, or the array's length if there is none. */
-export function lowerBound(sorted: Float64Array, value: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle] < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** The lane's call at `time`, or the nearest one within `tolerance` nanoseconds. */

@@ -70,11 +70,6 @@ export function entryAt(entries: Entries, place: number): Operation {
   return entry as Operation;
 }
 
-export function unpackHistory(columns: HistoryColumns): Operation[] {
-  const entries = packedEntries(columns);
-  return Array.from(columns.index, (_, place) => entryAt(entries, place));
-}
-
 /** A line of a node's log. */
 export interface LogLine {
   readonly node: string;

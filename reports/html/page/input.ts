@@ -4,7 +4,8 @@
  * The wheel zooms only while the timeline has the focus or Ctrl is pressed. Otherwise it scrolls the page.
  */
 import type { PlacedCall } from './call-table.ts';
-import { lowerBound, type Lane } from './calls.ts';
+import { lowerBound } from './bisect.ts';
+import type { Lane } from './calls.ts';
 import type { Surface } from './surface.ts';
 import type { TimeView } from './view.ts';
 

@@ -3,7 +3,8 @@
  * histogram would blur the tail, and the tail is where faults show.
  */
 import type { CallTable, Outcome } from './call-table.ts';
-import { lowerBound, type RowFilter } from './calls.ts';
+import { lowerBound } from './bisect.ts';
+import type { RowFilter } from './calls.ts';
 
 /** The quantiles in the charts; 1 is the maximum. */
 export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];

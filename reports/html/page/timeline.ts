@@ -5,7 +5,8 @@
  */
 import type { FaultRecord } from '../../../harness/run/results.ts';
 import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
-import { callAt, callWords, lowerBound, type Lane } from './calls.ts';
+import { lowerBound } from './bisect.ts';
+import { callAt, callWords, type Lane } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
 import { drawFaultRows, FAULT_ROW, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
 import { laneHeights, spreadOut } from './marked.ts';

@@ -6,11 +6,11 @@ import type { Operation, OperationType } from '../../../../harness/history/opera
 import type { RunRecord } from '../../../../harness/run/reporter.ts';
 import { html } from '../../../../reports/html/report.ts';
 import { markup } from '../../../../reports/html/markup.ts';
-import { unpackHistory } from '../../../../reports/html/page/columns.ts';
 import type { PageData } from '../../../../reports/html/page/data.ts';
 import { LOG_LINES_MAX, logLines } from '../../../../reports/html/payload.ts';
 import { decisionEntries } from '../../../fixtures/decisions.ts';
 import { sampleRecord } from '../../../fixtures/run-record.ts';
+import { unpackHistory } from './page/unpack.ts';
 
 function payloadOf(page: string): PageData {
   const text =

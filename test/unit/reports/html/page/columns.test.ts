@@ -7,12 +7,12 @@ import {
   packHistory,
   packLogs,
   packTrace,
-  unpackHistory,
   unpackLogs,
   unpackTrace,
   type LogLine,
   type TraceColumns,
 } from '../../../../../reports/html/page/columns.ts';
+import { unpackHistory } from './unpack.ts';
 import type { TraceItem } from '../../../../../reports/html/page/trace-items.ts';
 import { sampleRecord } from '../../../../fixtures/run-record.ts';
 
