@@ -142,5 +142,5 @@ function periodWords(period: Period): string {
 }
 
 function secondsWords(nanos: number): string {
-  return `${Number((nanos / 1e9).toFixed(2))} s`;
+  return `${Number((nanos / 1e9).toFixed(nanos < 1e8 ? 3 : 2))} s`;
 }

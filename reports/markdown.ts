@@ -5,7 +5,7 @@
 import { callWords, nodeOf, show } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/run/reporter.ts';
 import {
-  brokenWords,
+  brokenClaim,
   problemGroups,
   reasonsToBelieve,
   repeatOf,
@@ -37,7 +37,7 @@ function render(record: RunRecord): string {
           .slice(1);
   const blocks = [
     `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
-    escaped(results.valid === false && story !== undefined ? brokenWords(results) : results.summary),
+    escaped(results.valid === false && story !== undefined ? brokenClaim(record) : results.summary),
     ...(story === undefined ? [] : storyBlocks(story)),
     paragraph(
       'Other problems',

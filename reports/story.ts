@@ -6,7 +6,7 @@ import { mismatchWords, type Problem, type Validity } from '../harness/history/c
 import { listWords } from '../harness/history/words.ts';
 import { canonical } from '../harness/json.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
-import type { FaultRecord, RunResults } from '../harness/run/results.ts';
+import { brokenWords, type FaultRecord, type RunResults } from '../harness/run/results.ts';
 import { causeWords, shrunkWords, suspectsOf } from './cause.ts';
 import { sceneOf, type Scene } from './scene.ts';
 import { isDecisive, plural, problemsOf } from './words.ts';
@@ -110,15 +110,9 @@ function alsoWords({ key }: Scene, { foundBy, problems }: ProblemGroup, record: 
   return `Also seen on ${least}${plural(keys.size, 'other key')}`;
 }
 
-/** `Broken claim: linearizable`, or the failed checks if no claim rests on them. */
-export function brokenWords(results: RunResults): string {
-  const failed = failedChecks(results);
-  const claims = failed.flatMap((name) =>
-    results.claims.filter(({ checker, claimed }) => checker === name && claimed === 'yes'),
-  );
-  const [noun, names] =
-    claims.length > 0 ? ['Broken claim', claims.map(({ property }) => property)] : ['Failed check', failed];
-  return `${noun}${names.length === 1 ? '' : 's'}: ${names.join('; ')}`;
+/** `raft broke its promise "linearizable".` */
+export function brokenClaim({ plan, results }: RunRecord): string {
+  return `${plan.targetName} ${brokenWords(results)}.`;
 }
 
 function failedChecks(results: RunResults): string[] {

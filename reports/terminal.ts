@@ -7,7 +7,7 @@ import type { Validity } from '../harness/history/checker.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
 import type { RunResults } from '../harness/run/results.ts';
 import { formatDuration } from '../harness/time.ts';
-import { brokenWords, groupStory, problemGroups, storyOf } from './story.ts';
+import { brokenClaim, groupStory, problemGroups, storyOf } from './story.ts';
 import {
   claimsInOrder,
   claimWords,
@@ -92,13 +92,13 @@ export function terminalSummary(record: RunRecord, options: TerminalOptions): st
   const run = `${targetWords(plan)}: ${setupWords(plan)}`;
   const head = headLines(
     results.valid,
-    wrap(failure === undefined ? run : brokenWords(results), room, 2),
+    wrap(failure === undefined ? run : brokenClaim(record), room, 2),
     options.colour,
   );
   const parts: Part[] = [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
     text('Cause', failure?.cause.join(' ') ?? '', 6, 1),
-    { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [5, 1] },
+    { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [6, 1] },
     text('Run', failure === undefined ? '' : run, 2, 0),
     {
       label: 'Claims',

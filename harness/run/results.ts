@@ -180,3 +180,22 @@ export interface RunResults {
  * nanoseconds since the start of the test, like that of the history, and negative while the nodes booted.
  */
 export type TraceEntry = SimEntry;
+
+/** The properties that the target claims under the run's faults, and that have this verdict. */
+export function promised({ claims }: Pick<RunResults, 'claims'>, valid: boolean): string[] {
+  return claims
+    .filter((claim) => claim.claimed === 'yes' && claim.valid === valid)
+    .map(({ property }) => property);
+}
+
+/** `broke its promise "linearizable"`, or the failed checks by name when no claim rests on them. */
+export function brokenWords(results: Omit<RunResults, 'summary'>): string {
+  const properties = promised(results, false).map((property) => `"${property}"`);
+  if (properties.length > 0) {
+    return `broke its ${properties.length === 1 ? 'promise' : 'promises'} ${properties.join(' and ')}`;
+  }
+  const failed = results.checks.filter(
+    ({ checker, valid }) => valid === false && decides(checker, results.claims),
+  );
+  return `failed the check ${failed.map(({ checker }) => `"${checker}"`).join(' and ')}`;
+}

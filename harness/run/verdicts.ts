@@ -10,7 +10,9 @@ import { PROGRESS } from '../history/progress.ts';
 import { formatDuration, NANOS_PER_MS } from '../time.ts';
 import { familiesIn } from './nemesis-spec.ts';
 import {
+  brokenWords,
   decides,
+  promised,
   decisive,
   type CheckResult,
   type ClaimResult,
@@ -209,7 +211,7 @@ export function summarize(
       return kept(name, plan.variant !== undefined, results);
     case false:
       return [
-        `${name} ${broken(results)} ${through(results)}${early(results)}.`,
+        `${name} ${brokenWords(results)} ${through(results)}${early(results)}.`,
         decisive(results, false)?.summary,
       ]
         .join(' ')
@@ -226,27 +228,8 @@ function kept(name: string, isBroken: boolean, results: Omit<RunResults, 'summar
   return `The mistake did not show; other seeds may show it (--test-count 10 --fail-fast). ${sentence}`;
 }
 
-/** The properties that the target claims under the run's faults, and that have this verdict. */
-function promised({ claims }: Pick<RunResults, 'claims'>, valid: boolean): string[] {
-  return claims
-    .filter((claim) => claim.claimed === 'yes' && claim.valid === valid)
-    .map(({ property }) => property);
-}
-
 function inBrackets(properties: readonly string[]): string {
   return properties.length === 0 ? '' : ` (${properties.join(', ')})`;
-}
-
-/** `broke its promise "linearizable"`, or the failed checks by name when no claim rests on them. */
-function broken(results: Omit<RunResults, 'summary'>): string {
-  const properties = promised(results, false).map((property) => `"${property}"`);
-  if (properties.length > 0) {
-    return `broke its ${properties.length === 1 ? 'promise' : 'promises'} ${properties.join(' and ')}`;
-  }
-  const failed = results.checks.filter(
-    ({ checker, valid }) => valid === false && decides(checker, results.claims),
-  );
-  return `failed the check ${failed.map(({ checker }) => `"${checker}"`).join(' and ')}`;
 }
 
 function through({ faults }: Pick<RunResults, 'faults'>): string {

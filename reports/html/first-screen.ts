@@ -2,9 +2,10 @@
  * The first screen of the page, for a reader who did not write the test: the verdict, one sentence, its picture, the
  * cause, why to believe it, and how to repeat it. The rest of the page proves it.
  */
+import { capitalized } from '../../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../../harness/run/reporter.ts';
 import {
-  brokenWords,
+  brokenClaim,
   problemGroups,
   reasonsToBelieve,
   repeatOf,
@@ -12,7 +13,7 @@ import {
   storyOf,
   type Story,
 } from '../story.ts';
-import { cut, plural, setupWords, targetWords, verdictWords } from '../words.ts';
+import { cut, plural, setupWords, verdictWords } from '../words.ts';
 import { drawFigure } from './figures.ts';
 import { markup, type Child, type Markup } from './markup.ts';
 import { alsoSeen, storyActions } from './problems.ts';
@@ -27,14 +28,15 @@ export function firstScreen(record: RunRecord): Markup {
   const { word, meaning, exitCode } = verdictWords(results.valid);
   const story = storyOf(record);
   const hasFailed = results.valid === false;
+  const variant = plan.variant === undefined ? '' : `variant ${plan.variant}, `;
   const headline = hasFailed && story !== undefined ? story.sentence : results.summary;
   return markup`
     <div class="first-screen ${verdictClass(results.valid)}">
       <div class="verdict" id="verdict" role="status" aria-live="polite">
         <span class="word">${word}</span>
         <h1>${cut(headline, SENTENCE_MAX)}</h1>
-        <p><strong>${hasFailed ? `${brokenWords(results)}.` : meaning}</strong>
-          ${targetWords(plan)}: ${setupWords(plan)}. Exit code ${exitCode}.</p>
+        <p><strong>${hasFailed ? brokenClaim(record) : meaning}</strong>
+          ${capitalized(`${variant}${setupWords(plan)}`)}. Exit code ${exitCode}.</p>
       </div>
       ${caution(record)}
       ${story === undefined ? '' : evidence(story, record)}

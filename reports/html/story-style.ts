@@ -16,7 +16,7 @@ export const STORY_STYLE = `
 .caution { border-left: 4px solid var(--doubt); margin: 10px 0; padding-left: 10px; max-width: none; }
 .answers { display: flex; flex-wrap: wrap; gap: 8px 28px; border-top: 1px solid var(--line); margin-top: 12px;
   padding-top: 10px; }
-.answers > div { flex: 3 1 280px; min-width: 0; } .answers > #belief { flex: 1 1 250px; }
+.answers > div { flex: 4 1 330px; min-width: 0; } .answers > #belief { flex: 1 1 260px; }
 .answers h2 { font-size: 15px; } .answers p { margin-bottom: 6px; } .answers pre { font-size: 12px; padding: 6px 8px; }
 #cause span { display: block; margin-bottom: 3px; line-height: 1.35; }
 #command span { display: inline-block; max-width: 100%; }
@@ -39,9 +39,9 @@ figcaption .hint { font-weight: 400; font-size: 13px; margin-left: 6px; }
 .time-grid { direction: ltr; position: relative; display: grid; min-width: min-content;
   grid-template-columns: fit-content(160px) repeat(var(--columns), auto); }
 .lane { grid-column: 1 / -1; display: grid; grid-template-columns: subgrid; grid-auto-flow: dense; row-gap: 3px;
-  align-items: center; padding: 4px 0; border-top: 1px solid var(--line); }
+  align-items: center; padding: 3px 0; border-top: 1px solid var(--line); }
 .lane > b { grid-column: 1; padding-right: 12px; color: var(--muted); font-weight: 400; }
-.mark { position: relative; padding: 3px 6px; border: 1.5px solid transparent; border-radius: 4px; text-align: center;
+.mark { position: relative; padding: 2px 6px; border: 1.5px solid transparent; border-radius: 4px; text-align: center;
   background: var(--ok); color: var(--label); outline: 1px solid var(--panel); }
 .mark.wrong { background: var(--bad); font-weight: 700; }
 .mark.state, .mark.unsure, .mark.refused, .mark.struck { background: var(--panel); color: var(--text); }

@@ -21,7 +21,7 @@ export const STYLE = `
 * { box-sizing: border-box; }
 html { scroll-padding-top: 12px; }
 body { margin: 0; background: var(--page); color: var(--text); font: 15px/1.5 system-ui, sans-serif; }
-body > header, main, body > footer { max-width: 1280px; margin: 0 auto; padding: 0 20px; }
+body > header, main, body > footer { max-width: 1400px; margin: 0 auto; padding: 0 20px; }
 h1 { font-size: 26px; line-height: 1.25; margin: 0; }
 h2 { font-size: 19px; margin: 0 0 4px; }
 h3 { font-size: 16px; margin: 0 0 6px; }

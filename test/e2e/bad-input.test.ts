@@ -102,7 +102,7 @@ describe('bad input', function () {
       ],
       /bad\.jsonl:1.*type.*invoke.*okay/s,
     ],
-    ['a directory that is no run', ['report', scratch.path], /test\.json|no run/],
+    ['a directory that is no run', ['report', import.meta.dirname], /test\.json|no run/],
     [
       'a target that is none',
       ['test', file('none.ts', 'export default 7;'), '--runtime', 'process'],
@@ -163,7 +163,7 @@ describe('bad input', function () {
     }
     const small = join(scratch.path, 'small');
     mkdirSync(small);
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'tmpfs', small]);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1536k', 'tmpfs', small]);
     try {
       const args = [
         'test',

@@ -19,7 +19,8 @@ describe('dynamo-kv with a promise that it cannot keep', () => {
     assert.equal(code, 1, stdout);
     const [{ property }] = dynamo.claims;
     const [, broken] =
-      /broke its promise "(.*)" with nothing broken on purpose/.exec(stdout) ?? assert.fail(stdout);
+      /broke its promise "(.*)"[^]*Faults +none injected/.exec(stdout) ?? assert.fail(stdout);
     assert.equal(broken, property);
+    assert.match(readFileSync(`${scratch.path}/index.html`, 'utf8'), /1 failed/, 'the suite page');
   });
 });

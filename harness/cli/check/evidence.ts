@@ -223,7 +223,7 @@ export function problems({ problems: all }: Verdict): readonly string[] {
 
 /** The sentence with which a report begins, and then the explanation. */
 function told(problem: Problem): string[] {
-  return ['', ...leadLines(problem), `${problem.title}. ${problem.explanation}`];
+  return [...leadLines(problem), `${problem.title}. ${problem.explanation}`].flatMap((line) => ['', line]);
 }
 
 /** A paragraph of operations. Nothing without rows. */

@@ -115,6 +115,20 @@ describe('story of a run', () => {
     ]);
   });
 
+  it('should repeat by the repro if the command of the run needs a file', () => {
+    const commandOf = (command) =>
+      repeatOf(run({ plan: { command }, repro: { command: 'by repro' } })).command;
+    assert.equal(commandOf('npx splitbrain replay store/latest'), 'by repro');
+    assert.equal(commandOf('npx splitbrain test raft'), 'npx splitbrain test raft');
+  });
+
+  it('should warn on the first screen if the run was cut short', () => {
+    const record = run();
+    assert.doesNotMatch(firstScreen(record).html, /caution/);
+    record.results.harnessProblems = [{ title: 'The run did not end', explanation: '' }];
+    assert.match(firstScreen(record).html, /caution">The run did not end/);
+  });
+
   it('should check out the commit first, if it is one', () => {
     const at = (commit, dirty) =>
       repeatOf(run({ plan: { command: 'go', runtime: 'sim', checkout: { commit, dirty } } }));
@@ -156,6 +170,18 @@ describe('figures', () => {
     assert.match(page, /own clocks/);
   });
 
+  it('should mark a restart that only the log tells, but not the first start', () => {
+    const lanes = [{ name: 'n1', node: 'n1', marks: [{ from: 0, to: 2 * SECOND, label: 'prepared' }] }];
+    const record = run({
+      faults: [],
+      problems: [{ ...STALE, figures: [{ shape: 'lanes', title: 'It', lanes }] }],
+    });
+    const pageWith = (...times) =>
+      firstScreen({ ...record, logs: { n1: times.map((time) => ({ time, event: 'started' })) } }).html;
+    assert.match(pageWith(1500, 2500), /at 1\.500 s"\s*>restarted/);
+    assert.doesNotMatch(pageWith(1500), /restarted/);
+  });
+
   it('should keep the wrong bar of a figure that is too large, and say what it leaves out', () => {
     const marks = Array.from({ length: 100 }, (_, from) => ({
       from,
@@ -184,7 +210,7 @@ describe('story in the terminal', () => {
 
   it('should name the broken claim, then the sentence and the cause', () => {
     assert.deepEqual(summaryOf(run()).split('\n').slice(0, 7), [
-      'FAIL        Broken claim: linearizable',
+      'FAIL        raft broke its promise "linearizable".',
       '            Read on n5 missed write 5, which had finished 100 ms earlier.',
       '            Expected 5, got nothing.',
       'Cause       n5 answered at 6.3 s. n5 was cut off from the other four from 5.8 s',
@@ -215,7 +241,10 @@ describe('summary.md', () => {
 
   it('should tell the story of a failure, and none for a pass', () => {
     const text = markdown.render(run());
-    assert.match(text, /^## FAIL: raft.*\n\nBroken claim: linearizable\n\n\*\*Read on n5 missed write 5/);
+    assert.match(
+      text,
+      /^## FAIL: raft.*\n\nraft broke its promise "linearizable"\.\n\n\*\*Read on n5 missed write 5/,
+    );
     assert.match(text, /\| ✗ read → nil \| 1 \| n5 \|[^]*n5 was cut off[^]*```\nnpx splitbrain test raft/);
     const passed = markdown.render(sampleRecord({ valid: true, operations: 500 }));
     assert.ok(passed.startsWith('## PASS') && !passed.includes('Cause'));
