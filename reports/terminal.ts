@@ -60,6 +60,8 @@ const CLAIMS_MAX = 4;
 const COMMAND_LINES_MAX = 7;
 /** The order in which parts give up lines on a full screen. */
 const SPARED = ['Operations', 'Claims', 'Faults', 'Problem', 'Run', 'Stopped', 'Note', 'Cause', ''];
+/** A unit of time stays with its number. */
+const BETWEEN_WORDS = /(?!(?<=\d) [mµ]?s\b)\s+/;
 const LABEL_WIDTH = 12;
 /** Columns for a claim's verdict. */
 const CLAIM_WIDTH = 'NOT TESTED '.length;
@@ -222,7 +224,7 @@ export function wrapCommand(command: string, room: number): string[] {
 export function wrap(text: string, room: number, linesMax: number): string[] {
   const lines: string[] = [];
   for (const word of printable(text)
-    .split(/\s+/)
+    .split(BETWEEN_WORDS)
     .filter((piece) => piece !== '')) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= room)

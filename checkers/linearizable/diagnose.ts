@@ -36,6 +36,8 @@ export interface Diagnosis {
 interface Evidence {
   readonly culprit: number;
   readonly core: readonly number[];
+  /** Why the core is impossible, by a monitor. May be empty. */
+  readonly reason: string;
   /** The longest order, if it reaches the culprit. */
   readonly order: readonly number[] | undefined;
 }
@@ -63,7 +65,11 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
   const { invoked, returned, process } = calls.columns;
   const rules = new Rules(calls, machine, evidence);
   const { witness, source, inForce, ...words } =
-    rules.duplicatedElement() ?? rules.missingElement() ?? rules.earlierState() ?? rules.impossibleStep();
+    rules.duplicatedElement() ??
+    rules.missingElement() ??
+    rules.earlierState() ??
+    rules.replacedValue() ??
+    rules.impossibleStep();
   const shown = [...new Set([culprit, witness, ...core.toReversed(), source])].filter(
     (call) => call !== undefined,
   );
@@ -189,10 +195,27 @@ class Rules {
       proven.findLast((call) => !this.#isPure(call)) ?? later.findLast(overwrites) ?? proven.at(-1);
     if (witness === undefined || core.length === 1) return undefined;
     const after = this.#states[order.indexOf(witness) + 1];
-    const { needs: seen, leaves: value = seen } = this.#cell(witness) ?? {};
+    const value = this.#valueAfter(witness);
     const state = value === undefined ? stateWords(this.#machine, after) : valueWords(value);
     const expected = after === this.#states.at(-1) ? state : `${state} or a later value`;
     const got = needs === undefined ? stateWords(this.#machine, this.#states[fits]) : valueWords(needs);
+    return { ...this.#stale(witness, expected, got), source: needs === undefined ? undefined : source };
+  }
+
+  /** The same from the core alone, for a register whose history is too long for an order. */
+  replacedValue(): Finding | undefined {
+    const { culprit, core, order } = this.#evidence;
+    const needs = this.#cell(culprit)?.needs;
+    if (order !== undefined || needs === undefined || core.length > SHOWN_MAX) return undefined;
+    for (const witness of core.filter((call) => this.#precedes(call, culprit)).toReversed()) {
+      const value = this.#valueAfter(witness);
+      if (value !== undefined && !equal(value, needs))
+        return this.#stale(witness, `${valueWords(value)} or a later value`, valueWords(needs));
+    }
+    return undefined;
+  }
+
+  #stale(witness: number, expected: string, got: string): Finding {
     const verb = this.#isPure(witness) ? 'saw an older value than' : 'missed';
     return {
       kind: 'stale read',
@@ -200,17 +223,21 @@ class Rules {
       predicate: `${verb} ${this.text(witness)}, which had finished ${this.#earlier(witness)}`,
       mismatch: { expected, got },
       witness,
-      source: needs === undefined ? undefined : source,
       inForce: expected,
     };
   }
 
+  #valueAfter(call: number): Json | undefined {
+    const { needs, leaves = needs } = this.#cell(call) ?? {};
+    return leaves;
+  }
+
   impossibleStep(): Finding {
-    const { culprit, core, order = [] } = this.#evidence;
+    const { culprit, core, reason, order = [] } = this.#evidence;
     const base = { kind: 'impossible answer', subject: this.text(culprit) } as const;
     const last = this.#states.at(-1);
     if (last === undefined || this.#allows(last))
-      return { ...base, predicate: 'fits no order of the operations' };
+      return { ...base, predicate: `fits no order of the operations${reason && `: ${reason}`}` };
     const state = stateWords(this.#machine, last);
     const needs = this.#cell(culprit)?.needs;
     const alone = core.length === 1 ? ', nor in any other that was possible then' : '';

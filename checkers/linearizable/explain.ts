@@ -79,7 +79,7 @@ export class Explainer {
     const order = longest.stuck.some(({ call }) => call === culprit) ? longest.order : undefined;
     return {
       ...longest,
-      diagnosis: diagnose(this.#calls, this.#decider.machine, { culprit, core: core.core, order }),
+      diagnosis: diagnose(this.#calls, this.#decider.machine, { culprit, ...core, order }),
       ...core,
       failedAt: prefix.last,
       failedAtIsExact: prefix.isExact,

@@ -192,7 +192,8 @@ export function linearizable(model: ModelSource, options: LinearizableOptions = 
 
 async function verdictOn(history: History, options: CheckOptions): Promise<Verdict> {
   const { init, memoryBytes = DEFAULT_MEMORY_BYTES, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const deadline = performance.now() + timeoutMs;
+  // The proof must not cost the verdict, nor the time of other checkers.
+  const deadline = performance.now() + timeoutMs / 2;
   const limits = { memoryBytes, remainingMs: () => deadline - performance.now() };
   const loaded = await loadModel(options.model);
   const { result, parts } = await checkParts(history, loaded, options);

@@ -29,12 +29,12 @@ export interface LongestOrder {
 export function longestOrder(
   calls: Calls,
   decider: Decider,
-  { last, before: found }: FailingPrefix,
+  { last, before: found }: Pick<FailingPrefix, 'last' | 'before'>,
   limits: Required<SearchLimits>,
 ): LongestOrder {
   const { machine } = decider;
   const known = found === undefined ? undefined : orderIn(found);
-  if (known !== undefined && stateAfter(calls, machine, known, limits.steps) !== ILLEGAL) {
+  if (known !== undefined && stateAfter(calls, machine, known, limits) !== ILLEGAL) {
     return afterOrder(calls, machine, known);
   }
   const picked = callsBefore(calls, machine, last);
@@ -130,12 +130,20 @@ export function statesAlong(calls: Calls, machine: StateMachine, order: readonly
   return states;
 }
 
-/** ILLEGAL if the calls cannot have had their answers in this order, or if the steps do not suffice to find out. */
-function stateAfter(calls: Calls, machine: StateMachine, order: readonly number[], steps = Infinity): number {
+/** ILLEGAL if the calls cannot have had their answers in this order, or if the limits do not suffice to find out. */
+function stateAfter(
+  calls: Calls,
+  machine: StateMachine,
+  order: readonly number[],
+  limits?: Required<SearchLimits>,
+): number {
   const classes = machine.classesOf(calls);
-  const end = machine.stepsTaken + steps;
+  const end = machine.stepsTaken + (limits?.steps ?? Infinity);
+  const isOver = (): boolean =>
+    limits !== undefined &&
+    (machine.stepsTaken > end || machine.bytes > limits.memoryBytes || limits.remainingMs() < 0);
   const step = (from: number, call: number): number =>
-    from === ILLEGAL || machine.stepsTaken > end ? ILLEGAL : machine.step(from, classes[call]);
+    from === ILLEGAL || isOver() ? ILLEGAL : machine.step(from, classes[call]);
   return order.reduce(step, machine.initial);
 }
 

@@ -131,6 +131,9 @@ export function keyResult(model: Model, { key = null, calls }: Part, outcome: Pa
   const { completed } = calls;
   const inWords = (call: number): OperationEvidence => evidence(model, calls, call);
   const { invoked, returned } = calls.columns;
+  // An order that the steps cut short ends at innocent calls.
+  const isReached = stuck.some(({ call }) => invoked[call] === outcome.diagnosis?.culprit.invoked);
+  const wrong = isReached || core.length === 0 ? stuck.map(({ call }) => call) : core;
   return {
     key,
     valid,
@@ -149,7 +152,7 @@ export function keyResult(model: Model, { key = null, calls }: Part, outcome: Pa
     ...(core.length === 0 || outcome.coreIsMinimal ? {} : { coreNote: NOT_PROVED }),
     reason: reason === '' ? null : reason,
     ...(outcome.diagnosis === undefined ? {} : { diagnosis: outcome.diagnosis }),
-    window: windowOf(calls, stuck.length > 0 ? stuck.map(({ call }) => call) : core),
+    window: windowOf(calls, wrong),
     configurations: outcome.configurations,
   };
 }
@@ -230,9 +233,10 @@ function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Probl
   };
 }
 
-/** The step that cannot follow the longest order. */
-function forbidden({ stuck }: KeyResult): string[] {
-  return stuck.slice(0, 1).map((odd) => `${capitalized(inWords(odd))} is ${odd.why}.`);
+/** The impossible step with its state, if the longest order reaches it. */
+function forbidden({ stuck, diagnosis }: KeyResult): string[] {
+  const odd = stuck.find(({ invoked }) => invoked === diagnosis?.culprit.invoked);
+  return odd === undefined ? [] : [`${capitalized(inWords(odd))} is ${odd.why}.`];
 }
 
 /** The few operations that are impossible by themselves. */
@@ -257,7 +261,7 @@ function upTo({ prefix }: KeyResult): string[] {
 
 /** The end of the longest order, and the operations that cannot follow it. */
 function furthest(key: KeyResult): string[] {
-  if (key.stuck.length === 0) return [];
+  if (forbidden(key).length === 0) return [];
   return [
     longest(key, 'The longest order found'),
     ...(key.stuck.length > 1 ? [others(key.stuck.slice(1))] : []),

@@ -43,7 +43,7 @@ const benchmarks = [
 function row({ name, operations, ms, ...about }: Measurement): string {
   const each = ((ms * 1000) / operations).toFixed(2);
   const rate = Math.round((operations / ms) * 1000).toLocaleString('en');
-  const numbers = `${ms.toFixed(1).padStart(10)} ms${each.padStart(10)} µs each${rate.padStart(14)} /s`;
+  const numbers = `${ms.toFixed(1).padStart(10)} ms ${each.padStart(10)} µs each${rate.padStart(14)} /s`;
   return `  ${name.padEnd(52)}${numbers}${remarks({ ms, ...about })}\n`;
 }
 

@@ -53,8 +53,11 @@ describe('the report of a failing run', () => {
     writeFileSync(join(node, 'node.log'), Buffer.from([0xff, 0x0a, 0x7b, 0x00, 0x0a]));
     truncateSync(join(node, 'node.log'), 3 * 2 ** 30);
     await run('report store/latest', 0);
-    const { page, results } = newestRun(cwd);
-    assert.equal(page, 'FAIL');
+    const { page, results, checks } = newestRun(cwd);
+    assert.deepEqual(
+      [page, checks.linearizable, checks.sure, checks.ended],
+      ['FAIL', false, false, 'unknown'],
+    );
     assert.partialDeepStrictEqual(results.faults[0], { nodes: ['n1'], confirmed: true, healed: true });
   });
 

@@ -18,6 +18,7 @@ const hasty = checkers({
   ended: (history) => verdict(history.at(-1).key === 'end'),
   logged: (_, { logs }) => verdict(logs.n1.length > 0),
 });
+hasty.push({ name: 'sure', prefixClosed: true, check: (all) => verdict(all.every(({ f }) => f !== 'start-kill')) });
 const once = (f) => clients(limit(1, fromFunction(() => ({ f, key: 'end', value: null }))));
 const workloads = {
   plain: {},

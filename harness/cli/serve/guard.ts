@@ -1,5 +1,5 @@
 /**
- * Keeps other web sites away from the server. Loopback alone does not: any page in the user's browser can send requests
+ * Keeps other web sites away from the server. Loopback alone does not: a page in the user's browser can send requests
  * to 127.0.0.1, or point its own name at that address (DNS rebinding).
  */
 import { isIP } from 'node:net';

@@ -112,6 +112,17 @@ describe('diagnosis of a history without an order', () => {
     });
   });
 
+  it('should walk up to the impossible step even if the explanation has too few steps for that', async () => {
+    const writes = Array.from({ length: 5000 }, (_, value) => alone(0, 'write', value)).flat();
+    const [problem] = await problemsOf('register', history(...writes, ...read(4998)), { explainMs: 0 });
+    assert.doesNotMatch(problem.explanation, /longest order/);
+    assert.match(problem.sentence, /missed write 4999/);
+    assert.equal(problem.linearization.order.length, 5000);
+    assert.deepEqual(problem.linearization.stuck, [
+      { operation: 10_000, why: 'not allowed in the state 4999' },
+    ]);
+  });
+
   it('should name no length of time in a history without times', async () => {
     const [{ sentence }] = await problemsOf(
       'register',
@@ -128,7 +139,7 @@ describe('diagnosis of a history without an order', () => {
 
   for (const [name, subject] of Object.entries(SUBJECTS)) {
     it(`should draw one impossible step among at most five in random histories of ${name}`, async () => {
-      let failures = 0;
+      let [failures, walks] = [0, 0];
       for (let seed = 0; seed < 100; seed++) {
         const entries = randomHistory(subject, createRandom(`${name}/${seed}`));
         const [problem] = await problemsOf(subject.model, entries, { init: subject.init });
@@ -139,9 +150,13 @@ describe('diagnosis of a history without an order', () => {
         assert.ok(bars.length <= 5 && bars.filter(({ look }) => look === 'wrong').length === 1, sentence);
         assert.ok(mismatch === undefined || mismatch.expected !== mismatch.got, sentence);
         assert.equal(secondOpinion.valid, false);
+        // No order reaches the culprit if an open call could only help with another answer than it got later.
+        if (linearization === undefined) continue;
+        walks++;
+        assert.ok(linearization.stuck.some(({ operation }) => operation === problem.culprit));
         assert.equal(linearization.states.length, linearization.order.length + 1);
       }
-      assert.ok(failures > 0);
+      assert.ok(walks > 0.8 * failures, `${walks} of ${failures}`);
     });
   }
 });
