@@ -79,9 +79,10 @@ describe('one result', () => {
   it('should show the operations that are impossible by themselves, and where the longest order ends', async () => {
     const text = await inWords(LOST);
     assert.match(text, /^x\.jsonl: NOT linearizable\n/);
+    assert.match(text, /missed write 2, .* Expected 2, got 1\.$/m);
     assert.match(
       text,
-      /missed write 2, .* Expected 2, got 1\.\n\nThe history is not linearizable\. .* in the state 2\. These \d operations are impossible/,
+      /The history is not linearizable\. .* in the state 2\. These \d operations are impossible/,
     );
     assert.match(text, /\n {2}Impossible by themselves:\n.*process.*\n {2}✗ {2}0 {8}write 2/);
     assert.match(
