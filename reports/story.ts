@@ -143,7 +143,7 @@ function secondOpinion({ problem, group }: Story, results: RunResults): Reason {
     const says = {
       false: 'agrees',
       true: 'disagrees, so one of the two has a bug',
-      unknown: 'ran out of steps',
+      unknown: 'came to no verdict within its limits',
     };
     return {
       holds: valid === 'unknown' ? valid : !valid,
