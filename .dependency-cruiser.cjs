@@ -39,7 +39,7 @@ module.exports = {
     only(
       'targets-see-contracts',
       'A target knows checkers, nemesis and the contracts of the harness.',
-      '^targets/',
+      '^targets/(?!outside/)',
       [
         '^targets/',
         '^checkers/',
@@ -49,6 +49,9 @@ module.exports = {
         '^harness/(json|random|fnv|errors|module-url)\\.ts',
       ],
     ),
+    only('examples-see-the-package', 'Users copy these files, so each stands alone.', '^targets/outside/', [
+      '^(harness|checkers|targets/workloads)/index\\.ts',
+    ]),
     only(
       'engine-knows-nobody',
       'The engine knows no target, checker, fault or report by name; only the command line does.',

@@ -41,6 +41,7 @@ export default tseslint.config(
   },
   {
     files: ['targets/**/*.ts'],
+    ignores: ['targets/outside/**'],
     rules: {
       'no-restricted-globals': [
         'error',

@@ -22,6 +22,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string | undefined>> = {
   'splitbrain/checkers': moduleBeside(import.meta.url, '../checkers/index'),
   'splitbrain/computation': moduleBeside(import.meta.url, '../targets/computation'),
   'splitbrain/explore': moduleBeside(import.meta.url, './explore/index'),
+  'splitbrain/maelstrom': moduleBeside(import.meta.url, '../targets/maelstrom/index'),
   'splitbrain/nemesis': moduleBeside(import.meta.url, '../nemesis/index'),
   'splitbrain/reports': moduleBeside(import.meta.url, '../reports/index'),
   'splitbrain/workloads': moduleBeside(import.meta.url, '../targets/workloads/index'),

@@ -35,6 +35,11 @@ export type {
   RunningNode,
 } from './node/program.ts';
 export { Refusal } from './node/program.ts';
+export type { Access, NodeAccess } from './outside/access.ts';
+export { hostAndPort, HttpError, NeverSent } from './outside/access.ts';
+export type { Call, Operations, Session } from './outside/client.ts';
+export type { Compose, Image, Maelstrom, Placement, Running, Service, System } from './outside/system.ts';
+export { compose, maelstrom, running, service } from './outside/system.ts';
 export type { Random } from './random.ts';
-export type { Claim, Target, Variant, Workload, WorkloadOptions } from './run/target.ts';
+export type { Claim, OutsideTarget, Target, Variant, Workload, WorkloadOptions } from './run/target.ts';
 export { defineTarget } from './run/target.ts';

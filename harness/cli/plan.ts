@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import type { Runtime } from '../cluster/cluster.ts';
 import { didYouMean, messageOf, UsageError } from '../errors.ts';
 import type { JsonObject } from '../json.ts';
+import type { NodeId } from '../node/program.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { type Ground, type NemesisPart, sparesWanted } from '../run/nemesis-spec.ts';
 import { canProveProgress } from '../run/progress.ts';
@@ -18,11 +19,13 @@ import { makeDirectory } from '../store/directory.ts';
 import { parseDuration } from '../time.ts';
 import { version } from '../version.ts';
 
+export const USUAL_NEMESIS = 'partition,kill,pause';
+
 /** The options of `splitbrain test` as typed. */
 export interface TestOptions {
   readonly runtime?: string;
   readonly workload?: string;
-  readonly nemesis: string;
+  readonly nemesis?: string;
   /** A file of faults, in place of `nemesis`. */
   readonly schedule?: string;
   readonly interval: string;
@@ -103,6 +106,16 @@ export function requireVariant(target: Target, name: string | undefined): void {
   );
 }
 
+/** The names of the nodes, by `--nodes`. */
+export function nodesOf(text: string | undefined, target: Target, { nodes }: Runtime): readonly NodeId[] {
+  const count = text === undefined ? undefined : wholeNumber('--nodes', text, target.nodesMin ?? 1);
+  if (nodes === undefined) return nodeNames(count ?? target.nodes);
+  if (count === undefined || count === nodes.length) return nodes;
+  throw new UsageError(
+    `--nodes: the system of ${target.name} has the nodes ${nodes.join(' ')}; leave it out`,
+  );
+}
+
 /** In the simulator, where it costs next to nothing, every run tests progress, within this time. */
 const SIM_PROGRESS_MS = 10_000;
 
@@ -155,12 +168,10 @@ export async function prepare(reference: string, options: TestOptions): Promise<
   requireFamilies(target, registry.faults);
   if (options.seed?.trim() === '')
     throw new UsageError('--seed: expected a number or a word; left out, one is drawn');
-  const count =
-    options.nodes === undefined ? target.nodes : wholeNumber('--nodes', options.nodes, target.nodesMin ?? 1);
-  const nodes = nodeNames(count);
   requireVariant(target, options.variant);
   const workload = findWorkload(target, options.workload);
-  const runtime = registry.findRuntime(options.runtime ?? 'docker');
+  const runtime = await registry.runtimeFor(target, targetModule, options);
+  const nodes = nodesOf(options.nodes, target, runtime);
   const asked = await faultsOf(options, { families: registry.faults, runtime, nodes, target });
   const mistake = target.variants?.[options.variant ?? '']?.mistake;
   return {
@@ -183,8 +194,8 @@ export async function prepare(reference: string, options: TestOptions): Promise<
       ...(options.schedule === undefined ? {} : { scheduleFile: options.schedule }),
       intervalMs: options.schedule === undefined ? duration('--interval', options.interval) : 0,
       nodes,
-      ...sparesOf(options.spares, asked.nemesis, { runtime, after: count }),
-      concurrency: concurrencyOf(options.concurrency, count),
+      ...sparesOf(options.spares, asked.nemesis, { runtime, after: nodes.length }),
+      concurrency: concurrencyOf(options.concurrency, nodes.length),
       ...(options.rate === undefined ? {} : { rate: wholeNumber('--rate', options.rate, 1) }),
       timeLimitMs: duration('--time-limit', options.timeLimit),
       operationTimeoutMs: duration('--operation-timeout', options.operationTimeout),
@@ -206,9 +217,12 @@ interface AskedFaults {
   readonly text: string;
 }
 
-async function faultsOf(options: TestOptions, ground: Ground): Promise<AskedFaults> {
+async function faultsOf(
+  options: TestOptions,
+  ground: Ground & { readonly runtime: Runtime },
+): Promise<AskedFaults> {
   const { parseNemesis } = await import('../run/nemesis-spec.ts');
-  const { nemesis: text, schedule } = options;
+  const { nemesis: text = ground.runtime.nemesis ?? USUAL_NEMESIS, schedule } = options;
   if (schedule === undefined) return { nemesis: parseNemesis(text, ground), text };
   const { partsOf, readSchedule } = await import('../run/schedule-file.ts');
   const faults = readSchedule(schedule, {

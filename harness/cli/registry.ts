@@ -7,6 +7,8 @@ import { processRuntime } from '../cluster/process/runtime.ts';
 import { simRuntime } from '../cluster/sim/runtime.ts';
 import { UsageError, didYouMean } from '../errors.ts';
 import { moduleBeside } from '../module-url.ts';
+import { runtimeOfSystem } from '../outside/runtimes.ts';
+import type { Target } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
 export { reporters } from '../../reports/index.ts';
@@ -28,4 +30,17 @@ export function findRuntime(name: string): Runtime {
   throw new UsageError(
     `--runtime: there is no runtime "${name}"${didYouMean(name, names)}; there are ${names.join(', ')}`,
   );
+}
+
+/** The runtime on which this target runs, with the abilities that the two have together. */
+export async function runtimeFor(
+  target: Target,
+  targetModule: string,
+  { runtime, variant = '' }: { readonly runtime?: string | undefined; readonly variant?: string | undefined },
+  usual = 'docker',
+): Promise<Runtime> {
+  const system = target.variants?.[variant]?.system ?? target.system;
+  return system === undefined
+    ? findRuntime(runtime ?? usual)
+    : runtimeOfSystem(system, targetModule, runtime);
 }

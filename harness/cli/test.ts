@@ -10,6 +10,7 @@ import type { RunRecord } from '../run/reporter.ts';
 import {
   type Prepared,
   type TestOptions,
+  USUAL_NEMESIS,
   commandOf,
   duration,
   outDirectory,
@@ -49,12 +50,12 @@ export function testCommand(): Command {
   return new Command('test')
     .description('run a target under faults, check its history, write a report')
     .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
-    .option('--runtime <name>', 'docker, process or sim', 'docker')
+    .option('--runtime <name>', "docker, process or sim (default: docker, if the target's system runs there)")
     .option('--workload <name>', "what clients do (default: the target's first workload)")
     .option(
       '--nemesis <faults>',
-      'families of faults, with or without kinds: partition:halves+ring,kill; or none',
-      'partition,kill,pause',
+      'families of faults, with or without kinds: partition:halves+ring,kill; or none ' +
+        `(default: ${USUAL_NEMESIS}, as far as they fit the target's system)`,
     )
     .addOption(
       new Option(

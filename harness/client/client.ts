@@ -5,6 +5,7 @@
 import type { Reply } from '../cluster/cluster.ts';
 import type { Json, JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
+import type { SystemAccess } from '../outside/access.ts';
 import type { Random } from '../random.ts';
 
 /** An operation for a client to perform. */
@@ -49,6 +50,13 @@ export interface ClientContext {
    * whether the node answered or refused, or whether the request was lost.
    */
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
+  /** Present if the target has a system with a protocol of its own. harness/outside/client.ts uses it. */
+  readonly outside?: {
+    readonly system: SystemAccess;
+    /** Ends this client after its present operation. The next client prefers another node. */
+    moveOn(): void;
+    onClose(close: () => void): void;
+  };
 }
 
 /**

@@ -56,6 +56,7 @@ export class ClientWorker {
   /** Number of earlier clients. It determines how far this thread has moved on from its first node. */
   #closed = 0;
   #opened: Opened | undefined;
+  readonly #onClose: (() => void)[] = [];
 
   constructor(thread: number, options: WorkerOptions) {
     this.#options = options;
@@ -81,7 +82,8 @@ export class ClientWorker {
       if (mistake === undefined || completion.type === 'ok') mistakes?.clear(f, completion.type === 'ok');
       else mistakes?.suspect(f, true, () => mistake);
       if (opened.nodeGone) {
-        this.#reopen();
+        // After an `info`, `become` opens the next client. Two steps would skip a node, and with two nodes stay put.
+        if (cluster.system === undefined || completion.type !== 'info') this.#reopen();
         await time.sleep(PAUSE_MS);
       }
       return completion;
@@ -99,7 +101,13 @@ export class ClientWorker {
     this.#reopen();
   }
 
+  /** Lets the client release its connections. */
+  close(): void {
+    for (const close of this.#onClose.splice(0)) close();
+  }
+
   #reopen(): void {
+    this.close();
     this.#opened = undefined;
     this.#closed++;
   }
@@ -108,8 +116,8 @@ export class ClientWorker {
     const { cluster, factory, random } = this.#options;
     const call: NonNullable<WorkerOptions['call']> =
       this.#options.call ?? ((node, path, body, timeoutMs) => cluster.call(node, path, body, timeoutMs));
-    const { time } = cluster;
-    const members = this.#options.nodes ?? ((): readonly NodeId[] => cluster.nodes);
+    const { time, system } = cluster;
+    const members = (): readonly NodeId[] => system?.entries ?? this.#options.nodes?.() ?? cluster.nodes;
     const { reaches } = this.#options;
     // The same node for the whole run, whichever nodes join or leave.
     const beside = reaches === undefined ? undefined : cluster.nodes[this.#thread % cluster.nodes.length];
@@ -141,6 +149,13 @@ export class ClientWorker {
         if (reply.kind !== 'answer') seen.mistake ??= reply.mistake;
         return reply;
       },
+      ...(system !== undefined && {
+        outside: {
+          system,
+          moveOn: () => (seen.nodeGone = true),
+          onClose: (close) => this.#onClose.push(close),
+        },
+      }),
     });
     requireClient(client);
     return Object.assign(seen, { client });

@@ -5,9 +5,10 @@
  * or if the connection was never established, so that no byte was sent. Every other failure counts as lost. An example
  * is a reset of a kept-alive connection: the node may have read the request before.
  */
-import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http';
+import { Agent, request, type ClientRequest } from 'node:http';
 import { messageOf } from '../errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
+import type { HttpResponse } from '../outside/access.ts';
 import type { Reply } from './cluster.ts';
 
 /** Keeps connections to the nodes of one cluster alive. `agent.destroy()` breaks them all, even those in use. */
@@ -23,37 +24,54 @@ const sharedAgent = createCallAgent();
  * @param endpoint the node's client port: `http://127.0.0.1:41001`
  * @param agent the cluster's own connections; by default all clusters share theirs
  */
-export function callNode(
+export async function callNode(
   endpoint: string,
   path: string,
   body: JsonObject,
   timeoutMs: number,
   agent: Agent = sharedAgent,
 ): Promise<Reply> {
+  const headers = { 'content-type': 'application/json' };
+  const outgoing = request(`${endpoint}/${encodeURI(path)}`, { method: 'POST', agent, headers });
+  const outcome = await exchange(outgoing, JSON.stringify(body), timeoutMs);
+  if ('response' in outcome) return replyOf(outcome.response.status, outcome.response.text);
+  const { isSent, error } = outcome;
+  return isSent ? { kind: 'lost', error } : { kind: 'refused', error, details: {}, unreachable: true };
+}
+
+export type Exchange =
+  | { readonly isSent: true; readonly response: HttpResponse }
+  | { readonly isSent: boolean; readonly error: string };
+
+/** Sends the request and reads the whole response, within `timeoutMs`. Never rejects. */
+export function exchange(
+  outgoing: ClientRequest,
+  body: string | Uint8Array,
+  timeoutMs: number,
+): Promise<Exchange> {
   return new Promise((resolve) => {
-    const text = JSON.stringify(body);
-    const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) };
-    const outgoing = request(`${endpoint}/${encodeURI(path)}`, { method: 'POST', agent, headers });
-    let connected = false;
-    const finish = (reply: Reply): void => {
+    let isSent = false;
+    const finish = (outcome: Exchange): void => {
       clearTimeout(timer);
-      resolve(reply);
+      resolve(outcome);
     };
-    const fail = (error: string): void => {
-      finish(
-        connected ? { kind: 'lost', error } : { kind: 'refused', error, details: {}, unreachable: true },
-      );
-    };
+    const fail = (error: unknown): void => finish({ isSent, error: messageOf(error) });
     const timer = setTimeout(() => {
       fail(`no answer within ${timeoutMs} ms`);
       outgoing.destroy();
     }, timeoutMs);
-    onceConnected(outgoing, () => (connected = true));
-    outgoing.on('error', (error) => fail(messageOf(error)));
+    onceConnected(outgoing, () => (isSent = true));
+    outgoing.on('error', fail);
     outgoing.on('response', (response) => {
-      readReply(response, finish, fail);
+      const { statusCode: status = 0, headers } = response;
+      const chunks: Buffer[] = [];
+      response.on('data', (chunk: Buffer) => chunks.push(chunk));
+      response.on('error', fail);
+      response.on('end', () => {
+        finish({ isSent: true, response: { status, headers, text: Buffer.concat(chunks).toString('utf8') } });
+      });
     });
-    outgoing.end(text);
+    outgoing.end(body);
   });
 }
 
@@ -62,19 +80,6 @@ function onceConnected(outgoing: ClientRequest, run: () => void): void {
   outgoing.on('socket', (socket) => {
     if (socket.connecting) socket.once('connect', run);
     else run();
-  });
-}
-
-function readReply(
-  response: IncomingMessage,
-  finish: (reply: Reply) => void,
-  fail: (error: string) => void,
-): void {
-  const chunks: Buffer[] = [];
-  response.on('data', (chunk: Buffer) => chunks.push(chunk));
-  response.on('error', (error) => fail(messageOf(error)));
-  response.on('end', () => {
-    finish(replyOf(response.statusCode ?? 0, Buffer.concat(chunks).toString('utf8')));
   });
 }
 

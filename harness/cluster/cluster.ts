@@ -12,6 +12,7 @@
  */
 import type { Json, JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
+import type { SystemAccess } from '../outside/access.ts';
 import type { ClusterTime } from '../time.ts';
 
 /** Faults that a runtime may support. */
@@ -244,8 +245,14 @@ export interface Cluster extends Partial<Parts> {
   readonly versions?: readonly string[];
   /** Real time, or the simulator's. */
   readonly time: ClusterTime;
+  /** Present if clients reach the nodes by the system's own protocol (harness/outside). */
+  readonly system?: SystemAccess;
+  /** Observations that the reports of the run should show, a sentence each. */
+  readonly notes?: readonly string[];
   /** Starts all nodes. Resolves when each answers on its client port. */
   start(): Promise<void>;
+  /** For nodes that are healthy before they serve clients: waits until all serve, or says which one does not. */
+  awaitReady?(): Promise<string | undefined>;
   /** Address of the node's client port, for people: `http://127.0.0.1:41001`. */
   endpoint(node: NodeId): string;
   /** `POST /<path>` on the node's client port. Never rejects. */
@@ -359,6 +366,12 @@ export interface Runtime {
   readonly summary: string;
   /** What clusters of this runtime can do on this machine. */
   readonly abilities: Abilities;
+  /** For some abilities that are missing: how to get them, or why that is impossible. */
+  readonly lacks?: Readonly<Partial<Record<Ability, string>>>;
+  /** The nodes, if the system itself fixes their names. */
+  readonly nodes?: readonly NodeId[];
+  /** The default of `--nemesis`, if it is not the usual one. */
+  readonly nemesis?: string;
   /**
    * Whether time stands still while the harness works. An observer then has all the time it needs, and its actions are
    * part of the run.

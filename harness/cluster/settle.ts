@@ -16,3 +16,11 @@ export async function settledWithin(promise: Promise<unknown>, ms: number): Prom
   promise.then(stop, stop);
   await sleep(ms, over.signal);
 }
+
+/** The result of the work, or an error after `ms`. The work itself goes on. */
+export async function within<T>(ms: number, work: T | Promise<T>): Promise<T> {
+  const late = settledWithin(Promise.resolve(work), ms).then(() => {
+    throw new Error(`no answer within ${ms} ms`);
+  });
+  return Promise.race([work, late]);
+}

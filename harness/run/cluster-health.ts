@@ -41,6 +41,8 @@ export async function flawOf(
   const health = await Promise.all(nodes.map((node) => probeHealth(cluster, node, ANSWER_MS)));
   const mute = nodes.filter((_, index) => !health[index]);
   if (mute.length > 0) return `${mute.join(', ')} did not answer within ${ANSWER_MS} ms`;
+  // The links of a cluster that others run can be probed only by the user's own means.
+  if (cluster.system !== undefined && cluster.links === undefined) return undefined;
   const silent = await silentLinks(cluster, allLinks(nodes), CARRY_MS, roundMs);
   if (silent.length === 0) return undefined;
   return `no message came through on ${silent.map(linkName).join(', ')} within ${CARRY_MS} ms`;

@@ -93,6 +93,7 @@ export interface DriveOutcome {
   /** The same faults as a schedule that can be given to another run. */
   readonly happened: readonly GivenFault[];
   readonly problems: readonly Problem[];
+  readonly notes: readonly string[];
   /** Present if a violation ended it early. */
   readonly stopped?: EarlyStop;
 }
@@ -165,7 +166,11 @@ class Drive {
     });
     const lookMs = request.simulated === true ? LOOK_MS.simulated : LOOK_MS.real;
     this.#triggers = new Triggers(schedule, cluster, this.#time, lookMs);
-    const factory = target.variants?.[plan.variant ?? '']?.client ?? target.client ?? plainClient;
+    const factory =
+      target.variants?.[plan.variant ?? '']?.client ??
+      target.client ??
+      request.workload.client ??
+      plainClient;
     this.#workers = new Workers(plan.concurrency, plan.seed);
     const working = {
       cluster,
@@ -212,6 +217,7 @@ class Drive {
       throw error;
     } finally {
       this.#stop.abort();
+      for (const client of this.#clients) client.close();
       follower?.signal.removeEventListener('abort', stopEarly);
       await watched;
     }
@@ -222,6 +228,7 @@ class Drive {
       faults: this.#nemesis.records,
       happened: this.#nemesis.happened,
       problems: this.#problems,
+      notes: this.#cluster.notes ?? [],
       ...(this.#early === undefined ? {} : { stopped: this.#early }),
     };
   }
@@ -265,7 +272,8 @@ class Drive {
     for (const { f, id } of this.#nemesis.healing) await this.#act(f, id, {});
     if (this.#stopped.aborted) return;
     await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
-    const flaw = await flawOf(this.#cluster, this.#ledger.members());
+    const unready = this.#cluster.awaitReady === undefined ? undefined : await this.#cluster.awaitReady();
+    const flaw = unready ?? (await flawOf(this.#cluster, this.#ledger.members()));
     if (flaw === undefined) this.#nemesis.sawAllGone();
     else
       this.#problem(

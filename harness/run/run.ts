@@ -150,10 +150,9 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   return record;
 }
 
-interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'stopped'> {
+interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'notes' | 'stopped'> {
   readonly startedMs?: number;
   readonly history: History;
-  readonly notes: readonly string[];
   /** Why the test could not begin, or not go on. */
   readonly error?: HarnessError;
 }
@@ -171,7 +170,7 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
     await log.attempt('The faults that happened could not be written', () =>
       writeRunFile(directory, RUN_FILES.faults, scheduleText(outcome.happened)),
     );
-    return { ...outcome, history, notes: follower?.notes ?? [] };
+    return { ...outcome, history, notes: [...outcome.notes, ...(follower?.notes ?? [])] };
   } catch (error) {
     log.phase(`failed: ${messageOf(error)}`);
     if (!(error instanceof HarnessError)) throw error;

@@ -7,6 +7,8 @@ import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { Checker } from '../history/checker.ts';
 import type { Json, JsonObject } from '../json.ts';
+import { type Driver, type Operations, clientOf } from '../outside/client.ts';
+import type { System } from '../outside/system.ts';
 
 /** Passed to a workload when its generators are made. */
 export interface WorkloadOptions {
@@ -36,6 +38,8 @@ export interface Workload {
    */
   progressGenerator?(options: WorkloadOptions): Generator;
   readonly checkers: readonly Checker[];
+  /** For a workload that comes with a protocol, as Maelstrom's do: the client of targets that have none. */
+  readonly client?: ClientFactory;
 }
 
 /** A promise that the target makes and the gate tests. */
@@ -52,6 +56,8 @@ export interface Claim {
 export interface Variant {
   /** URL of the module that exports `node` (a NodeProgram); the target's own when only the client is wrong. */
   readonly nodeModule: string;
+  /** For an outside system; default: the target's own. */
+  readonly system?: System;
   /** Opens a client for each process; default: the target's own. */
   readonly client?: ClientFactory;
   /** The mistake in one sentence. */
@@ -67,6 +73,8 @@ export interface Target {
   readonly summary: string;
   /** URL of the module that exports `node` (a NodeProgram); `import.meta.url` when it is this file. */
   readonly nodeModule: string;
+  /** A system that was not written for splitbrain. `nodeModule` is then empty. */
+  readonly system?: System;
   /** Default number of nodes. */
   readonly nodes: number;
   /** Fewest nodes that make sense; default: 1. */
@@ -100,7 +108,50 @@ export interface Target {
   readonly membership?: Membership;
 }
 
+interface OutsideParts<Connection, Port extends string> extends Driver<Connection, Port> {
+  readonly system: System<Port>;
+  readonly client?: Operations<Connection, Port> | ClientFactory;
+}
+
+/** A target whose system was not written for splitbrain: see harness/outside/README.md. */
+export interface OutsideTarget<Connection = unknown, Port extends string = string>
+  extends
+    OutsideParts<Connection, Port>,
+    Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'workloads' | 'checkers'> {
+  readonly summary?: string;
+  /** Default: 3. A compose file and a running cluster name their nodes themselves. */
+  readonly nodes?: number;
+  /** Default: none, so that every checker decides under every fault. */
+  readonly claims?: readonly Claim[];
+  /** Other settings or clients by name. A variant's operations replace those of the same name. */
+  readonly variants?: Readonly<
+    Record<string, Partial<OutsideParts<Connection, Port>> & Pick<Variant, 'mistake' | 'caughtBy'>>
+  >;
+}
+
 /** Checks the type of a target. Use it for the default export of the target's module. */
-export function defineTarget(target: Target): Target {
-  return target;
+export function defineTarget<Connection, Port extends string>(
+  target: OutsideTarget<Connection, Port>,
+): Target;
+export function defineTarget(target: Target): Target;
+export function defineTarget(target: Target | OutsideTarget): Target {
+  if (target.system === undefined) return target as Target;
+  const outside = target as OutsideTarget;
+  const variants = Object.entries(outside.variants ?? {}).map(([name, variant]): [string, Variant] => [
+    name,
+    withClient(variant, outside),
+  ]);
+  const defaults = { summary: 'an outside system', nodes: 3, claims: [] };
+  return { ...defaults, ...withClient(outside, outside), variants: Object.fromEntries(variants) };
+}
+
+/** A target or one of its variants, with a client in place of its operations. */
+function withClient<Parts extends Partial<OutsideParts<unknown, string>>>(
+  parts: Parts,
+  target: OutsideTarget,
+): Omit<Parts, 'client'> & Pick<Target, 'nodeModule' | 'client'> {
+  const { client = target.client, ...rest } = parts;
+  if (typeof client !== 'object') return { nodeModule: '', ...rest, ...(client && { client }) };
+  const inherited = typeof target.client === 'object' ? target.client : {};
+  return { nodeModule: '', ...rest, client: clientOf({ ...inherited, ...client }, { ...target, ...parts }) };
 }

@@ -1,0 +1,143 @@
+/**
+ * Makes a client from one function for each kind of operation. The functions only talk to the system. This file
+ * decides the outcome, and it says `fail` only when the operation cannot have had an effect:
+ *
+ * - the function returns: `ok`;
+ * - it throws a `Refusal`, the system's own word that nothing happened: `fail`;
+ * - `connect` throws, or the function throws `NeverSent` before any of its bytes has left: `fail`;
+ * - anything else: `info`. The connection is closed, and the next process opens a new one.
+ */
+import type { Client, ClientContext, ClientFactory, Completion, Invocation } from '../client/client.ts';
+import { within } from '../cluster/settle.ts';
+import { messageOf } from '../errors.ts';
+import type { Json } from '../json.ts';
+import { isSlip } from '../mistake.ts';
+import { Refusal } from '../node/program.ts';
+import { type Access, type ClientSockets, NeverSent } from './access.ts';
+
+/** Time that `disconnect` gets before the client's sockets are ended. */
+const CLOSE_MS = 1000;
+
+/** What `connect` gets: the client's node, and the client's own name, time and randomness. */
+export type Session<Port extends string = string> = Access<Port> &
+  Pick<ClientContext, 'process' | 'session' | 'random'> & {
+    readonly now: () => number;
+    readonly sleep: (ms: number) => Promise<void>;
+  };
+
+/** What the function of an operation gets. */
+export type Call<Value = Json, Connection = unknown, Port extends string = string> = Session<Port> & {
+  /** The operation's key as a text. On a running cluster, it begins with the id of the run. */
+  readonly key: string;
+  readonly value: Value;
+  /** The result of `connect`. */
+  readonly connection: Connection;
+};
+
+/** Declared as a method, so that a function may name the type of its value: `({ value }: Call<number>) => …`. */
+type Perform<Value, Connection, Port extends string> = {
+  perform(call: Call<Value, Connection, Port>): unknown;
+}['perform'];
+
+/** Functions by the name of the operation. Each returns the operation's value, or nothing to keep the given one. */
+export interface Operations<Connection = unknown, Port extends string = string> {
+  /** Returns whether the comparison succeeded. */
+  readonly cas?: Perform<readonly [expected: Json, next: Json], Connection, Port>;
+  readonly [f: string]: Perform<Json, Connection, Port> | undefined;
+}
+
+export interface Driver<Connection = unknown, Port extends string = string> {
+  /** Opens a driver's connection before a client's first operation. It must not change the system's data. */
+  connect?(this: void, session: Session<Port>): Connection | Promise<Connection>;
+  disconnect?(this: void, connection: Connection): unknown;
+}
+
+export function clientOf(operations: Operations, driver: Driver): ClientFactory {
+  return (context) => new OperationsClient(operations, driver, context);
+}
+
+class OperationsClient implements Client {
+  readonly #operations: Operations;
+  readonly #driver: Driver;
+  readonly #context: ClientContext;
+  readonly #outside: NonNullable<ClientContext['outside']>;
+  readonly #sockets: ClientSockets;
+  #connection: Promise<unknown> | undefined;
+
+  constructor(operations: Operations, driver: Driver, context: ClientContext) {
+    if (context.outside === undefined)
+      throw new TypeError('`client: { … }` needs a system made by service, compose or running');
+    this.#operations = operations;
+    this.#driver = driver;
+    this.#context = context;
+    this.#outside = context.outside;
+    this.#sockets = context.outside.system.sockets();
+    context.outside.onClose(() => this.#close());
+  }
+
+  async invoke(invocation: Invocation, timeoutMs: number): Promise<Completion> {
+    const { node } = this.#context;
+    try {
+      const answer = await this.#perform(invocation, timeoutMs);
+      // The checkers must see the same value as the history's file has.
+      const value = answer === undefined ? invocation.value : (JSON.parse(JSON.stringify(answer)) as Json);
+      return { type: 'ok', value, node };
+    } catch (error) {
+      if (isSlip(error)) throw error;
+      if (!(error instanceof Refusal)) this.#outside.moveOn();
+      const isCertain = error instanceof Refusal || error instanceof NeverSent;
+      return { type: isCertain ? 'fail' : 'info', error: messageOf(error), node };
+    }
+  }
+
+  async #perform({ f, key = '', value }: Invocation, timeoutMs: number): Promise<unknown> {
+    const context = this.#context;
+    const { system } = this.#outside;
+    const perform = this.#operations[f];
+    if (perform === undefined)
+      throw new TypeError(
+        `the client has no function "${f}", only ${Object.keys(this.#operations).join(', ')}`,
+      );
+    const session: Session = {
+      ...system.access(context.node, timeoutMs),
+      process: context.process,
+      session: context.session,
+      random: context.random,
+      now: () => context.now(),
+      sleep: (ms) => context.sleep(ms),
+    };
+    const connection = await this.#connected(session);
+    const text = system.keyPrefix + (typeof key === 'string' ? key : JSON.stringify(key));
+    try {
+      return await this.#sockets.during(
+        f,
+        async () => await perform({ ...session, key: text, value, connection }),
+      );
+    } catch (error) {
+      if (!(error instanceof NeverSent && this.#sockets.hasSent())) throw error;
+      throw new Error(`${error.message}, after a part of the operation was sent`, { cause: error });
+    }
+  }
+
+  /** Gives up in time to tell that the operation was never sent. */
+  async #connected(session: Session): Promise<unknown> {
+    const { connect } = this.#driver;
+    if (connect === undefined || this.#connection !== undefined) return this.#connection;
+    if (this.#outside.system.isKilled(session.id)) throw new NeverSent(`${session.id} is down`);
+    this.#connection = this.#sockets.during('connect', async () => await connect(session));
+    try {
+      return await within(session.timeoutMs, this.#connection);
+    } catch (error) {
+      if (isSlip(error)) throw error;
+      throw new NeverSent(`no connection: ${messageOf(error)}`, { cause: error });
+    }
+  }
+
+  /** A connection that is still being opened is closed when it is there. */
+  #close(): void {
+    const closed = this.#connection?.then((connection) => this.#driver.disconnect?.(connection));
+    void within(CLOSE_MS, closed)
+      .catch(() => undefined)
+      .then(() => this.#sockets.close());
+  }
+}

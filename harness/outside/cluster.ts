@@ -1,0 +1,273 @@
+/**
+ * A cluster of programs that know nothing of splitbrain: a deployment (deployment.ts), and the user's functions that
+ * talk to the system. Node programs answer the harness's probes themselves. Here, this class and the deployment answer
+ * them instead, so the nemesis needs no second way to confirm a fault.
+ *
+ * A node that is *healthy* runs and listens. A node that is *ready* also serves clients, which may need a majority of
+ * its peers. So a fault can require health of the nodes that it gives back, and only a whole cluster must be ready.
+ */
+import {
+  type Cluster,
+  type ClusterPlan,
+  type NodeState,
+  PARTS,
+  type Parts,
+  type Reply,
+} from '../cluster/cluster.ts';
+import { probeClock } from '../cluster/probe.ts';
+import { settledWithin, within } from '../cluster/settle.ts';
+import { HarnessError, UsageError, messageOf } from '../errors.ts';
+import type { Json, JsonObject } from '../json.ts';
+import { isSlip, thrownWords } from '../mistake.ts';
+import type { NodeId } from '../node/program.ts';
+import { realTime, sleep } from '../time.ts';
+import { type Access, NeverSent, type NodeAccess, type SystemAccess } from './access.ts';
+import type { Deployment, Site } from './deployment.ts';
+import { HttpClient } from './http.ts';
+import { strictly } from './launch.ts';
+import { OutputLog } from './output-log.ts';
+import { SocketWatch } from './sockets.ts';
+import type { Protocol } from './system.ts';
+
+const READY_MS = 60_000;
+const ANSWER_MS = 2000;
+const POLL_MS = 100;
+/** Time between two lines about a node that is not ready. */
+const PROGRESS_MS = 5000;
+/** A restarted program may listen only when other faults have ended, and these must not wait for it for long. */
+const LISTEN_MS = 5000;
+const START_SETTLE_MS = 20_000;
+/** The offset by which a clock is tried before the test: well above a resolution of one second. */
+const TRIAL_OFFSET_MS = 5000;
+
+export class OutsideCluster implements Cluster {
+  readonly runtime: string;
+  readonly nodes: readonly NodeId[];
+  readonly spares = [];
+  readonly time = realTime();
+  readonly system: SystemAccess;
+  readonly #plan: ClusterPlan;
+  readonly #protocol: Protocol;
+  readonly #deployment: Deployment;
+  readonly #http: HttpClient;
+  readonly #sockets = new SocketWatch();
+  readonly #logs = new Map<NodeId, OutputLog>();
+  readonly #killed = new Set<NodeId>();
+  readonly #stopping = new AbortController();
+  #starting: Promise<void> | undefined;
+
+  constructor(plan: ClusterPlan, protocol: Protocol, deploy: (site: Site) => Deployment) {
+    this.#plan = plan;
+    this.#protocol = protocol;
+    this.#http = new HttpClient(protocol.http);
+    this.nodes = plan.nodes;
+    const deployment = deploy({
+      log: (node) => this.#log(node),
+      access: (node, timeoutMs) => this.#access(node, timeoutMs),
+      stopped: this.#stopping.signal,
+    });
+    this.#deployment = deployment;
+    this.runtime = deployment.runtime;
+    for (const part of Object.keys(PARTS) as (keyof Parts)[])
+      Object.assign(this, { [part]: deployment[part] });
+    this.system = {
+      entries: deployment.entries ?? plan.nodes,
+      keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',
+      access: (node, timeoutMs) => this.#access(node, timeoutMs, this.#killed),
+      isKilled: (node) => this.#killed.has(node),
+      sockets: () => this.#sockets.ofClient(),
+    };
+  }
+
+  get notes(): readonly string[] {
+    return this.#sockets.notes;
+  }
+
+  async start(): Promise<void> {
+    this.#starting = this.#deployment.start();
+    await this.#starting;
+    const flaw = await this.awaitReady();
+    if (flaw !== undefined) throw new HarnessError(flaw);
+    const { leads, setup, readyTimeoutMs = READY_MS } = this.#protocol;
+    // Later on, an error of `leads` only means that the node does not lead.
+    await this.#ask(leads, this.nodes[0], ANSWER_MS).catch((error: unknown) => {
+      if (isSlip(error)) throw new UsageError(`system.leads: ${thrownWords(error)}`, { cause: error });
+    });
+    if (this.#skewsClocks) await this.#requireWrongClocks();
+    await this.#ask(setup, this.system.entries[0], readyTimeoutMs).catch((error: unknown) => {
+      throw new HarnessError(`system.setup failed: ${thrownWords(error)}`, { cause: error });
+    });
+  }
+
+  async awaitReady(): Promise<string | undefined> {
+    const { readyTimeoutMs = READY_MS } = this.#protocol;
+    const begun = performance.now();
+    let waiting = [...new Set([...this.nodes, ...this.system.entries])];
+    for (let told = 0; !this.#stopping.signal.aborted; await sleep(POLL_MS)) {
+      const reasons = await Promise.all(waiting.map((node) => this.#whyUnready(node, ANSWER_MS)));
+      waiting = waiting.filter((_, index) => reasons[index] !== undefined);
+      const reason = reasons.find((one) => one !== undefined);
+      if (reason === undefined) return undefined;
+      for (const node of waiting) if ((await this.state(node)) === 'down') return this.#endedWords(node);
+      const waitedMs = performance.now() - begun;
+      if (waitedMs > readyTimeoutMs) {
+        const output = this.#deployment.isBorrowed === true ? '' : `. ${this.#log(waiting[0]).lastWords()}`;
+        return `${waiting[0]} was not ready within ${readyTimeoutMs / 1000} s (readyTimeoutMs): ${reason}${output}`;
+      }
+      if (waitedMs < told + PROGRESS_MS) continue;
+      told = waitedMs;
+      this.#plan.progress(`waiting for ${waiting.join(' ')} to be ready: ${reason}`);
+    }
+    return 'the cluster was stopped before it was ready';
+  }
+
+  endpoint(node: NodeId): string {
+    return Object.values(this.#deployment.addresses(node).reach).at(0) ?? '-';
+  }
+
+  /** Any path but those of probes is a `POST` to the node's first port. */
+  async call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    try {
+      if (path === '_/health') return { kind: 'answer', body: await this.#health(node, timeoutMs) };
+      if (path === '_/status') return { kind: 'answer', body: await this.#status(node, timeoutMs) };
+      if (path.startsWith('_/')) return await this.#deployment.probe(node, path.slice(2), body, timeoutMs);
+      const { post, reach } = this.system.access(node, timeoutMs);
+      return { kind: 'answer', body: await post<Json>(Object.keys(reach)[0], `/${encodeURI(path)}`, body) };
+    } catch (error) {
+      if (error instanceof NeverSent)
+        return { kind: 'refused', error: error.message, details: {}, unreachable: true };
+      return { kind: 'lost', error: messageOf(error) };
+    }
+  }
+
+  state(node: NodeId): Promise<NodeState> {
+    return this.#deployment.state(node);
+  }
+
+  async kill(node: NodeId): Promise<void> {
+    await this.#deployment.kill(node);
+    this.#killed.add(node);
+  }
+
+  async restart(node: NodeId): Promise<void> {
+    this.#killed.delete(node);
+    await this.#deployment.restart(node);
+    const deadline = performance.now() + LISTEN_MS;
+    while (performance.now() < deadline && !(await this.#deployment.isListening(node))) {
+      if (this.#killed.has(node) || this.#stopping.signal.aborted) return;
+      if ((await this.state(node)) === 'down') throw new HarnessError(await this.#endedWords(node));
+      await sleep(POLL_MS);
+    }
+  }
+
+  pause(node: NodeId): Promise<void> {
+    return this.#deployment.pause(node);
+  }
+
+  resume(node: NodeId): Promise<void> {
+    return this.#deployment.resume(node);
+  }
+
+  async collect(options: { readonly disks: boolean }): Promise<void> {
+    await this.#deployment.collect(options);
+    for (const log of this.#logs.values()) log.requireWhole();
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
+    try {
+      await this.#deployment.stop();
+    } finally {
+      this.#http.close();
+      this.#sockets.close();
+    }
+  }
+
+  /** A node that should be paused or down is asked all the same: an answer refutes the fault. */
+  async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
+    const isRunning = (await this.state(node)) === 'running';
+    if (!isRunning || !(await this.#deployment.isListening(node))) {
+      const reason = await this.#whyUnready(node, timeoutMs);
+      if (reason !== undefined) throw new Error(reason);
+    }
+    const clock = this.#skewsClocks ? this.#protocol.clock : undefined;
+    return { healthy: true, wall: (await this.#ask(clock, node, timeoutMs).catch(() => null)) ?? null };
+  }
+
+  async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
+    const leads = await this.#ask(this.#protocol.leads, node, timeoutMs);
+    if (leads === undefined) return {};
+    return typeof leads === 'number'
+      ? { role: 'leader', epoch: leads }
+      : { role: leads ? 'leader' : 'follower' };
+  }
+
+  async #whyUnready(node: NodeId, timeoutMs: number): Promise<string | undefined> {
+    const { ready } = this.#protocol;
+    if (ready === undefined || !this.system.entries.includes(node)) {
+      const listens = (await this.state(node)) === 'running' && (await this.#deployment.isListening(node));
+      return listens ? undefined : 'it does not listen on its first port';
+    }
+    try {
+      return (await this.#ask(ready, node, timeoutMs)) === false ? '`ready` returned false' : undefined;
+    } catch (error) {
+      return isSlip(error) ? thrownWords(error) : messageOf(error);
+    }
+  }
+
+  get #skewsClocks(): boolean {
+    return this.#plan.abilities?.has('clock') === true;
+  }
+
+  /** Programs that bypass the C library, as Go's do, keep the true time under libfaketime. */
+  async #requireWrongClocks(): Promise<void> {
+    for (const node of this.nodes) {
+      await this.#deployment.clocks?.skew(node, { offsetMs: TRIAL_OFFSET_MS });
+      const offset = await probeClock(this, node, ANSWER_MS);
+      await this.#deployment.clocks?.skew(node, {});
+      if (offset !== undefined && Math.abs(offset - TRIAL_OFFSET_MS) < TRIAL_OFFSET_MS / 2) continue;
+      const seen = offset === undefined ? 'gave no time' : `was ${Math.round(offset)} ms ahead`;
+      throw new UsageError(
+        `the fault clock does not reach the program of ${node}: its clock was set ${TRIAL_OFFSET_MS} ms ahead, ` +
+          `and system.clock ${seen}; leave this fault out`,
+      );
+    }
+  }
+
+  /** Calls a function of the user, if there is one, and ends the sockets that it leaves when its time is over. */
+  async #ask<T>(
+    question: ((node: Access) => T | Promise<T>) | undefined,
+    node: NodeId,
+    timeoutMs: number,
+  ): Promise<T | undefined> {
+    return within(timeoutMs, question?.(this.#access(node, timeoutMs)));
+  }
+
+  /** @param killed nodes that get no request, because a proxy would accept it and leave its outcome unknown */
+  #access(node: NodeId, timeoutMs: number, killed?: ReadonlySet<NodeId>): Access {
+    const deadline = performance.now() + timeoutMs;
+    const accessOf = (id: NodeId): NodeAccess => {
+      const addresses = this.#deployment.addresses(id);
+      const reach = strictly(addresses.reach);
+      const addressOf = (port: string): string => {
+        if (killed?.has(id) === true) throw new NeverSent(`${id} is down`);
+        return reach[port];
+      };
+      return { id, reach, advertised: strictly(addresses.advertised), ...this.#http.to(addressOf, deadline) };
+    };
+    const nodes = [...this.nodes, ...(this.#deployment.bystanders ?? [])].map(accessOf);
+    return { ...accessOf(node), nodes, timeoutMs };
+  }
+
+  async #endedWords(node: NodeId): Promise<string> {
+    const ending = await this.#deployment.ending(node);
+    return `the program of ${node} has ended (${ending}). ${this.#log(node).lastWords()}`;
+  }
+
+  #log(node: NodeId): OutputLog {
+    const log = this.#logs.get(node) ?? new OutputLog(this.#plan.directory, node);
+    this.#logs.set(node, log);
+    return log;
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * The contract of a deployment: the place where the nodes of an outside system run, and the faults that reach them
+ * there. Pods, local processes and running clusters implement it. A deployment knows nothing of the system's protocol.
+ * `OutsideCluster` (cluster.ts) adds that, and the two together are a cluster like any other.
+ */
+import type { Cluster, Parts, Reply } from '../cluster/cluster.ts';
+import type { JsonObject } from '../json.ts';
+import type { NodeId } from '../node/program.ts';
+import type { Access, NodeAddresses } from './access.ts';
+import type { OutputLog } from './output-log.ts';
+
+/** What the cluster gives its deployment. */
+export interface Site {
+  /** The log of a node, or of a bystander. */
+  readonly log: (node: NodeId) => OutputLog;
+  readonly access: (node: NodeId, timeoutMs: number) => Access;
+  /** Aborts when the cluster is stopped, which may happen while it starts. */
+  readonly stopped: AbortSignal;
+}
+
+/** `kill`, `pause` and `state` are about every process of a node. `stop` comes after `start` has settled. */
+export interface Deployment
+  extends
+    Partial<Parts>,
+    Pick<Cluster, 'runtime' | 'state' | 'kill' | 'pause' | 'resume' | 'collect' | 'stop'> {
+  /** Services that have addresses and are no nodes, so that no fault strikes them. */
+  readonly bystanders?: readonly NodeId[];
+  /** The nodes or bystanders that clients talk to. Default: all nodes. */
+  readonly entries?: readonly NodeId[];
+  /** True if the nodes were there before this run. They may hold data, and only the user's means control them. */
+  readonly isBorrowed?: boolean;
+  /** Starts all programs. Does not wait until they serve. */
+  start(): Promise<void>;
+  /** Starts the program of a node that is down, on its old data. Does not wait until it serves. */
+  restart(node: NodeId): Promise<void>;
+  /** Known once `start` has resolved, and the same ever after. */
+  addresses(node: NodeId): NodeAddresses;
+  /** Whether the program itself, and not a proxy, listens on its first port. True if it runs and has no port. */
+  isListening(node: NodeId): Promise<boolean>;
+  /** How the program of a node that is down has ended: `exit code 1`. Its output is in its log by then. */
+  ending(node: NodeId): Promise<string>;
+  /**
+   * Answers a probe of cluster/probe.ts in the node's place: `ping`, `heard`, `connections`, `disk` and so on. The
+   * cluster itself answers `health` and `status`. Never rejects.
+   */
+  probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
+}

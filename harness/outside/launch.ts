@@ -1,0 +1,69 @@
+/** Works out the arguments, variables and files of one node of a service, for containers and processes alike. */
+import { z } from 'zod';
+import { UsageError, didYouMean } from '../errors.ts';
+import { thrownWords } from '../mistake.ts';
+import type { Addresses } from './access.ts';
+import type { Placement, Service } from './system.ts';
+
+export interface Launch {
+  /** Undefined: those of the image. */
+  readonly args: readonly string[] | undefined;
+  readonly env: Readonly<Record<string, string>>;
+  readonly files: Readonly<Record<string, string | Uint8Array>>;
+}
+
+const WORD = z.union([z.string(), z.number()], 'expected a text or a number').transform(String);
+const CONTENT = z.union([z.string(), z.instanceof(Uint8Array)], 'expected a text or bytes');
+const FILES = z
+  .record(z.string(), CONTENT)
+  .refine((files) => !Object.keys(files).some((path) => path.split('/').includes('..')), 'a path has ".."');
+
+export function portNames({ ports }: Pick<Service, 'ports'>): readonly string[] {
+  return Array.isArray(ports) ? (ports as readonly string[]) : Object.keys(ports);
+}
+
+/** Throws a UsageError that names the field and the node. */
+export function launchOf(service: Service, placement: Placement): Launch {
+  const node: Placement = {
+    ...placement,
+    listen: strictly(placement.listen),
+    reach: strictly(placement.reach),
+    nodes: placement.nodes.map((peer) => ({ ...peer, reach: strictly(peer.reach) })),
+  };
+  const valueOf = <T>(field: keyof Launch, shape: z.ZodType<T>): T | undefined => {
+    const given = service[field];
+    if (given === undefined) return undefined;
+    try {
+      return shape.parse(typeof given === 'function' ? given(node) : given);
+    } catch (error) {
+      const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
+      const path = ['system', field, ...(issue?.path ?? [])].join('.');
+      throw new UsageError(`${path} of ${node.id}: ${issue?.message ?? thrownWords(error)}`, {
+        cause: error,
+      });
+    }
+  };
+  return {
+    args: valueOf('args', z.array(WORD)),
+    env: valueOf('env', z.record(z.string(), WORD)) ?? {},
+    files: valueOf('files', FILES) ?? {},
+  };
+}
+
+/**
+ * The same addresses, but a misspelt port throws. Targets run without a type check, and a driver that gets `undefined`
+ * would dial its default address, where some other server may listen.
+ */
+export function strictly(addresses: Addresses): Addresses {
+  const names = Object.keys(addresses);
+  return new Proxy(addresses, {
+    get(known, name) {
+      // `await` and JSON.stringify look for these two on any object.
+      if (typeof name === 'symbol' || name in known || name === 'then' || name === 'toJSON')
+        return Reflect.get(known, name) as unknown;
+      throw new TypeError(
+        `there is no port "${name}"${didYouMean(name, names)}; there are ${names.join(', ') || 'none'}`,
+      );
+    },
+  });
+}

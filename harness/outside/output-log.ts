@@ -1,0 +1,73 @@
+/**
+ * The log of a node whose program knows nothing of splitbrain's log format. Each line of its output becomes an entry
+ * with a time, so that reports can show it beside operations and faults.
+ */
+import { appendFileSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { HarnessError, messageOf } from '../errors.ts';
+import type { LogEntry } from '../history/checker.ts';
+import type { JsonObject } from '../json.ts';
+import type { NodeId } from '../node/program.ts';
+
+const LINES_SHOWN = 8;
+const SHOWN_LENGTH_MAX = 300;
+/** Longer lines become several entries. */
+const LINE_LENGTH_MAX = 10_000;
+
+export class OutputLog {
+  readonly #file: string;
+  #last: readonly string[] = [];
+  #failure: string | undefined;
+
+  /** @param run the run's directory */
+  constructor(run: string, node: NodeId) {
+    mkdirSync(join(run, 'nodes', node), { recursive: true });
+    this.#file = join(run, 'nodes', node, 'node.log');
+  }
+
+  /** Records an event that the harness saw, such as `started`. The level `error` fails the run. */
+  event(level: LogEntry['level'], event: string, fields: JsonObject = {}): void {
+    this.#append([{ time: Date.now(), level, event, ...fields }]);
+  }
+
+  /** Records whole lines of the program's output. */
+  output(text: string, time = Date.now()): void {
+    const lines = text.split(/\r?\n/).filter((line) => line !== '');
+    this.#last = [...this.#last, ...lines].slice(-LINES_SHOWN);
+    this.#append(lines.map((line) => ({ time, level: 'info', event: 'output', text: line })));
+  }
+
+  /** Records a stream of the program's output until it ends. */
+  follow(stream: Readable): void {
+    let rest = '';
+    stream.setEncoding('utf8').on('data', (chunk: string) => {
+      const text = rest + chunk;
+      const whole = text.lastIndexOf('\n') + 1;
+      const end = text.length - whole > LINE_LENGTH_MAX ? text.length : whole;
+      this.output(text.slice(0, end));
+      rest = text.slice(end);
+    });
+    stream.once('close', () => this.output(rest));
+  }
+
+  /** The end of the output, for the message about a node that does not start. */
+  lastWords(): string {
+    if (this.#last.length === 0) return 'It printed nothing.';
+    return ['Its last lines:', ...this.#last.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join('\n    ');
+  }
+
+  /** Throws a HarnessError if entries were lost, for example on a full disk. */
+  requireWhole(): void {
+    if (this.#failure !== undefined) throw new HarnessError(`cannot write ${this.#file}: ${this.#failure}`);
+  }
+
+  #append(entries: readonly LogEntry[]): void {
+    if (entries.length === 0) return;
+    try {
+      appendFileSync(this.#file, entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
+    } catch (error) {
+      this.#failure ??= messageOf(error);
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/** What runs in the pods of a cluster. A service and a compose file are both translated into these terms. */
+import type { NodeId } from '../../node/program.ts';
+import type { Image } from '../system.ts';
+
+export type Mount =
+  /** A volume of this run, which starts with the image's files at `target`. Pods share a volume of the same name. */
+  | { readonly type: 'volume'; readonly name: string; readonly target: string; readonly readOnly?: boolean }
+  /** An absolute path of this machine. A test never changes the user's files, so it is read-only. */
+  | { readonly type: 'bind'; readonly source: string; readonly target: string }
+  | { readonly type: 'tmpfs'; readonly target: string };
+
+/** The user's container. An undefined field keeps the default of the image. */
+export interface ContainerSpec {
+  readonly entrypoint?: readonly string[] | undefined;
+  readonly args?: readonly string[] | undefined;
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Contents by absolute path. They are written once, and belong to the container's user. */
+  readonly files?: Readonly<Record<string, string | Uint8Array>> | undefined;
+  readonly mounts?: readonly Mount[] | undefined;
+  readonly user?: string | undefined;
+  readonly workingDirectory?: string | undefined;
+  readonly memoryMiB?: number | undefined;
+  /** Whether the engine starts a program again that has ended by itself. A kill of the nemesis lasts. */
+  readonly restart?: 'always' | 'on-failure' | undefined;
+  /** As the engine takes it: `['CMD', …]`, `['CMD-SHELL', '…']` or `['NONE']`. */
+  readonly healthcheck?: readonly string[] | undefined;
+  /** Further fields of the engine's `HostConfig`, such as `ShmSize` and `Ulimits`. */
+  readonly hostConfig?: Readonly<Record<string, unknown>> | undefined;
+}
+
+export interface PodSpec {
+  /** A node of the plan, or else a bystander. */
+  readonly id: NodeId;
+  /** Default: the id. All pods resolve the id, the host name and the aliases. */
+  readonly hostname?: string | undefined;
+  readonly aliases?: readonly string[];
+  /** Further host entries of this pod: `name:address`. */
+  readonly extraHosts?: readonly string[];
+  /** A path in it is absolute. */
+  readonly image: Image;
+  /** TCP ports inside the pod, the first port first. All are published. Several names may share a number. */
+  readonly ports: ReadonlyMap<string, number>;
+  /** Where the node's own volume is mounted. Disk faults strike it, and a failed run keeps its files. */
+  readonly data?: string | undefined;
+  readonly diskMiB?: number | undefined;
+  /** The program first starts when these pods have come so far. */
+  readonly after?: Readonly<Record<NodeId, 'started' | 'healthy' | 'completed'>>;
+  /** @param ips the address of each pod */
+  container(ips: ReadonlyMap<NodeId, string>): ContainerSpec;
+}
+
+export interface PodsSpec {
+  readonly pods: readonly PodSpec[];
+  /** As `Deployment.entries`. */
+  readonly entries?: readonly NodeId[];
+}

@@ -1,0 +1,112 @@
+/**
+ * Watches the sockets of clients, to catch drivers that retry by themselves. After a lost answer, such a driver sends
+ * the request again, the system carries it out twice, and the history blames the system.
+ *
+ * Node.js announces each socket that it opens, and the asynchronous context tells which client opened it. A request
+ * counts as repeated if a connection that had worked ended without an answer to it, and the same bytes then go out on
+ * another one. This misses drivers that number their requests, or that have sockets in native code.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { subscribe } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
+import type { ClientSockets } from './access.ts';
+
+/** Shorter requests are heartbeats, which look alike on every connection. */
+const REQUEST_BYTES_MIN = 18;
+
+const owner = new AsyncLocalStorage<WatchedSockets>();
+
+subscribe('net.client.socket', (message) => owner.getStore()?.add((message as { socket: Socket }).socket));
+
+/** Makes a request of the HTTP helpers. Their sockets are shared and belong to no client, so it is only counted. */
+export async function sending<T extends { readonly isSent: boolean }>(request: () => Promise<T>): Promise<T> {
+  const step = owner.getStore()?.step ?? { requests: 0 };
+  step.requests++;
+  const outcome = await owner.exit(request);
+  if (!outcome.isSent) step.requests--;
+  return outcome;
+}
+
+/** The sockets of all clients of one cluster. */
+export class SocketWatch {
+  readonly #clients = new Set<WatchedSockets>();
+  readonly #repeated = new Set<string>();
+
+  ofClient(): ClientSockets {
+    const client = new WatchedSockets(this.#repeated, () => this.#clients.delete(client));
+    this.#clients.add(client);
+    return client;
+  }
+
+  get notes(): string[] {
+    if (this.#repeated.size === 0) return [];
+    return [
+      `The client's driver repeats requests after a lost answer (seen for ${[...this.#repeated].join(', ')}), ` +
+        "so they can take effect twice through no fault of the system. Turn the driver's retries off.",
+    ];
+  }
+
+  close(): void {
+    for (const client of this.#clients) client.close();
+  }
+}
+
+/** One operation of a client, or its `connect`. */
+interface Step {
+  readonly name: string;
+  /** Requests and writes that may have reached a node. */
+  requests: number;
+  /** The latest request on each connection that had been answered before, with the bytes read until then. */
+  readonly latest: Map<Socket, { readonly bytes: Buffer; readonly bytesRead: number }>;
+}
+
+class WatchedSockets implements ClientSockets {
+  step: Step = { name: '', requests: 0, latest: new Map() };
+  readonly #open = new Set<Socket>();
+  /** Connections that had been answered when the step began. Later ones repeat their handshakes, and rightly so. */
+  #working = new Set<Socket>();
+  readonly #repeated: Set<string>;
+  readonly #onClose: () => void;
+
+  constructor(repeated: Set<string>, onClose: () => void) {
+    this.#repeated = repeated;
+    this.#onClose = onClose;
+  }
+
+  during<T>(name: string, work: () => Promise<T>): Promise<T> {
+    this.step = { name, requests: 0, latest: new Map() };
+    this.#working = new Set([...this.#open].filter(({ bytesRead }) => bytesRead > 0));
+    return owner.run(this, work);
+  }
+
+  hasSent(): boolean {
+    return this.step.requests > 0;
+  }
+
+  add(socket: Socket): void {
+    if (this.#open.has(socket)) return;
+    this.#open.add(socket);
+    socket.once('close', () => this.#open.delete(socket));
+    const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
+    socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
+      this.#wrote(socket, Buffer.from(chunk));
+      return write(chunk, ...rest);
+    };
+  }
+
+  close(): void {
+    for (const socket of this.#open) socket.destroy();
+    this.#onClose();
+  }
+
+  #wrote(socket: Socket, bytes: Buffer): void {
+    const { step } = this;
+    step.requests++;
+    for (const [other, request] of step.latest) {
+      const isLost = other !== socket && other.destroyed && other.bytesRead === request.bytesRead;
+      if (isLost && bytes.includes(request.bytes)) this.#repeated.add(step.name);
+    }
+    if (this.#working.has(socket) && bytes.length >= REQUEST_BYTES_MIN)
+      step.latest.set(socket, { bytes, bytesRead: socket.bytesRead });
+  }
+}

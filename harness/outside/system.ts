@@ -1,0 +1,164 @@
+/**
+ * The contract of outside systems: how a target describes a system that was not written for splitbrain. A description
+ * is plain data and starts nothing, because the checkers' thread loads the target as well. runtimes.ts turns it into a
+ * runtime. Relative paths start at the directory of the target's file.
+ */
+import type { Link } from '../cluster/cluster.ts';
+import type { NodeId } from '../node/program.ts';
+import type { Access, Addresses } from './access.ts';
+
+type Texts = Readonly<Record<string, string>>;
+
+/** How the harness talks to the nodes. Each function gets one node, and may be asynchronous. */
+export interface Protocol<Port extends string = string> {
+  /**
+   * The node serves clients, unless this throws or returns false. Required of all nodes before the test, and after all
+   * faults are healed. Default: the node listens on its first port.
+   */
+  ready?(this: void, node: Access<Port>): unknown;
+  /** Time for all nodes to become ready. Default: 60 s. */
+  readonly readyTimeoutMs?: number;
+  /** Runs once when all nodes are ready, for example to create tables. It gets the first node that clients use. */
+  setup?(this: void, node: Access<Port>): unknown;
+  /** Whether the node leads. A number means yes, and is its term: the highest one counts. */
+  leads?(this: void, node: Access<Port>): boolean | number | Promise<boolean | number>;
+  /** The time that the program believes, in milliseconds since the epoch. Clock faults need it as their probe. */
+  clock?(this: void, node: Access<Port>): number | Promise<number>;
+  /** Settings of the HTTP helpers. */
+  readonly http?: {
+    /** Sent with every request, for example `authorization`. */
+    readonly headers?: Texts;
+    /** Present for HTTPS. Certificates and key are in PEM. */
+    readonly tls?: {
+      readonly ca?: string | Uint8Array;
+      readonly cert?: string | Uint8Array;
+      readonly key?: string | Uint8Array;
+      /** The name that the node's certificate must have, in place of its address. */
+      readonly servername?: string;
+    };
+  };
+}
+
+/** An image by its name, or one that splitbrain builds once: from Debian's packages, or from a Dockerfile. */
+export type Image =
+  | string
+  | { readonly debian: readonly string[] }
+  | { readonly build: string; readonly dockerfile?: string; readonly args?: Texts; readonly target?: string };
+
+/** A node's surroundings as its program sees them. They stay the same when the node restarts. */
+export interface Placement<Port extends string = string> {
+  readonly id: NodeId;
+  /** Place among the nodes, from 0. */
+  readonly index: number;
+  /** A directory that is empty at first and survives kills. Disk faults strike it. */
+  readonly data: string;
+  /** The directory with the service's `files`. */
+  readonly config: string;
+  /** The addresses on which the program must listen. */
+  readonly listen: Addresses<Port>;
+  /** The addresses that the program must advertise to its peers. */
+  readonly reach: Addresses<Port>;
+  /** All nodes, including this one, with the addresses at which this one reaches them. */
+  readonly nodes: readonly Pick<Placement<Port>, 'id' | 'index' | 'reach'>[];
+}
+
+/** The same value for all nodes, or a function of the node. */
+type PerNode<T, Port extends string> = T | { of(node: Placement<Port>): T }['of'];
+
+export interface Service<Port extends string = string> extends Protocol<Port> {
+  /** For `--runtime docker`. */
+  readonly image?: Image;
+  /** The program, for `--runtime process`. In a container, it replaces the entry point of the image. */
+  readonly command?: string;
+  /** Names of the TCP ports, that for clients first. Numbers fix the ports inside containers. */
+  readonly ports: readonly Port[] | Readonly<Record<Port, number>>;
+  /** Default: those of the image. */
+  readonly args?: PerNode<readonly (string | number)[], NoInfer<Port>>;
+  readonly env?: PerNode<Readonly<Record<string, string | number>>, NoInfer<Port>>;
+  /**
+   * Contents by path, written once before the first start. Relative paths start at `config`; absolute paths work only
+   * in containers. The program owns the files, and may change them. They are never stored with a run.
+   */
+  readonly files?: PerNode<Readonly<Record<string, string | Uint8Array>>, NoInfer<Port>>;
+  /** Containers: the path of the data directory. Default: `/data`. */
+  readonly data?: string;
+  /** Containers: files and directories of this machine, mounted read-only, by their path in the container. */
+  readonly volumes?: Texts;
+  /** Containers: the user that runs the program. Default: that of the image. */
+  readonly user?: string;
+  /** Containers: the limit of memory. Default: none. */
+  readonly memoryMiB?: number;
+  /** Containers: the size of the data directory in tests that fill it. */
+  readonly diskMiB?: number;
+  /**
+   * Processes: `per-peer` gives each node an address of its own for each peer, which tells the sender of a connection.
+   * That fits only systems whose nodes never compare addresses or pass them on. With `shared`, the default, all nodes
+   * know a peer by one address, and the operating system tells the sender.
+   */
+  readonly addresses?: 'shared' | 'per-peer';
+}
+
+export interface Compose extends Protocol {
+  /** The services that are nodes, and that faults strike. Default: all that keep running. */
+  readonly strike?: readonly string[];
+  /** The services that clients talk to. Default: those in `strike` that have a port. */
+  readonly clients?: readonly string[];
+  /** Names for ports inside the containers. Ports of the file also go by their number, as `'8080'`. */
+  readonly ports?: Readonly<Record<string, number>>;
+  /** Values for `${…}` in the file. They precede the environment and `.env`. */
+  readonly env?: Texts;
+  readonly profiles?: readonly string[];
+}
+
+/** How the user's own means begin and end a fault. Both may be asynchronous. `undo` must be safe to repeat. */
+export interface Means<Subject> {
+  do(this: void, subject: Subject): unknown;
+  undo(this: void, subject: Subject): unknown;
+}
+
+export interface Running<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
+  /** The addresses of each node, by its name. */
+  readonly nodes: Readonly<Record<NodeId, Addresses<Port>>>;
+  /** The only faults that this cluster suffers. `ready` confirms kills and pauses. */
+  readonly faults?: {
+    readonly kill?: Means<Access<Port>>;
+    readonly pause?: Means<Access<Port>>;
+    /** Cuts one direction between two nodes. `carries` is the probe: whether `from` gets through to `to` now. */
+    readonly partition?: Means<Link> & { carries(this: void, link: Link): boolean | Promise<boolean> };
+  };
+  /** Fetches a node's log after the test. */
+  logs?(this: void, node: Access<Port>): string | Promise<string>;
+}
+
+export interface Maelstrom {
+  readonly args?: readonly string[];
+  readonly env?: Texts;
+  /** Mean delay of messages between nodes. Default: 0. */
+  readonly latencyMs?: number;
+}
+
+export type System<Port extends string = string> =
+  | ({ readonly kind: 'service' } & Service<Port>)
+  | ({ readonly kind: 'compose'; readonly file: string } & Compose)
+  | ({ readonly kind: 'running' } & Running<Port>)
+  | ({ readonly kind: 'maelstrom'; readonly command: string } & Maelstrom);
+
+/** Nodes are containers from any image, or local processes from any binary. */
+export function service<Port extends string>(options: Service<Port>): System<Port> {
+  return { ...options, kind: 'service' };
+}
+
+/** Nodes are the services of a compose file. The `docker compose` plugin is not needed. */
+export function compose(file: string, options: Compose = {}): System {
+  return { ...options, kind: 'compose', file };
+}
+
+/** A cluster that is running already. splitbrain neither starts nor removes it. */
+export function running<Port extends string>(options: Running<Port>): System<Port> {
+  return { ...options, kind: 'running' };
+}
+
+/** Nodes are local processes that speak Maelstrom's protocol on standard input and output. */
+export function maelstrom(command: string, options: Maelstrom = {}): System {
+  return { ...options, kind: 'maelstrom', command };
+}
