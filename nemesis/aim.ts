@@ -1,6 +1,8 @@
 /**
  * Which nodes a fault strikes. Nodes are drawn from the seed before the cluster exists, so that the same seed gives
  * the same faults. Who leads or follows is known only when the fault begins, and is looked up then.
+ *
+ * Users name the nodes of outside systems. A node that is called like a node spec, such as `primary`, takes its place.
  */
 import { z } from 'zod';
 import { UsageError } from '../harness/errors.ts';
@@ -41,13 +43,26 @@ const SIZE: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
 
 const isLeader = (aim: string): boolean => aim === 'leader' || aim === 'primary';
 
-/** Splits `n1-n3` into node names. */
-const namesIn = (text: string): NodeId[] => text.split('-');
+/**
+ * Splits `n1-n3` or `api-etcd-1` into node names. Of several readings, the one with the longest first name counts.
+ * Text that names no node stays in the result, for the caller to report.
+ */
+export function namesIn(text: string, nodes: readonly NodeId[]): NodeId[] {
+  if (!nodes.some((node) => node.includes('-'))) return text.split('-');
+  if (nodes.includes(text)) return [text];
+  const readings = nodes
+    .filter((node) => text.startsWith(`${node}-`))
+    .sort((a, b) => b.length - a.length)
+    .map((first) => [first, ...namesIn(text.slice(first.length + 1), nodes)]);
+  const isSound = (names: NodeId[]): boolean =>
+    nodes.filter((node) => names.includes(node)).length === names.length;
+  return readings.find(isSound) ?? readings.at(0) ?? [text];
+}
 
 /** Returns what is wrong with this text as a node spec; undefined when nothing is. */
 export function aimProblem(text: string, nodes: readonly NodeId[]): string | undefined {
   if (Object.hasOwn(AIMS, text) || FURTHER_AIMS.includes(text)) return undefined;
-  const named = namesIn(text);
+  const named = namesIn(text, nodes);
   const unknown = named.find((name) => !nodes.includes(name));
   if (unknown !== undefined)
     return named.length === 1
@@ -72,9 +87,10 @@ export const AIMED_KINDS = {
 
 /** Returns the nodes of this spec, drawn where it leaves a choice. `strikeable` finds leaders and followers later. */
 export function drawNodes(aim: string, nodes: readonly NodeId[], random: Random): NodeId[] {
+  if (nodes.includes(aim)) return [aim];
   if (isLeader(aim)) return [];
   const size = SIZE[aim];
-  return size === undefined ? namesIn(aim) : random.shuffle(nodes).slice(0, size(nodes.length));
+  return size === undefined ? namesIn(aim, nodes) : random.shuffle(nodes).slice(0, size(nodes.length));
 }
 
 /** Draws a node spec, unless one is given, and its nodes. Throws a UsageError when the given spec is invalid. */
@@ -104,8 +120,10 @@ export async function strikeable(
   states: readonly NodeState[],
   ledger: FaultLedger,
 ): Promise<readonly NodeId[] | string> {
-  const leader = isLeader(aim) || aim === 'follower' ? await ledger.leader() : undefined;
-  if (isLeader(aim)) return leader === undefined ? 'no node says that it leads' : [leader];
+  const isName = drawn.length === 1 && drawn[0] === aim;
+  const isRole = !isName && (isLeader(aim) || aim === 'follower');
+  const leader = isRole ? await ledger.leader() : undefined;
+  if (isRole && isLeader(aim)) return leader === undefined ? 'no node says that it leads' : [leader];
   const meant = drawn.filter((node) => node !== leader);
   // The runtime knows the state: a node may also have died by itself.
   const found = await Promise.all(meant.map((node) => ledger.cluster.state(node)));

@@ -9,7 +9,7 @@ import type { Confirmation, Fault, FaultLedger } from '../harness/cluster/fault.
 import { count, probeLinks } from '../harness/cluster/probe.ts';
 import type { NodeId } from '../harness/node/program.ts';
 import type { Random } from '../harness/random.ts';
-import { FAVOURITES, aimProblem, drawNodes, strikeable } from './aim.ts';
+import { FAVOURITES, aimProblem, drawNodes, namesIn, strikeable } from './aim.ts';
 import { confirmCarrying, heldUpMs, liveLinks, maskedBecause, mayBeUnconnected } from './confirm.ts';
 import { defineFamily } from './family.ts';
 import { BEATS, drawBeats, flapping, type Beat } from './flapping.ts';
@@ -63,7 +63,6 @@ type Parameters = z.infer<typeof PARAMETERS | typeof FLAKY_PARAMETERS>;
 
 const isLinks = (parameters: Links | NodeId[]): parameters is Links => typeof parameters[0] === 'object';
 
-const groupOf = (text: string): NodeId[] => text.split('-');
 const isOneWay = (text: string): boolean => text.includes('>');
 
 /**
@@ -72,6 +71,7 @@ const isOneWay = (text: string): boolean => text.includes('>');
  */
 function explicitLinks(text: string, nodes: readonly NodeId[]): Link[] {
   const parts = text.split('/');
+  const groupOf = (group: string): NodeId[] => namesIn(group, nodes);
   if (isOneWay(text)) {
     const deaf = parts.map((part) => part.split('>', 2).map(groupOf));
     return allLinks(nodes).filter(({ from, to }) =>
@@ -85,7 +85,7 @@ function explicitLinks(text: string, nodes: readonly NodeId[]): Link[] {
 
 /** Whether the text is a node spec such as `minority`. Names of nodes are a group instead. */
 function isSpec(text: string, nodes: readonly NodeId[]): boolean {
-  return aimProblem(text, nodes) === undefined && !groupOf(text).every((name) => nodes.includes(name));
+  return aimProblem(text, nodes) === undefined && !namesIn(text, nodes).every((name) => nodes.includes(name));
 }
 
 function explicitProblem(text: string, nodes: readonly NodeId[]): string | undefined {
@@ -93,7 +93,7 @@ function explicitProblem(text: string, nodes: readonly NodeId[]): string | undef
   const parts = text.split('/');
   if (isOneWay(text) && !parts.every((part) => part.split('>').length === 2))
     return 'if one part has the form "a>b", all parts must';
-  const named = parts.flatMap((part) => part.split('>').flatMap(groupOf));
+  const named = text.split(/[/>]/).flatMap((group) => namesIn(group, nodes));
   const unknown = named.find((node) => !nodes.includes(node));
   if (unknown !== undefined) return `there is no node "${unknown}" among ${nodes.join(' ')}`;
   const twice = isOneWay(text) ? undefined : named.find((node, index) => named.indexOf(node) !== index);
@@ -184,12 +184,13 @@ export const partition = defineFamily<Parameters>({
   parameters: (kind) => (kind === FLAKY ? FLAKY_PARAMETERS : PARAMETERS),
 
   draw(kind, nodes, random) {
-    const keeps = LEADER_KEEPS[kind];
-    if (keeps !== undefined) return keeps(nodes.length) === 0 ? [] : random.shuffle(nodes);
     if (kind === FLAKY) {
       const shape = random.chance(0.5) ? isolateFirst : halves;
       return { links: shape(random.shuffle(nodes)), beats: drawBeats(random) };
     }
+    if (nodes.includes(kind)) return explicitLinks(kind, nodes);
+    const keeps = LEADER_KEEPS[kind];
+    if (keeps !== undefined) return keeps(nodes.length) === 0 ? [] : random.shuffle(nodes);
     const shape = SHAPES[kind];
     if (shape !== undefined) return shape(random.shuffle(nodes), random);
     return isSpec(kind, nodes) ? drawNodes(kind, nodes, random) : explicitLinks(kind, nodes);
