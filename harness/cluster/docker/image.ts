@@ -6,28 +6,18 @@
  * The tag is set last, on an image that was tested in a container: a build that died half-way leaves no tag, and cannot
  * be taken for a whole image.
  */
-import { createHash } from 'node:crypto';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { HarnessError, messageOf } from '../../errors.ts';
-import { formatDuration } from '../../time.ts';
+import { type BuildWatch, hashOf, withBuildLock, withProgress } from './build.ts';
 import { isRefusal, type DockerEngine } from './engine.ts';
 import { runOnce } from './exec.ts';
 import { FAKETIME_TRIAL } from './faketime.ts';
 import { labelsFor } from './labels.ts';
-import { withLock } from './lock.ts';
 import { RECIPES, type Recipe } from './recipes.ts';
 import { RESTORE, rulesOf } from './rules.ts';
 
 const REPOSITORY = 'splitbrain-node';
-const LOCK_TIMEOUT_MS = 15 * 60_000;
-const PROGRESS_EVERY_MS = 10_000;
 
-export interface ImageOptions {
-  /** Progress for people, one line each. */
-  readonly progress: (line: string) => void;
-  /** Ends the build when it aborts. */
-  readonly signal: AbortSignal;
+export interface ImageOptions extends BuildWatch {
   /** Ways to build the image, in order of preference; default: all. */
   readonly recipes?: readonly Recipe[];
 }
@@ -35,7 +25,7 @@ export interface ImageOptions {
 /** The base image's name on this engine, whether it exists or not: `splitbrain-node:<hash>`. */
 export async function imageName(engine: DockerEngine, recipes = RECIPES): Promise<string> {
   const { architecture } = await engine.version();
-  return `${REPOSITORY}:${hashOf(recipes, architecture)}`;
+  return `${REPOSITORY}:${hashOf([process.version, architecture, ...recipes.map((recipe) => recipe.text)])}`;
 }
 
 export async function hasImage(engine: DockerEngine, name: string): Promise<boolean> {
@@ -56,19 +46,10 @@ export async function ensureImage(engine: DockerEngine, options: ImageOptions): 
   const recipes = options.recipes ?? RECIPES;
   const name = await imageName(engine, recipes);
   if (await hasImage(engine, name)) return name;
-  const lock = join(tmpdir(), `${name.replace(':', '-')}.lock`);
-  const onWait = (owner: string): void => {
-    options.progress(`waiting for process ${owner}, which builds the base image`);
-  };
-  await withLock(lock, { timeoutMs: LOCK_TIMEOUT_MS, onWait }, async () => {
+  await withBuildLock(name, 'the base image', options, async () => {
     if (!(await hasImage(engine, name))) await build(engine, name, recipes, options);
   });
   return name;
-}
-
-function hashOf(recipes: readonly Recipe[], architecture: string): string {
-  const parts = [process.version, architecture, ...recipes.map((recipe) => recipe.text)];
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 12);
 }
 
 /** Tries the recipes in turn until one works. */
@@ -107,21 +88,14 @@ async function buildWith(
   architecture: string,
   options: ImageOptions,
 ): Promise<void> {
-  const start = performance.now();
-  const elapsed = (): string => formatDuration(performance.now() - start);
   options.progress(`building the base image ${recipe.how} (once, about half a minute)`);
-  const ticker = setInterval(() => {
-    options.progress(`still building the base image, ${elapsed()}`);
-  }, PROGRESS_EVERY_MS);
   const hash = name.slice(REPOSITORY.length + 1);
   const candidate = { repository: REPOSITORY, tag: `${hash}-unverified` };
-  try {
+  const took = await withProgress('the base image', options, async () => {
     await recipe.build({ engine, architecture, hash, signal: options.signal, ...candidate });
     await promote(engine, `${candidate.repository}:${candidate.tag}`, hash);
-  } finally {
-    clearInterval(ticker);
-  }
-  options.progress(`base image ${name} built in ${elapsed()}`);
+  });
+  options.progress(`base image ${name} built in ${took}`);
 }
 
 /** Commands that nodes will need: Node itself, packet filter rules, and a fake clock. */

@@ -16,6 +16,8 @@ export interface LockOptions {
   readonly timeoutMs: number;
   /** Called once, with the owner's mark, when another process holds the lock. */
   readonly onWait: (owner: string) => void;
+  /** Ends the wait when it aborts. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -30,6 +32,7 @@ export async function withLock<T>(path: string, options: LockOptions, work: () =
         `Gave up waiting for process ${owner}, which holds ${path}. End it, or remove the file.`,
       );
     }
+    if (options.signal?.aborted === true) throw new HarnessError(`Stopped while waiting for ${path}.`);
     if (!waiting) options.onWait(owner);
     waiting = true;
     await sleep(POLL_MS);

@@ -14,11 +14,10 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { HarnessError, messageOf } from '../../errors.ts';
 import { isAlive, ownMark } from '../owner.ts';
-import { tarOf } from './archive.ts';
+import { BUILD_TIMEOUT_MS, buildImage, contextOf, finish } from './build.ts';
 import { lastLines, runCommand } from './command.ts';
 import type { DockerEngine } from './engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
@@ -27,7 +26,6 @@ import { LABEL } from './labels.ts';
 const PACKAGES = ['iptables', 'iproute2', FAKETIME_PACKAGE, 'procps'];
 const NODE_MAJOR = process.versions.node.split('.')[0] ?? '24';
 const WORK_PREFIX = 'splitbrain-image-';
-const BUILD_TIMEOUT_MS = 10 * 60_000;
 
 export interface BuildOrder {
   readonly engine: DockerEngine;
@@ -116,13 +114,10 @@ const dockerfile: Recipe = {
     // The image's name in the mirror of TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX, if set.
     const base = ImageName.fromString(BASE);
     const text = `FROM ${base.string}\n${INSTALL}LABEL ${LABEL.image}=${hash}\n`;
-    const context = Readable.from([tarOf(new Map([['/Dockerfile', text]]))]);
     const registryconfig = await loginsFor(base.registry, engine);
-    const options = { t: `${repository}:${tag}`, forcerm: true, registryconfig, abortSignal: signal };
+    const options = { t: `${repository}:${tag}`, registryconfig };
     try {
-      await engine.within(BUILD_TIMEOUT_MS, signal).ask('build the base image', async (docker) => {
-        await finish(docker, await docker.buildImage(context, options));
-      });
+      await buildImage(engine, contextOf(text), options, signal);
     } catch (error) {
       const remedy = `see whether \`docker pull ${base.string}\` works`;
       throw new HarnessError(`${messageOf(error)}; ${remedy}`, { cause: error });
@@ -177,16 +172,5 @@ export function isInstalled(program: string): boolean {
     } catch {
       return false;
     }
-  });
-}
-
-/** Waits for the end of a request that reports its progress. Errors arrive as lines of the report, too. */
-function finish(docker: Docker, report: NodeJS.ReadableStream): Promise<void> {
-  return new Promise((resolve, reject) => {
-    docker.modem.followProgress(report, (error, lines: readonly { error?: string }[]) => {
-      const failure = error?.message ?? lines.find((line) => line.error !== undefined)?.error;
-      if (failure === undefined) resolve();
-      else reject(new HarnessError(failure.trim()));
-    });
   });
 }

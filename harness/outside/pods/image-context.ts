@@ -1,0 +1,58 @@
+/**
+ * The context of a user's Dockerfile: its directory as a tar archive, without the files that `.dockerignore` names. The
+ * engine leaves that filter to its client. dockerode has one, but it loses exceptions (`!dist/server`) below an ignored
+ * directory.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { readFile, readdir } from 'node:fs/promises';
+import { join, posix, relative, resolve, sep } from 'node:path';
+import { Readable } from 'node:stream';
+import dockerignore from '@balena/dockerignore';
+import { Pack } from 'tar';
+import { UsageError, messageOf } from '../../errors.ts';
+
+export interface Context {
+  /** The path of the Dockerfile in the archive. */
+  readonly dockerfile: string;
+  pack(): Readable;
+}
+
+/** @param dockerfile absolute, or relative to the directory */
+export async function readContext(directory: string, dockerfile: string): Promise<Context> {
+  const path = resolve(directory, dockerfile);
+  const inside = relative(directory, path).replaceAll(sep, '/');
+  if (!existsSync(path) || !statSync(path).isFile())
+    throw new UsageError(`image.build: there is no file ${path}; expected the directory of a Dockerfile`);
+  if (inside.startsWith('../'))
+    throw new UsageError(`image.dockerfile: ${path} lies outside of ${directory}; move it there`);
+  const entries = await entriesOf(directory, [inside, '.dockerignore']).catch((error: unknown) => {
+    throw new UsageError(`image.build: cannot read ${directory}: ${messageOf(error)}`, { cause: error });
+  });
+  return {
+    dockerfile: inside,
+    pack() {
+      const archive = new Pack({ cwd: directory, noDirRecurse: true, strict: true });
+      for (const entry of entries) archive.add(entry);
+      return Readable.from(archive.end());
+    },
+  };
+}
+
+/** @param needed files that the engine reads itself, and then removes if they are ignored */
+async function entriesOf(directory: string, needed: readonly string[]): Promise<Set<string>> {
+  const entries = new Set(needed.filter((file) => existsSync(join(directory, file))));
+  const rules = entries.has('.dockerignore') ? await readFile(join(directory, '.dockerignore'), 'utf8') : '';
+  const filter = dockerignore({ ignorecase: false }).add(rules);
+  // Only an exception with a slash or `**` can name a file below an ignored directory.
+  const looksBelow = /^\s*!.*(\/|\*\*)/m.test(rules);
+  const walk = async (parent: string): Promise<void> => {
+    for (const entry of await readdir(join(directory, parent), { withFileTypes: true })) {
+      const path = posix.join(parent, entry.name);
+      const isKept = !filter.ignores(path);
+      if (isKept && (entry.isFile() || entry.isDirectory() || entry.isSymbolicLink())) entries.add(path);
+      if (entry.isDirectory() && (isKept || looksBelow)) await walk(path);
+    }
+  };
+  await walk('');
+  return entries;
+}

@@ -1,0 +1,157 @@
+/**
+ * The images of the user's programs. An image with a name must be in the engine already: a test should not download
+ * and run whatever a mistyped name stands for. An image of Debian's packages is built once, and found again by a hash
+ * of its Dockerfile. The user's own Dockerfile is built for every run, and the engine's cache tells what has changed.
+ */
+import type { Readable } from 'node:stream';
+import type Docker from 'dockerode';
+import {
+  BuildError,
+  type BuildWatch,
+  buildImage,
+  contextOf,
+  hashOf,
+  withBuildLock,
+  withProgress,
+} from '../../cluster/docker/build.ts';
+import { type DockerEngine, EngineError, isRefusal } from '../../cluster/docker/engine.ts';
+import { ensureImage, hasImage } from '../../cluster/docker/image.ts';
+import { HarnessError, UsageError } from '../../errors.ts';
+import type { Image } from '../system.ts';
+import { readContext } from './image-context.ts';
+
+/** Debian Policy, 5.6.1. apt takes a minus at the end as an order to remove the package. */
+const PACKAGE_NAME = /^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/;
+const UNKNOWN_PACKAGE =
+  /^E: (?:Unable to locate package (\S+)|Package '(\S+)' has no installation candidate)/gm;
+const OUTPUT_LINES = 12;
+
+/** Installs the packages that are its arguments. */
+const INSTALL = [
+  'export DEBIAN_FRONTEND=noninteractive',
+  // Packages would start their services during the build.
+  "printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d",
+  'chmod +x /usr/sbin/policy-rc.d',
+  // Java and PostgreSQL link their manuals, for which the base image has no directories.
+  'mkdir -p /usr/share/man/man1 /usr/share/man/man7',
+  'apt-get -q update --error-on=any -o Acquire::Languages=none',
+  // Without Pattern-Only, apt takes an unknown name with a dot as a regular expression.
+  'apt-get -qy install --no-install-recommends -o APT::Cmd::Pattern-Only=true -o Dpkg::Options::=--force-unsafe-io "$@"',
+  'apt-get clean',
+  'rm -rf /var/lib/apt/lists/*',
+].join(' && ');
+
+/** The pods of a cluster ask at the same time, with the same signal, and share one answer. */
+const answers = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
+
+/** Returns the name of the image in this engine, and builds it if necessary. */
+export function ensureUserImage(engine: DockerEngine, image: Image, watch: BuildWatch): Promise<string> {
+  if (typeof image === 'string') return requireImage(engine, image);
+  const known = answers.get(watch.signal) ?? new Map<string, Promise<string>>();
+  const key = JSON.stringify(image);
+  const answer =
+    known.get(key) ??
+    ('debian' in image ? fromPackages(engine, image.debian, watch) : fromDockerfile(engine, image, watch));
+  answers.set(watch.signal, known.set(key, answer));
+  return answer;
+}
+
+async function requireImage(engine: DockerEngine, name: string): Promise<string> {
+  const invalid = new UsageError(
+    `image: ${JSON.stringify(name)} is no name of an image, such as my-etcd:3.4`,
+  );
+  // The name becomes a part of a URL.
+  if (!/^\w[\w.:@-]*(\/\w[\w.:@-]*)*$/.test(name)) throw invalid;
+  const exists = await hasImage(engine, name).catch((error: unknown) => {
+    throw isRefusal(error, 400) ? invalid : error;
+  });
+  if (exists) return name;
+  throw new UsageError(
+    `image: the engine at ${engine.address} has no image ${name}, and splitbrain pulls none; ` +
+      `run \`docker pull ${name}\`, or build it`,
+  );
+}
+
+async function fromPackages(
+  engine: DockerEngine,
+  names: readonly string[],
+  watch: BuildWatch,
+): Promise<string> {
+  const invalid = names.find((name) => !PACKAGE_NAME.test(name));
+  if (invalid !== undefined)
+    throw new UsageError(
+      `image.debian: ${JSON.stringify(invalid)} is no name of a package, such as etcd-server`,
+    );
+  const base = await ensureImage(engine, watch);
+  if (names.length === 0) return base;
+  const packages = [...new Set(names)].sort();
+  const dockerfile = `FROM ${base}\nRUN ${JSON.stringify(['sh', '-c', INSTALL, 'sh', ...packages])}\n`;
+  const name = `splitbrain-debian:${hashOf([dockerfile])}`;
+  const what = `the image with ${packages.join(' ')}`;
+  try {
+    await withBuildLock(name, what, watch, async () => {
+      if (!(await hasImage(engine, name)))
+        await build(engine, what, contextOf(dockerfile), { t: name }, watch);
+    });
+    return name;
+  } catch (error) {
+    if (!(error instanceof BuildError)) throw error;
+    const unknown = [...error.output.matchAll(UNKNOWN_PACKAGE)].map((match) => match.at(1) ?? match[2]);
+    if (unknown.length === 0)
+      throw new HarnessError(
+        `Cannot build ${what}, for which containers must reach Debian's mirror:${endOf(error)}`,
+      );
+    throw new UsageError(
+      `image.debian: Debian has no package ${unknown.join(' or ')}; look the name up with \`apt-cache search\``,
+    );
+  }
+}
+
+async function fromDockerfile(
+  engine: DockerEngine,
+  { build: directory, dockerfile = 'Dockerfile', args = {}, target }: Extract<Image, { build: string }>,
+  watch: BuildWatch,
+): Promise<string> {
+  const context = await readContext(directory, dockerfile);
+  const name = `splitbrain-build:${hashOf([directory, context.dockerfile, args, target])}`;
+  const options = {
+    t: name,
+    dockerfile: context.dockerfile,
+    buildargs: args,
+    ...(target !== undefined && { target }),
+  };
+  const what = `the image of ${directory}`;
+  try {
+    await withBuildLock(name, what, watch, () => build(engine, what, context.pack(), options, watch));
+    return name;
+  } catch (error) {
+    const cannot = `image.build: cannot build ${dockerfile} in ${directory}`;
+    const isRefused = error instanceof EngineError && error.status !== undefined;
+    if (!isRefused && !(error instanceof BuildError)) throw error;
+    const reason = isRefused ? error.reason : error.message + endOf(error);
+    throw new UsageError(
+      `${cannot}: ${reason}\nIf the Dockerfile needs BuildKit or a login, run \`docker build\` and give the image's name.`,
+    );
+  }
+}
+
+async function build(
+  engine: DockerEngine,
+  what: string,
+  context: Readable,
+  options: Docker.ImageBuildOptions & { readonly t: string },
+  watch: BuildWatch,
+): Promise<void> {
+  watch.progress(`building ${what}`);
+  const took = await withProgress(what, watch, () => buildImage(engine, context, options, watch.signal));
+  watch.progress(`image ${options.t} built in ${took}`);
+}
+
+/** The last lines that the failed build has printed, indented. */
+function endOf({ output }: BuildError): string {
+  const lines = output.split(/[\r\n]+/).filter((line) => !/^( --->|Removing intermediate|$)/.test(line));
+  return lines
+    .slice(-OUTPUT_LINES)
+    .map((line) => `\n  ${line}`)
+    .join('');
+}
