@@ -144,7 +144,7 @@ export class ProcessCluster extends RealCluster implements Cluster {
   async call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     const member = this.#members.get(node);
     // A node that is down is not dialled: another program may listen on its port by now.
-    if (member === undefined || member.state() === 'down') {
+    if (member === undefined || member.isDown) {
       return { kind: 'refused', error: `${node} is down`, details: {}, unreachable: true };
     }
     return callNode(member.endpoint, path, body, timeoutMs, this.agent);

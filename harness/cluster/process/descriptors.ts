@@ -4,11 +4,11 @@
  * process (prlimit).
  */
 import { execFile } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { HarnessError, messageOf } from '../../errors.ts';
 import { sleep } from '../../time.ts';
+import { findOnPath } from './command.ts';
 
 const COMMAND = 'prlimit';
 const COMMAND_MS_MAX = 5000;
@@ -18,10 +18,7 @@ const LOOK_MS = 5;
 
 /** Whether limits can be changed on this system. */
 export function canLimitDescriptors(): boolean {
-  const directories = (process.env['PATH'] ?? '').split(delimiter);
-  return (
-    process.platform === 'linux' && directories.some((directory) => existsSync(join(directory, COMMAND)))
-  );
+  return process.platform === 'linux' && findOnPath(COMMAND) !== undefined;
 }
 
 /** Sets or removes the limit. Rejects with a HarnessError when that fails. */

@@ -1,38 +1,59 @@
 /**
- * Records the processes of each run: one small file per run with the marks of its owner and of each node. Nodes end by
- * themselves when their harness dies. Nodes that cannot, because they were paused, are found here at the next start and
- * ended by their mark (harness/cluster/owner.ts).
+ * Records the processes of each run: one small file per run with the marks of its owner and of each node. Node programs
+ * end by themselves when their harness dies, unless they are paused. Other programs run on. The next start finds them
+ * here, and ends them by their marks (harness/cluster/owner.ts) and tags (group.ts).
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, join } from 'node:path';
+import { z } from 'zod';
 import { HarnessError } from '../../errors.ts';
-import { isJsonObject } from '../../json.ts';
 import type { NodeId } from '../../node/program.ts';
-import { isAlive, markOf, ownMark } from '../owner.ts';
+import { isAlive, ownMark } from '../owner.ts';
+import { killGroup, type Group } from './group.ts';
 
 /** Age at which an unfinished record was left behind by a dead process. */
 const WRITING_MS_MAX = 60_000;
 
+const RECORD = z.object({
+  owner: z.string(),
+  nodes: z.record(z.string(), z.string()),
+  // A short text would be found in the processes of strangers.
+  tags: z.record(z.string(), z.string().min(32).optional()).default({}),
+});
+
 /** The record of one run. */
 export class RunMarks {
   readonly #file: string;
-  readonly #nodes: Record<NodeId, string> = {};
+  readonly #record: z.infer<typeof RECORD> = { owner: ownMark(), nodes: {}, tags: {} };
 
   constructor(runId: string) {
     this.#file = join(marksDirectory(), `${runId}.json`);
   }
 
-  /** Records the node's current process. */
-  set(node: NodeId, pid: number): void {
-    this.#nodes[node] = markOf(pid);
-    // Renamed into place, so that a reader never sees half a record.
-    writeFileSync(`${this.#file}.new`, JSON.stringify({ owner: ownMark(), nodes: this.#nodes }));
-    renameSync(`${this.#file}.new`, this.#file);
+  /** Records the node's current processes. */
+  set(node: NodeId, { leader, tag }: Group): void {
+    this.#record.nodes[node] = leader;
+    this.#record.tags[node] = tag;
+    this.#write();
+  }
+
+  /** Makes a temporary directory that is closed to other users, and is removed with the record. */
+  privateDirectory(...names: string[]): string {
+    this.#write();
+    const directory = join(filesOf(this.#file), ...names);
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    return directory;
   }
 
   remove(): void {
-    rmSync(this.#file, { force: true });
+    removeRecord(this.#file);
+  }
+
+  #write(): void {
+    // Renamed into place, so that a reader never sees half a record.
+    writeFileSync(`${this.#file}.new`, JSON.stringify(this.#record));
+    renameSync(`${this.#file}.new`, this.#file);
   }
 }
 
@@ -45,11 +66,11 @@ export function reapMarked(): string[] {
     const file = join(directory, name);
     const record = readRecord(file);
     if (record === undefined || isAlive(record.owner)) continue;
-    for (const [node, mark] of Object.entries(record.nodes)) {
-      if (isAlive(mark) && endProcess(mark))
+    for (const [node, leader] of Object.entries(record.nodes)) {
+      for (const { mark } of killGroup({ leader, tag: record.tags[node] }))
         done.push(`ended process ${mark} (${node} of ${basename(name, '.json')})`);
     }
-    rmSync(file, { force: true });
+    removeRecord(file);
     done.push(`removed the record of run ${basename(name, '.json')}, whose harness is gone`);
   }
   return done;
@@ -64,25 +85,19 @@ function removeUnfinished(directory: string): void {
   }
 }
 
-/** SIGKILL ends a stopped process as well. Returns false when the process was already gone. */
-function endProcess(mark: string): boolean {
-  try {
-    return process.kill(Number.parseInt(mark, 10), 'SIGKILL');
-  } catch {
-    return false;
-  }
+function filesOf(record: string): string {
+  return record.replace(/json$/, 'files');
+}
+
+function removeRecord(file: string): void {
+  rmSync(filesOf(file), { recursive: true, force: true, maxRetries: 3 });
+  rmSync(file, { force: true });
 }
 
 /** The record; undefined when it is gone or is no record. */
-function readRecord(file: string): { owner: string; nodes: Record<NodeId, string> } | undefined {
+function readRecord(file: string): z.infer<typeof RECORD> | undefined {
   try {
-    const value: unknown = JSON.parse(readFileSync(file, 'utf8'));
-    if (!isJsonObject(value) || typeof value['owner'] !== 'string' || !isJsonObject(value['nodes']))
-      return undefined;
-    const marks = Object.entries(value['nodes']).filter((entry): entry is [string, string] => {
-      return typeof entry[1] === 'string';
-    });
-    return { owner: value['owner'], nodes: Object.fromEntries(marks) };
+    return RECORD.parse(JSON.parse(readFileSync(file, 'utf8')));
   } catch {
     return undefined;
   }

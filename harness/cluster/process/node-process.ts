@@ -1,31 +1,52 @@
 /**
- * One life of a node: an operating system process. Its log goes straight to a file, so that no line is lost when the
- * harness dies. Its standard input comes from the harness, so that the node ends when the harness does
- * (harness/node/main.ts).
+ * One life of a node: a command, and all processes that it starts (group.ts). Signals reach every one of them, because
+ * a paused wrapper does not pause its child. As in a container, the life ends with its first process, and the others
+ * are killed then.
  */
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { closeSync } from 'node:fs';
 import { HarnessError } from '../../errors.ts';
-import { NODE_CONFIG_VARIABLE, type NodeConfig } from '../../node/config.ts';
+import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../time.ts';
 import type { NodeState } from '../cluster.ts';
+import { isAlive, markOf } from '../owner.ts';
+import { findProcess, type ProcessEntry } from '../process-table.ts';
+import { settledWithin } from '../settle.ts';
 import { DutyCycle } from './duty-cycle.ts';
+import { killGroup, membersOf, newTag, send, TAG_VARIABLE, type Group } from './group.ts';
+import type { RunMarks } from './marks.ts';
 
 /** Time that a signal gets to take effect. */
 const SIGNAL_MS_MAX = 5000;
+/** Time after which a pause that has not reached all processes begins again. */
+const STUCK_MS = 500;
+/** Time for the last output. A process that has escaped from the group could hold the pipes open for ever. */
+const OUTPUT_MS_MAX = 1000;
 const POLL_MS = 2;
 
+/** A number is the descriptor of an open file. */
+type Stream = 'pipe' | 'ignore' | number;
+
 export interface NodeProcessPlan {
-  /** The bundled program. */
-  readonly script: string;
-  readonly config: NodeConfig;
-  /** File to which the output is appended. */
-  readonly logFile: string;
+  readonly node: NodeId;
+  readonly command: string;
+  readonly args: readonly string[];
+  /** All variables. None is inherited. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly cwd?: string;
+  readonly stdio: readonly [input: Stream, output: Stream, errors: Stream];
+  /** Records the processes, so that the next harness ends them if this one is killed. */
+  readonly marks: RunMarks;
 }
 
 export class NodeProcess {
   readonly #node: string;
   readonly #child: ChildProcess;
+  readonly #group: Group;
+  #failure: string | undefined;
+  /** The processes that `kill` has hit. Undefined if the life has not ended in that way. */
+  #killed: readonly ProcessEntry[] | undefined;
+  #leftOthers = false;
   #paused = false;
   /** Share of a processor. Below 1, the process is stopped for part of the time. */
   #share = 1;
@@ -34,28 +55,54 @@ export class NodeProcess {
   #passing = false;
   /** Resolves when the signals that were sent last have taken effect. */
   #last: Promise<unknown> = Promise.resolve();
-  /** Resolves when the process has ended. */
+  /** Resolves when all processes have ended, and their output has been read. */
   readonly ended: Promise<void>;
 
-  constructor({ script, config, logFile }: NodeProcessPlan) {
-    const log = openSync(logFile, 'a');
-    this.#node = config.id;
-    this.#child = spawn(process.execPath, ['--enable-source-maps', script], {
-      // Nodes do not inherit settings of the harness's own Node.js (NODE_OPTIONS, coverage).
-      env: { PATH: process.env['PATH'], [NODE_CONFIG_VARIABLE]: JSON.stringify(config) },
-      stdio: ['pipe', log, log],
-      // A session of its own: the terminal's Ctrl-C reaches only the harness, which then ends its nodes in order.
-      detached: true,
-    });
-    closeSync(log);
+  constructor({ node, command, args, env, cwd, stdio, marks }: NodeProcessPlan) {
+    const { tag, descriptor } = newTag();
+    try {
+      this.#child = spawn(command, args, {
+        cwd,
+        env: { ...env, [TAG_VARIABLE]: tag },
+        stdio: [...stdio, descriptor],
+        // A session of its own: the terminal's Ctrl-C reaches only the harness, which then ends its nodes in order.
+        detached: true,
+      });
+    } finally {
+      closeSync(descriptor);
+    }
+    this.#node = node;
+    this.#group = { leader: this.pid === undefined ? 'none' : markOf(this.pid), tag };
     this.#child.stdin?.on('error', () => undefined);
+    const closed = new Promise((resolve) => this.#child.once('close', resolve));
     this.ended = new Promise((resolve) => {
-      this.#child.once('exit', () => {
-        this.#cycle?.end();
+      this.#child.once('exit', () => resolve(this.#endOthers(closed)));
+      this.#child.once('error', ({ message }) => {
+        this.#failure = message;
         resolve();
       });
-      this.#child.once('error', () => resolve());
     });
+    marks.set(node, this.#group);
+  }
+
+  /** Each is null unless the plan asks for a pipe. */
+  get pipes(): Pick<ChildProcess, 'stdin' | 'stdout' | 'stderr'> {
+    return this.#child;
+  }
+
+  /** Whether `kill` has ended this life. False if the program had ended by itself before. */
+  get wasKilled(): boolean {
+    return this.#killed !== undefined;
+  }
+
+  /** Whether other processes still ran when the first one ended by itself, as those of a daemon do. */
+  get leftOthers(): boolean {
+    return this.#leftOthers;
+  }
+
+  /** Cheaper than `state`, which may have to look at all processes. */
+  get isDown(): boolean {
+    return this.#leaderState() === 'down';
   }
 
   /** Undefined when the process could not be started. */
@@ -69,21 +116,36 @@ export class NodeProcess {
 
   /** The way in which it ended, in words. */
   get end(): string {
+    if (this.#failure !== undefined) return this.#failure;
     const { exitCode, signalCode } = this.#child;
     return signalCode === null ? `exit code ${exitCode ?? 'unknown'}` : `signal ${signalCode}`;
   }
 
-  /** The state as the operating system reports it. A process that is stopped only to slow it down counts as running. */
-  state(): NodeState {
-    const state = this.#systemState();
-    return state === 'paused' && this.#passing && !this.#paused ? 'running' : state;
+  /** The living processes. Several nodes can share one reading of the `table`. */
+  members(table?: ProcessEntry[]): ProcessEntry[] {
+    return membersOf(this.#group, table);
   }
 
-  /** Ends the process at once, also when paused; resolves when it has ended. */
+  /**
+   * The state as the operating system reports it: `paused` only if every process is stopped. A node that is stopped
+   * only to slow it down counts as running.
+   */
+  state(): NodeState {
+    const leader = this.#leaderState();
+    if (leader !== 'paused') return leader;
+    if (this.#passing && !this.#paused) return 'running';
+    return this.members().every(({ state }) => state === 'paused') ? 'paused' : 'running';
+  }
+
+  /** Ends all processes at once, also when paused; resolves when they have ended. */
   async kill(): Promise<void> {
     this.#cycle?.end();
-    this.#child.kill('SIGKILL');
-    if (this.pid !== undefined) await this.ended;
+    if (!this.isDown) {
+      this.#signalGroup('SIGSTOP');
+      this.#killed ??= killGroup(this.#group);
+    }
+    if (this.pid !== undefined) this.#child.kill('SIGKILL');
+    await this.ended;
   }
 
   pause(): Promise<void> {
@@ -112,14 +174,14 @@ export class NodeProcess {
   /** Works while the process stands still, so that none of its own actions is half done. */
   whileStill<T>(act: () => T): Promise<T> {
     return this.#inTurn(async () => {
-      if (this.#paused || this.state() === 'down') return act();
+      if (this.#paused || this.isDown) return act();
       this.#cycle?.end();
       this.#passing = true;
       try {
         await this.#signal('SIGSTOP', 'paused');
         return act();
       } finally {
-        if (this.#systemState() !== 'down') await this.#goOn();
+        if (this.#leaderState() !== 'down') await this.#goOn();
       }
     });
   }
@@ -129,7 +191,7 @@ export class NodeProcess {
     this.#cycle?.end();
     await this.#signal('SIGCONT', 'running');
     this.#passing = this.#share < 1;
-    if (this.#passing) this.#cycle = new DutyCycle(this.#share, (signal) => this.#child.kill(signal));
+    if (this.#passing) this.#cycle = new DutyCycle(this.#share, (signal) => this.#signalGroup(signal));
   }
 
   /** Signals are sent one after another, each when the last has taken effect. */
@@ -139,40 +201,49 @@ export class NodeProcess {
     return result;
   }
 
-  #systemState(): NodeState {
+  #leaderState(): NodeState {
     const { pid, exitCode, signalCode } = this.#child;
-    return pid === undefined || exitCode !== null || signalCode !== null ? 'down' : processState(pid);
+    if (pid === undefined || exitCode !== null || signalCode !== null) return 'down';
+    return findProcess(pid)?.state ?? 'down';
   }
 
-  /** Sends the signal and waits for its effect, which may come late. */
+  /** Reaches at one instant all processes that have stayed in the system's process group. */
+  #signalGroup(signal: NodeJS.Signals): void {
+    if (this.pid !== undefined) send(-this.pid, signal);
+  }
+
+  /** Sends the signal until it has its effect on all processes, including those that were started meanwhile. */
   async #signal(signal: NodeJS.Signals, wanted: NodeState): Promise<void> {
-    this.#child.kill(signal);
-    const deadline = Date.now() + SIGNAL_MS_MAX;
-    for (let state = this.#systemState(); state !== wanted; state = this.#systemState()) {
-      if (state === 'down')
-        throw new HarnessError(`${this.#node} is down (${this.end}): no ${signal} reaches it`);
-      if (Date.now() > deadline) {
-        throw new HarnessError(`${this.#node} is still ${state} ${SIGNAL_MS_MAX} ms after ${signal}`);
+    const begun = performance.now();
+    for (let attempt = 1; !this.isDown; await sleep(POLL_MS)) {
+      this.#signalGroup(signal);
+      const members = this.members();
+      const late = members.filter(({ state }) => state !== wanted);
+      if (late.length === 0) return;
+      for (const { pid } of late) send(pid, signal);
+      const waitedMs = performance.now() - begun;
+      if (waitedMs > SIGNAL_MS_MAX) {
+        const [{ pid, state }] = late;
+        throw new HarnessError(
+          `${this.#node} is still ${state} ${SIGNAL_MS_MAX} ms after ${signal} (process ${pid})`,
+        );
       }
-      await sleep(POLL_MS);
+      if (waitedMs < attempt * STUCK_MS) continue;
+      // A parent in vfork cannot stop until its child has gone on.
+      for (const { pid } of members) send(pid, 'SIGCONT');
+      attempt++;
     }
+    throw new HarnessError(`${this.#node} is down (${this.end}): no ${signal} reaches it`);
   }
-}
 
-/** State of a process, from /proc where it exists. */
-function processState(pid: number): NodeState {
-  let letter: string;
-  try {
-    if (process.platform === 'linux') {
-      const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-      // The command name may hold spaces and parentheses: the state follows the last ")".
-      letter = stat.charAt(stat.lastIndexOf(')') + 2);
-    } else {
-      letter = execFileSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).charAt(0);
-    }
-  } catch {
-    return 'down';
+  async #endOthers(closed: Promise<unknown>): Promise<void> {
+    this.#cycle?.end();
+    const others = this.#killed ?? killGroup(this.#group);
+    this.#signalGroup('SIGKILL');
+    this.#leftOthers = !this.wasKilled && others.length > 0;
+    const deadline = performance.now() + SIGNAL_MS_MAX;
+    while (others.some(({ mark }) => isAlive(mark)) && performance.now() < deadline) await sleep(POLL_MS);
+    await settledWithin(closed, OUTPUT_MS_MAX);
+    for (const pipe of this.#child.stdio) pipe?.destroy();
   }
-  if (letter === 'T' || letter === 't') return 'paused';
-  return ['', 'Z', 'X'].includes(letter) ? 'down' : 'running';
 }

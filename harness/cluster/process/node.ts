@@ -3,10 +3,20 @@
  * any.
  */
 import type { Agent } from 'node:http';
-import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../errors.ts';
-import { EXIT_PORT_TAKEN, type NodeConfig } from '../../node/config.ts';
+import { EXIT_PORT_TAKEN, NODE_CONFIG_VARIABLE, type NodeConfig } from '../../node/config.ts';
 import { isJsonObject } from '../../json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../time.ts';
@@ -79,6 +89,10 @@ export class ProcessNode {
 
   get endpoint(): string {
     return `http://${LOOPBACK}:${this.#ports.client}`;
+  }
+
+  get isDown(): boolean {
+    return this.#process?.isDown ?? true;
   }
 
   state(): NodeState {
@@ -206,12 +220,11 @@ export class ProcessNode {
 
   /** Begins a life and waits until the node answers. */
   async #run(): Promise<'up' | 'port taken'> {
-    const { id, marks } = this.#options;
+    const { id } = this.#options;
     if (this.#stopped) throw new HarnessError(`${id} does not start: its cluster was stopped`);
-    const node = new NodeProcess({ script: this.#script, config: this.#config(), logFile: this.#logFile });
+    const node = this.#spawn();
     this.#process = node;
     this.#life++;
-    if (node.pid !== undefined) marks.set(id, node.pid);
     const deadline = Date.now() + START_MS_MAX;
     while (Date.now() < deadline) {
       if (node.state() === 'down') {
@@ -227,6 +240,27 @@ export class ProcessNode {
     }
     await node.kill();
     throw this.#notStarted(`it did not answer on ${this.endpoint} within ${START_MS_MAX} ms`);
+  }
+
+  /**
+   * The log goes straight to a file, so that no line is lost when the harness dies. Standard input comes from the
+   * harness, so that the node ends when the harness does (harness/node/main.ts).
+   */
+  #spawn(): NodeProcess {
+    const log = openSync(this.#logFile, 'a');
+    try {
+      return new NodeProcess({
+        node: this.#options.id,
+        command: process.execPath,
+        args: ['--enable-source-maps', this.#script],
+        // Nodes do not inherit settings of the harness's own Node.js (NODE_OPTIONS, coverage).
+        env: { PATH: process.env['PATH'], [NODE_CONFIG_VARIABLE]: JSON.stringify(this.#config()) },
+        stdio: ['pipe', log, log],
+        marks: this.#options.marks,
+      });
+    } finally {
+      closeSync(log);
+    }
   }
 
   /** Whether this process answers, rather than another program on its port. */

@@ -1,6 +1,8 @@
 /** The start time of a process must be the same text in every environment of a harness. */
 import assert from 'node:assert/strict';
-import { startByPs } from '../../../harness/cluster/owner.ts';
+import { listByPs } from '../../../harness/cluster/process-table.ts';
+
+const startByPs = (pid: number): string | undefined => listByPs(pid).at(0)?.start;
 
 describe('start of a process, by ps', () => {
   const before = process.env['TZ'];
