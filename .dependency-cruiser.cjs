@@ -45,7 +45,7 @@ module.exports = {
         '^checkers/',
         '^nemesis/',
         '^harness/(history|generator)/',
-        '^harness/(client/client|cluster/(cluster|membership)|node/program|run/target)\\.ts',
+        '^harness/(client/client|cluster/(cluster|membership)|node/program|outside/(access|client)|run/target)\\.ts',
         '^harness/(json|random|fnv|errors|module-url)\\.ts',
       ],
     ),

@@ -62,6 +62,7 @@ export const clients = defineNodeFamily({
   summary: 'clients cannot reach some nodes, while other nodes can',
   ...AIMED_KINDS,
   needs: [],
+  asks: 'calls',
   parameters: NODES,
   draw: drawNodes,
   states: ['running'],

@@ -18,7 +18,7 @@ import type { Scenario } from '../explore/scenario.ts';
 import type { NodeId } from '../node/program.ts';
 import { createRandom } from '../random.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { isPath, requireFamilies } from '../run/load-target.ts';
+import { isPath, requireFamilies, requireNodeProgram } from '../run/load-target.ts';
 import { ableFamilies, parseNemesis, type NemesisPart } from '../run/nemesis-spec.ts';
 import type { Target } from '../run/target.ts';
 import { quoted } from '../shell.ts';
@@ -112,6 +112,7 @@ async function planTarget(
   seeds: readonly string[],
 ): Promise<PlannedTarget> {
   const testbed = await findTestbed(reference);
+  requireNodeProgram(testbed.target, 'cap');
   const { target, families } = testbed;
   requireFamilies(target, families);
   const [workload] = target.workloads;

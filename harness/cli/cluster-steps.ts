@@ -18,9 +18,10 @@ export async function requireRuntime(runtime: Runtime): Promise<void> {
   const availability = await runtime.probe();
   if (availability.available) return;
   const others = runtimes.filter((other) => other !== runtime).map((other) => `--runtime ${other.name}`);
+  // An outside system has runtimes of its own, and may not run on the others.
+  const instead = runtimes.includes(runtime) ? `, or use ${others.join(' or ')}` : '';
   throw new HarnessError(
-    `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}, ` +
-      `or use ${others.join(' or ')}`,
+    `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}${instead}`,
   );
 }
 

@@ -71,8 +71,9 @@ export async function prepareExploration(
   options: ExploreOptions,
 ): Promise<PreparedExploration> {
   const { findTestbed } = await import('../explore/testbed.ts');
-  const { requireFamilies } = await import('../run/load-target.ts');
+  const { requireFamilies, requireNodeProgram } = await import('../run/load-target.ts');
   const testbed = await findTestbed(target);
+  requireNodeProgram(testbed.target, 'explore');
   requireFamilies(testbed.target, testbed.families);
   requireVariant(testbed.target, options.variant);
   const { first, count } = seedsOf(options.seeds);

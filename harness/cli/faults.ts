@@ -1,11 +1,14 @@
 /** `splitbrain faults`: shows which runtime can do which fault, and whether the fault is native or emulated. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
+import type { Runtime } from '../cluster/cluster.ts';
+import type { FaultFamily } from '../cluster/fault.ts';
 import { messageOf, UsageError } from '../errors.ts';
 
 const EXAMPLES = `
 Examples:
   splitbrain faults                                 a table
+  splitbrain faults ./etcd.ts                       the same for one target
   splitbrain faults --json                          each kind of fault with what it needs, and how each runtime does it
   splitbrain faults --markdown                      the table as Markdown
   splitbrain faults --markdown nemesis/README.md    writes the table into this file, between two marks
@@ -20,8 +23,27 @@ interface FaultsOptions {
   readonly markdown?: string | true;
 }
 
-async function show({ json, markdown }: FaultsOptions): Promise<void> {
-  const { faults, runtimes } = await import('./registry.ts');
+/** The families that a target allows, and the runtimes on which it runs. */
+async function choicesOf(
+  reference: string,
+): Promise<{ faults: readonly FaultFamily[]; runtimes: readonly Runtime[] }> {
+  const registry = await import('./registry.ts');
+  const { loadTarget, targetModuleOf } = await import('../run/load-target.ts');
+  const { ableFamilies } = await import('../run/nemesis-spec.ts');
+  const { runtimeNames } = await import('../outside/runtimes.ts');
+  const module = targetModuleOf(reference, registry.targets);
+  const target = await loadTarget(module);
+  const names =
+    target.system === undefined ? registry.runtimes.map(({ name }) => name) : runtimeNames(target.system);
+  const runtimes = await Promise.all(
+    names.map((runtime) => registry.runtimeFor(target, module, { runtime })),
+  );
+  const able = runtimes.flatMap((runtime) => ableFamilies(registry.faults, runtime, target));
+  return { faults: registry.faults.filter((family) => able.includes(family)), runtimes };
+}
+
+async function show(target: string | undefined, { json, markdown }: FaultsOptions): Promise<void> {
+  const { faults, runtimes } = await (target === undefined ? import('./registry.ts') : choicesOf(target));
   const { faultRows, faultsMarkdown, faultsText } = await import('./fault-table.ts');
   const rows = faultRows(faults, runtimes);
   if (typeof markdown === 'string') await writeSection(markdown, faultsMarkdown(rows, runtimes));
@@ -46,6 +68,7 @@ async function writeSection(file: string, section: string): Promise<void> {
 export function faultsCommand(): Command {
   return new Command('faults')
     .description('show which runtime can do which fault, and how')
+    .argument('[target]', 'show only the faults that this target can suffer')
     .option('--json', 'print JSON')
     .option('--markdown [file]', 'print Markdown, or write it into this file')
     .addHelpText('after', EXAMPLES)

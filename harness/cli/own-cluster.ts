@@ -9,7 +9,7 @@ import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { MEMORY_MIB_MIN } from '../cluster/docker/settings.ts';
 import { ownMark } from '../cluster/owner.ts';
 import { messageOf, UsageError } from '../errors.ts';
-import { clusterNodes, nodeNames } from '../run/cluster-nodes.ts';
+import { clusterNodes, nodesOn } from '../run/cluster-nodes.ts';
 import type { Target } from '../run/target.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { noteFacts } from '../store/running.ts';
@@ -29,18 +29,14 @@ export interface OwnCluster extends Host {
 }
 
 /** Checks `--runtime` and `--memory`. */
-export function hostOf({
-  runtime: name,
-  memory,
-}: {
-  readonly runtime: string;
-  readonly memory?: string;
-}): Host {
-  const runtime = findRuntime(name);
+export function hostOf(
+  { runtime: name = 'docker', memory }: { readonly runtime?: string; readonly memory?: string },
+  runtime: Runtime = findRuntime(name),
+): Host {
   if (runtime.simulates === true)
     throw new UsageError('--runtime: simulated nodes exist only inside a test; use docker or process');
   if (memory === undefined) return { runtime };
-  if (name !== 'docker')
+  if (runtime.name !== 'docker')
     throw new UsageError('--memory: only containers have a limit; use --runtime docker, or leave it out');
   const [, amount, unit = 'm'] = /^(\d+(?:\.\d+)?) ?(?:([mg])(?:i?b)?)?$/.exec(memory.toLowerCase()) ?? [];
   const memoryMiB = Math.round(Number(amount) * (unit === 'g' ? 1024 : 1));
@@ -64,7 +60,7 @@ export async function withOwnCluster<T>(
   await reapLeftovers(runtime, say);
   // Keeps `splitbrain serve` from deleting the directory.
   noteFacts(directory, { owner: ownMark() });
-  const nodes = nodeNames(rest.nodes);
+  const nodes = nodesOn(runtime, rest.nodes);
   const seed = randomUUID().slice(0, 8);
   const cluster = runtime.create({
     ...clusterNodes({ ...rest, nodes }, target, new Set()),

@@ -8,7 +8,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { didYouMean, messageOf, UsageError } from '../errors.ts';
 import type { JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
-import { nodeNames } from '../run/cluster-nodes.ts';
+import { nodeNames, nodesOn } from '../run/cluster-nodes.ts';
 import { type Ground, type NemesisPart, sparesWanted } from '../run/nemesis-spec.ts';
 import { canProveProgress } from '../run/progress.ts';
 import type { TestPlan } from '../run/results.ts';
@@ -107,9 +107,9 @@ export function requireVariant(target: Target, name: string | undefined): void {
 }
 
 /** The names of the nodes, by `--nodes`. */
-export function nodesOf(text: string | undefined, target: Target, { nodes }: Runtime): readonly NodeId[] {
+export function nodesOf(text: string | undefined, target: Target, runtime: Runtime): readonly NodeId[] {
   const count = text === undefined ? undefined : wholeNumber('--nodes', text, target.nodesMin ?? 1);
-  if (nodes === undefined) return nodeNames(count ?? target.nodes);
+  const nodes = nodesOn(runtime, count ?? target.nodes);
   if (count === undefined || count === nodes.length) return nodes;
   throw new UsageError(
     `--nodes: the system of ${target.name} has the nodes ${nodes.join(' ')}; leave it out`,

@@ -37,10 +37,9 @@ export async function runtimeFor(
   target: Target,
   targetModule: string,
   { runtime, variant = '' }: { readonly runtime?: string | undefined; readonly variant?: string | undefined },
-  usual = 'docker',
 ): Promise<Runtime> {
   const system = target.variants?.[variant]?.system ?? target.system;
   return system === undefined
-    ? findRuntime(runtime ?? usual)
+    ? findRuntime(runtime ?? 'docker')
     : runtimeOfSystem(system, targetModule, runtime);
 }

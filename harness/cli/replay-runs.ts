@@ -40,7 +40,7 @@ const LABEL_WIDTH = 12;
 
 /** The options as the user typed them. */
 export interface ReplayOptions {
-  readonly runtime: string;
+  readonly runtime?: string;
   readonly times?: string;
   readonly trace?: boolean;
   readonly verifyDeterminism?: boolean;
@@ -181,9 +181,10 @@ function requireAble({ file, scenario }: Earlier, testbed: Testbed, runtime: Run
     const needs = family === undefined ? [] : needsOf(family, plan.kind);
     const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
     if (lacking.length === 0) continue;
+    const where = testbed.target.system === undefined ? 'in the simulator' : 'where it ran';
     throw new UsageError(
       `${file}: faults: the ${runtime.name} runtime cannot do ${plan.family}:${plan.kind} here ` +
-        `(it lacks: ${lacking.join(', ')}); leave out --runtime to repeat the run in the simulator`,
+        `(it lacks: ${lacking.join(', ')}); leave out --runtime to repeat the run ${where}`,
     );
   }
 }
@@ -198,7 +199,8 @@ async function written({ earlier, testbed, runtime, watch }: Replay): Promise<Sc
         `${beyond.join(', ')}\n`,
     );
   }
-  if (scenario.operations !== undefined) return scenario;
+  // An outside system cannot be simulated, so its workload generates the operations again from the seed.
+  if (scenario.operations !== undefined || testbed.target.system !== undefined) return scenario;
   watch.observer.phase('simulating it once, to know each operation and its time');
   return recordedOf(await simulate(scenario, testbed, { signal: watch.signal }));
 }

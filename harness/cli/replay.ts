@@ -24,13 +24,13 @@ Exit codes: 0 all runs were valid, so the violation did not show, 1 a run was in
             no verdict, 254 bad usage or configuration, 255 the harness failed.`;
 
 /** Default for `--times` on real runtimes, where each repetition is different. */
-const TIMES_REAL = '5';
+const TIMES_REAL = 5;
 
 export function replayCommand(): Command {
   return new Command('replay')
     .description('repeat an earlier run: byte for byte in the simulator, or in containers')
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
-    .option('--runtime <name>', 'sim, docker or process', 'sim')
+    .option('--runtime <name>', 'sim, docker or process (default: sim; an outside system runs where it ran)')
     .option('--times <number>', `number of runs (default: 1 in the simulator, ${TIMES_REAL} elsewhere)`)
     .option(
       '--trace',
@@ -49,14 +49,19 @@ export function replayCommand(): Command {
 }
 
 async function replay(path: string, options: ReplayOptions): Promise<number> {
-  const { findRuntime } = await import('./registry.ts');
-  const runtime = findRuntime(options.runtime);
-  const simulated = runtime.name === 'sim';
-  const times = wholeNumber('--times', options.times ?? (simulated ? '1' : TIMES_REAL), 1);
-  if (!simulated) refuseOptions(options);
+  const { runtimeFor } = await import('./registry.ts');
   const { testbedFor, readEarlier } = await import('../explore/replay.ts');
+  const asked = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
   const earlier = await readEarlier(path);
   const testbed = await testbedFor(earlier);
+  const { target, modules } = testbed;
+  const runtime = await runtimeFor(target, modules.targetModule, {
+    runtime: options.runtime ?? (target.system === undefined ? 'sim' : earlier.runtime),
+    variant: earlier.scenario.variant,
+  });
+  const simulated = runtime.name === 'sim';
+  const times = asked ?? (simulated ? 1 : TIMES_REAL);
+  if (!simulated) refuseOptions(options);
   for (const note of earlier.notes) process.stderr.write(`note: ${note}\n`);
   const { interruptibly, reapLeftovers, requireRuntime } = await import('./cluster-steps.ts');
   const { replayElsewhere, replaySimulated } = await import('./replay-runs.ts');
@@ -73,5 +78,7 @@ async function replay(path: string, options: ReplayOptions): Promise<number> {
 function refuseOptions({ runtime, trace, verifyDeterminism }: ReplayOptions): void {
   const option = trace === true ? '--trace' : verifyDeterminism === true ? '--verify-determinism' : undefined;
   if (option === undefined) return;
-  throw new UsageError(`${option} works only in the simulator; leave out --runtime ${runtime}`);
+  const remedy =
+    runtime === undefined ? 'an outside system cannot run there' : `leave out --runtime ${runtime}`;
+  throw new UsageError(`${option} works only in the simulator; ${remedy}`);
 }

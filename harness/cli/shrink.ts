@@ -53,8 +53,10 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
   const { interruptibly } = await import('./cluster-steps.ts');
   const { amendRun, shrinkInto } = await import('./failed-run.ts');
   const { loadRun } = await import('../store/load.ts');
+  const { requireNodeProgram } = await import('../run/load-target.ts');
   const earlier = await readEarlier(path);
   const testbed = await testbedFor(earlier);
+  requireNodeProgram(testbed.target, 'shrink');
   const directory = directoryFor(earlier.path, options.out);
   const evaluator = poolEvaluator(testbed.modules, jobs);
   const quiet = options.json === true;

@@ -121,9 +121,10 @@ function shrinkBudget({ shrink }: TestOptions): number | undefined {
   return shrink === undefined ? undefined : duration('--shrink', shrink);
 }
 
-function requireSimulator(option: string, { runtime }: Prepared): void {
+function requireSimulator(option: string, { runtime, target }: Prepared): void {
   if (runtime.name === 'sim') return;
-  throw new UsageError(`${option} works only in the simulator: add --runtime sim`);
+  const remedy = target.system === undefined ? 'add --runtime sim' : 'an outside system cannot run there';
+  throw new UsageError(`${option} works only in the simulator: ${remedy}`);
 }
 
 /** Runs the test once for each seed, until a run fails with --fail-fast, or the harness fails. */

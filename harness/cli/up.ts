@@ -1,9 +1,10 @@
 /** `splitbrain up`: starts a target's cluster without clients or faults, so that a person can try it by hand. */
 import { Command } from 'commander';
+import { UsageError } from '../errors.ts';
 import { fromHere } from '../shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
 import { sleep } from '../time.ts';
-import { outDirectory, requireVariant, wholeNumber } from './plan.ts';
+import { nodesOf, outDirectory, requireVariant } from './plan.ts';
 import { terminalObserver } from './terminal.ts';
 
 const EXAMPLES = `
@@ -16,7 +17,7 @@ Standard output has a line for each node: its name and its address. Ctrl-C remov
 
 /** The options of `clusterOptions` as typed. */
 export interface ClusterOptions {
-  readonly runtime: string;
+  readonly runtime?: string;
   readonly memory?: string;
   readonly out: string;
 }
@@ -29,7 +30,7 @@ interface UpOptions extends ClusterOptions {
 /** Adds the options of every command that starts a cluster outside a test. */
 export function clusterOptions(command: Command): Command {
   return command
-    .option('--runtime <name>', 'docker or process', 'docker')
+    .option('--runtime <name>', 'docker or process (default: docker)')
     .option('--memory <size>', 'memory limit of each container, such as 256MB (default: 512MB)')
     .option('--out <directory>', 'store for logs and pages', 'store');
 }
@@ -48,11 +49,19 @@ async function up(reference: string, options: UpOptions): Promise<void> {
   const { loadTarget, targetModuleOf } = await import('../run/load-target.ts');
   const { interruptibly } = await import('./cluster-steps.ts');
   const { hostOf, withOwnCluster } = await import('./own-cluster.ts');
-  const { targets } = await import('./registry.ts');
-  const host = hostOf(options);
-  const target = await loadTarget(targetModuleOf(reference, targets));
+  const { runtimeFor, targets } = await import('./registry.ts');
+  const targetModule = targetModuleOf(reference, targets);
+  const target = await loadTarget(targetModule);
+  const { system } = target;
   requireVariant(target, options.variant);
-  const nodes = wholeNumber('--nodes', options.nodes ?? String(target.nodes), target.nodesMin ?? 1);
+  if (system?.kind === 'running' || system?.kind === 'maelstrom')
+    throw new UsageError(`up starts nodes that have addresses, which ${system.kind}(…) does not; use test`);
+  if (system !== undefined && options.memory !== undefined)
+    throw new UsageError(
+      '--memory: an outside system sets its own limit, by memoryMiB or in its compose file',
+    );
+  const host = hostOf(options, await runtimeFor(target, targetModule, options));
+  const nodes = nodesOf(options.nodes, target, host.runtime).length;
   const directory = createRunDirectory(outDirectory(options.out), target.name, new Date(), 'up');
   const observer = terminalObserver(false);
   const say = (line: string): void => observer.phase(line);
@@ -62,7 +71,8 @@ async function up(reference: string, options: UpOptions): Promise<void> {
       { observer, signal },
       async (cluster) => {
         process.stdout.write(cluster.nodes.map((node) => `${node} ${cluster.endpoint(node)}\n`).join(''));
-        say(`${target.name} is up until Ctrl-C; curl ${cluster.endpoint('n1')} lists the requests of n1`);
+        const hint = system === undefined ? `; curl ${cluster.endpoint('n1')} lists the requests of n1` : '';
+        say(`${target.name} is up until Ctrl-C${hint}`);
         await sleep(Infinity, signal);
       },
     ),

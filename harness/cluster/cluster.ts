@@ -370,6 +370,8 @@ export interface Runtime {
   readonly lacks?: Readonly<Partial<Record<Ability, string>>>;
   /** The nodes, if the system itself fixes their names. */
   readonly nodes?: readonly NodeId[];
+  /** The number in the name of the first node. Default: 1. */
+  readonly firstNumber?: number;
   /** The default of `--nemesis`, if it is not the usual one. */
   readonly nemesis?: string;
   /**

@@ -125,8 +125,8 @@ export interface FaultFamily {
   readonly aimed?: Aiming;
   /** Abilities that the runtime must have, for all kinds or for each. */
   readonly needs: readonly Ability[] | Readonly<Partial<Record<string, readonly Ability[]>>>;
-  /** A feature that the target must have. */
-  readonly asks?: 'membership';
+  /** A feature that the target must have. `calls`: its clients send every request by `ClientContext.call`. */
+  readonly asks?: 'membership' | 'calls';
   /** Default number of spare nodes. */
   readonly spares?: number;
   /**

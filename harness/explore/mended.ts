@@ -3,6 +3,7 @@ import { AssertionError } from 'node:assert';
 import { fileURLToPath } from 'node:url';
 import { fromHere, quoted } from '../shell.ts';
 import { describeScenario } from './describe.ts';
+import { requireNodeProgram } from '../run/load-target.ts';
 import { evaluatorHere } from './evaluate.ts';
 import { testbedFor, readEarlier } from './replay.ts';
 
@@ -16,7 +17,9 @@ export async function assertMended(file: string | URL): Promise<void> {
   const path = file instanceof URL ? fileURLToPath(file) : file;
   const earlier = await readEarlier(path);
   const { scenario } = earlier;
-  const { failure } = await evaluatorHere(await testbedFor(earlier)).evaluate(scenario);
+  const testbed = await testbedFor(earlier);
+  requireNodeProgram(testbed.target, 'a test of a repro');
+  const { failure } = await evaluatorHere(testbed).evaluate(scenario);
   if (failure === undefined) return;
   const more = `To see more: npx splitbrain replay ${quoted(fromHere(path))}`;
   throw new AssertionError({

@@ -10,7 +10,7 @@ import { importUserModule } from '../entry-points.ts';
 import { UsageError } from '../errors.ts';
 import { rate, timeLimit } from '../generator/index.ts';
 import { perfectOutcomes, simulate } from '../generator/simulate.ts';
-import { findWorkload, loadTargetNow, requireFamilies } from '../run/load-target.ts';
+import { findWorkload, loadTargetNow, requireFamilies, requireNodeProgram } from '../run/load-target.ts';
 import type { Target } from '../run/target.ts';
 import { generatorOf, operationsOf } from '../run/operations.ts';
 import { fromHere, quoted } from '../shell.ts';
@@ -100,6 +100,7 @@ class ClusterRuns {
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     this.#module = moduleOf(target);
     this.#target = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
+    requireNodeProgram(this.#target, 'clusterProperty');
     // Claims may also name families that this property does not use.
     requireFamilies(this.#target, [...allFaults(), ...(options.faults ?? [])]);
     this.#options = options;

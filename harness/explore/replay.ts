@@ -44,6 +44,8 @@ export interface Earlier {
   /** False when the run was interrupted, so that a repetition continues beyond the end of its history. */
   readonly complete: boolean;
   /** Remarks for the user, one sentence each. */
+  /** Where it was recorded. A repro does not say. */
+  readonly runtime?: string;
   readonly notes: readonly string[];
 }
 
@@ -77,6 +79,7 @@ async function ofRun(directory: string): Promise<Earlier> {
     file,
     scenario: { ...scenarioOf(plan, file, run.history), target: locateTarget(plan) },
     versions: plan.versions,
+    runtime: plan.runtime,
     ...(failure === undefined ? {} : { failure }),
     ...(asksForFaults(plan) ? { asked: askedBy(plan) } : {}),
     ...(simulated ? { history: historyIn(directory) } : {}),

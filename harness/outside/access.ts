@@ -86,7 +86,7 @@ export interface ClientSockets {
   /** Whether the client has written a byte to a connection since its latest step began. */
   hasSent(): boolean;
   /** Ends the sockets that the client left open. */
-  close(): void;
+  destroy(): void;
 }
 
 /** The part of a cluster that clients of an outside system use (client.ts). */

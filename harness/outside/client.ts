@@ -7,6 +7,7 @@
  * - `connect` throws, or the function throws `NeverSent` before any of its bytes has left: `fail`;
  * - anything else: `info`. The connection is closed, and the next process opens a new one.
  */
+import { EventEmitter } from 'node:events';
 import type { Client, ClientContext, ClientFactory, Completion, Invocation } from '../client/client.ts';
 import { within } from '../cluster/settle.ts';
 import { messageOf } from '../errors.ts';
@@ -21,6 +22,8 @@ const CLOSE_MS = 1000;
 /** What `connect` gets: the client's node, and the client's own name, time and randomness. */
 export type Session<Port extends string = string> = Access<Port> &
   Pick<ClientContext, 'process' | 'session' | 'random'> & {
+    /** The same for all clients of one run: the key of a WeakMap with state that they share. */
+    readonly run: object;
     readonly now: () => number;
     readonly sleep: (ms: number) => Promise<void>;
   };
@@ -72,7 +75,7 @@ class OperationsClient implements Client {
     this.#context = context;
     this.#outside = context.outside;
     this.#sockets = context.outside.system.sockets();
-    context.outside.onClose(() => this.#close());
+    context.outside.onClose(() => void this.#close());
   }
 
   async invoke(invocation: Invocation, timeoutMs: number): Promise<Completion> {
@@ -100,6 +103,7 @@ class OperationsClient implements Client {
       );
     const session: Session = {
       ...system.access(context.node, timeoutMs),
+      run: system,
       process: context.process,
       session: context.session,
       random: context.random,
@@ -124,7 +128,7 @@ class OperationsClient implements Client {
     const { connect } = this.#driver;
     if (connect === undefined || this.#connection !== undefined) return this.#connection;
     if (this.#outside.system.isKilled(session.id)) throw new NeverSent(`${session.id} is down`);
-    this.#connection = this.#sockets.during('connect', async () => await connect(session));
+    this.#connection = this.#sockets.during('connect', async () => guarded(await connect(session)));
     try {
       return await within(session.timeoutMs, this.#connection);
     } catch (error) {
@@ -133,11 +137,19 @@ class OperationsClient implements Client {
     }
   }
 
-  /** A connection that is still being opened is closed when it is there. */
-  #close(): void {
-    const closed = this.#connection?.then((connection) => this.#driver.disconnect?.(connection));
-    void within(CLOSE_MS, closed)
-      .catch(() => undefined)
-      .then(() => this.#sockets.close());
+  /**
+   * A connection that is still being opened is closed when it is there. The harness ends sockets only if `disconnect`
+   * is missing or fails, because they may belong to a pool that other clients use.
+   */
+  async #close(): Promise<void> {
+    const { disconnect = (): void => this.#sockets.destroy() } = this.#driver;
+    await within(CLOSE_MS, this.#connection?.then(disconnect)).catch(() => this.#sockets.destroy());
   }
+}
+
+/** Drivers report a broken connection as an event as well, which would end the harness if it had no listener. */
+function guarded(connection: unknown): unknown {
+  if (connection instanceof EventEmitter && connection.listenerCount('error') === 0)
+    connection.on('error', () => undefined);
+  return connection;
 }

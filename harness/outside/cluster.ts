@@ -26,7 +26,7 @@ import type { Deployment, Site } from './deployment.ts';
 import { HttpClient } from './http.ts';
 import { strictly } from './launch.ts';
 import { OutputLog } from './output-log.ts';
-import { SocketWatch } from './sockets.ts';
+import { WatchedSockets, notesOn } from './sockets.ts';
 import type { Protocol } from './system.ts';
 
 const READY_MS = 60_000;
@@ -50,10 +50,12 @@ export class OutsideCluster implements Cluster {
   readonly #protocol: Protocol;
   readonly #deployment: Deployment;
   readonly #http: HttpClient;
-  readonly #sockets = new SocketWatch();
+  readonly #repeated = new Set<string>();
   readonly #logs = new Map<NodeId, OutputLog>();
   readonly #killed = new Set<NodeId>();
   readonly #stopping = new AbortController();
+  /** A shorter silence proves nothing, because `ready` can take that long on a node that works. */
+  #silenceMs = 0;
   #starting: Promise<void> | undefined;
 
   constructor(plan: ClusterPlan, protocol: Protocol, deploy: (site: Site) => Deployment) {
@@ -75,12 +77,12 @@ export class OutsideCluster implements Cluster {
       keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',
       access: (node, timeoutMs) => this.#access(node, timeoutMs, this.#killed),
       isKilled: (node) => this.#killed.has(node),
-      sockets: () => this.#sockets.ofClient(),
+      sockets: () => new WatchedSockets(this.#repeated),
     };
   }
 
   get notes(): readonly string[] {
-    return this.#sockets.notes;
+    return notesOn(this.#repeated);
   }
 
   async start(): Promise<void> {
@@ -88,6 +90,11 @@ export class OutsideCluster implements Cluster {
     await this.#starting;
     const flaw = await this.awaitReady();
     if (flaw !== undefined) throw new HarnessError(flaw);
+    if (this.#deployment.isBorrowed === true) {
+      const begun = performance.now();
+      await Promise.all(this.nodes.map((node) => this.#whyUnready(node, ANSWER_MS)));
+      this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
+    }
     const { leads, setup, readyTimeoutMs = READY_MS } = this.#protocol;
     // Later on, an error of `leads` only means that the node does not lead.
     await this.#ask(leads, this.nodes[0], ANSWER_MS).catch((error: unknown) => {
@@ -180,7 +187,6 @@ export class OutsideCluster implements Cluster {
       await this.#deployment.stop();
     } finally {
       this.#http.close();
-      this.#sockets.close();
     }
   }
 
@@ -188,7 +194,7 @@ export class OutsideCluster implements Cluster {
   async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
     const isRunning = (await this.state(node)) === 'running';
     if (!isRunning || !(await this.#deployment.isListening(node))) {
-      const reason = await this.#whyUnready(node, timeoutMs);
+      const reason = await this.#whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
       if (reason !== undefined) throw new Error(reason);
     }
     const clock = this.#skewsClocks ? this.#protocol.clock : undefined;
@@ -235,7 +241,7 @@ export class OutsideCluster implements Cluster {
     }
   }
 
-  /** Calls a function of the user, if there is one, and ends the sockets that it leaves when its time is over. */
+  /** Calls a function of the user, if there is one. */
   async #ask<T>(
     question: ((node: Access) => T | Promise<T>) | undefined,
     node: NodeId,

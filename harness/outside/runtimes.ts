@@ -34,6 +34,10 @@ function makersOf(system: System): Readonly<Partial<Record<string, Maker>>> {
   }
 }
 
+export function runtimeNames(system: System): string[] {
+  return Object.keys(makersOf(system));
+}
+
 const NEEDS: Readonly<Partial<Record<string, string>>> = { docker: 'an `image`', process: 'a `command`' };
 
 /** The runtime of this name, or the system's default. Throws a UsageError if the system cannot run there. */

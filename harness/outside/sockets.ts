@@ -27,28 +27,13 @@ export async function sending<T extends { readonly isSent: boolean }>(request: (
   return outcome;
 }
 
-/** The sockets of all clients of one cluster. */
-export class SocketWatch {
-  readonly #clients = new Set<WatchedSockets>();
-  readonly #repeated = new Set<string>();
-
-  ofClient(): ClientSockets {
-    const client = new WatchedSockets(this.#repeated, () => this.#clients.delete(client));
-    this.#clients.add(client);
-    return client;
-  }
-
-  get notes(): string[] {
-    if (this.#repeated.size === 0) return [];
-    return [
-      `The client's driver repeats requests after a lost answer (seen for ${[...this.#repeated].join(', ')}), ` +
-        "so they can take effect twice through no fault of the system. Turn the driver's retries off.",
-    ];
-  }
-
-  close(): void {
-    for (const client of this.#clients) client.close();
-  }
+/** The warning for a run's reports. `repeated`: the kinds of operations whose requests a driver has repeated. */
+export function notesOn(repeated: ReadonlySet<string>): string[] {
+  if (repeated.size === 0) return [];
+  return [
+    `The client's driver repeated requests after lost answers (${[...repeated].join(', ')}). ` +
+      "They can take effect twice through no fault of the system: turn the driver's retries off.",
+  ];
 }
 
 /** One operation of a client, or its `connect`. */
@@ -60,17 +45,16 @@ interface Step {
   readonly latest: Map<Socket, { readonly bytes: Buffer; readonly bytesRead: number }>;
 }
 
-class WatchedSockets implements ClientSockets {
+export class WatchedSockets implements ClientSockets {
   step: Step = { name: '', requests: 0, latest: new Map() };
   readonly #open = new Set<Socket>();
   /** Connections that had been answered when the step began. Later ones repeat their handshakes, and rightly so. */
   #working = new Set<Socket>();
   readonly #repeated: Set<string>;
-  readonly #onClose: () => void;
 
-  constructor(repeated: Set<string>, onClose: () => void) {
+  /** @param repeated receives the name of each step whose request was repeated */
+  constructor(repeated: Set<string>) {
     this.#repeated = repeated;
-    this.#onClose = onClose;
   }
 
   during<T>(name: string, work: () => Promise<T>): Promise<T> {
@@ -84,19 +68,21 @@ class WatchedSockets implements ClientSockets {
   }
 
   add(socket: Socket): void {
-    if (this.#open.has(socket)) return;
     this.#open.add(socket);
     socket.once('close', () => this.#open.delete(socket));
-    const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
-    socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
-      this.#wrote(socket, Buffer.from(chunk));
-      return write(chunk, ...rest);
-    };
+    // Node.js announces a socket just before it puts the original `write` back.
+    queueMicrotask(() => {
+      if (socket.bytesWritten > 0) this.step.requests++;
+      const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
+      socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
+        this.#wrote(socket, Buffer.from(chunk));
+        return write(chunk, ...rest);
+      };
+    });
   }
 
-  close(): void {
+  destroy(): void {
     for (const socket of this.#open) socket.destroy();
-    this.#onClose();
   }
 
   #wrote(socket: Socket, bytes: Buffer): void {

@@ -1,5 +1,5 @@
 /** The nodes of a run's cluster and the programs that they run, for runs with a directory and runs in memory alike. */
-import type { Ability, ClusterPlan } from '../cluster/cluster.ts';
+import type { Ability, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { TestPlan } from './results.ts';
 import type { Target } from './target.ts';
@@ -7,6 +7,11 @@ import type { Target } from './target.ts';
 /** Names of `count` nodes: n1, n2, … With `after`, the names that follow the first `after` nodes. */
 export function nodeNames(count: number, after = 0): NodeId[] {
   return Array.from({ length: count }, (_, index) => `n${after + index + 1}`);
+}
+
+/** Names of `count` nodes on this runtime, unless its system has a fixed set of nodes. */
+export function nodesOn({ nodes, firstNumber = 1 }: Runtime, count: number): readonly NodeId[] {
+  return nodes ?? nodeNames(count, firstNumber - 1);
 }
 
 /** The part of a cluster's plan that follows from the test's plan. `abilities`: everything that the faults need. */

@@ -12,6 +12,7 @@ import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../entry-points.ts';
 import { UsageError, didYouMean } from '../errors.ts';
 import type { Checker } from '../history/checker.ts';
+import { FUNCTION, SYSTEM } from '../outside/shape.ts';
 import type { Target, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
@@ -82,15 +83,15 @@ const shape = z.object({
     .array(
       z.object({
         name: z.string(),
-        generator: z.custom((value) => typeof value === 'function', 'expected a function'),
+        generator: FUNCTION,
         checkers: z.array(z.object({ name: z.string() })),
       }),
     )
     .min(1),
   membership: z
     .object({
-      view: z.custom((value) => typeof value === 'function', 'expected a function'),
-      request: z.custom((value) => typeof value === 'function', 'expected a function'),
+      view: FUNCTION,
+      request: FUNCTION,
     })
     .optional(),
   claims: z.array(
@@ -105,14 +106,32 @@ const shape = z.object({
   ),
 });
 
+const outsideShape = shape.extend({
+  nodeModule: z.literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })'),
+  system: SYSTEM,
+  variants: z.record(z.string(), z.object({ system: SYSTEM.optional() })).optional(),
+  membership: z.undefined('the members of an outside system cannot be changed').optional(),
+});
+
 function requireTarget(value: unknown, url: string): asserts value is Target {
-  const issue = shape.safeParse(value).error?.issues[0];
+  const isOutside = (value as Partial<Target> | null | undefined)?.system !== undefined;
+  const issue = (isOutside ? outsideShape : shape).safeParse(value).error?.issues[0];
   if (issue === undefined) return;
   const what =
     issue.path.length === 0 ? 'the default export is no target' : `${issue.path.join('.')}: ${issue.message}`;
+  if (isOutside) throw new UsageError(`${fileURLToPath(url)}: ${what}`);
   throw new UsageError(
     `${fileURLToPath(url)}: ${what}. A target's module exports ` +
       'defineTarget({ name, summary, nodeModule, nodes, workloads, claims }) as its default',
+  );
+}
+
+/** Throws a UsageError for an outside system. `what` is the command or function that cannot work with one. */
+export function requireNodeProgram({ name, system }: Target, what: string): void {
+  if (system === undefined) return;
+  throw new UsageError(
+    `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an outside system, ` +
+      'which cannot be simulated; use `splitbrain test` with --test-count',
   );
 }
 

@@ -18,10 +18,10 @@ export interface NemesisPart {
 /** Everything that a requested fault is checked against. */
 export interface Ground {
   readonly families: readonly FaultFamily[];
-  readonly runtime: Pick<Runtime, 'name' | 'abilities'>;
+  readonly runtime: Pick<Runtime, 'name' | 'abilities' | 'lacks'>;
   readonly nodes: readonly NodeId[];
   /** Absent: whether members can be changed is not checked. */
-  readonly target?: Pick<Target, 'name' | 'membership'>;
+  readonly target?: Pick<Target, 'name' | 'membership' | 'system'>;
 }
 
 /** The family of that name. Throws a UsageError that lists the names. */
@@ -68,16 +68,27 @@ function kindsWords({ kinds, explicit, aimed }: FaultFamily): string {
 export function ableFamilies(
   families: readonly FaultFamily[],
   { abilities }: Pick<Runtime, 'abilities'>,
-  target?: Pick<Target, 'membership'>,
+  target?: Pick<Target, 'membership' | 'system'>,
 ): FaultFamily[] {
   return families.filter(
     (family) =>
-      ableKinds(family, abilities).length > 0 && (target === undefined || isOffered(family, target)),
+      ableKinds(family, abilities).length > 0 &&
+      (target === undefined || obstacleOf(family, target) === undefined),
   );
 }
 
-function isOffered({ asks }: FaultFamily, { membership }: Pick<Target, 'membership'>): boolean {
-  return asks === undefined || membership !== undefined;
+/** Why the target cannot suffer this family on any runtime, as the words that follow its name. */
+function obstacleOf(
+  { asks }: FaultFamily,
+  { membership, system }: Pick<Target, 'membership' | 'system'>,
+): string | undefined {
+  if (asks === 'membership' && membership === undefined)
+    return system === undefined
+      ? 'does not say how its members are changed (`membership` in its defineTarget)'
+      : 'is an outside system, whose members cannot be changed';
+  if (asks === 'calls' && system !== undefined && system.kind !== 'maelstrom')
+    return 'has clients with connections of their own, which the harness cannot cut';
+  return undefined;
 }
 
 /**
@@ -90,17 +101,17 @@ export function requireAble(
   kind: string,
   { runtime, families, target }: Ground,
 ): void {
-  if (target !== undefined && !isOffered(family, target)) {
-    throw new UsageError(
-      `${where}: ${target.name} does not say how its members are changed (\`membership\` in its defineTarget)`,
-    );
-  }
+  const obstacle = target && obstacleOf(family, target);
+  if (obstacle !== undefined) throw new UsageError(`${where}: ${target?.name ?? ''} ${obstacle}`);
   const lacking = needsOf(family, kind).filter((ability) => !runtime.abilities.has(ability));
   if (lacking.length === 0) return;
   const can = ableKinds(family, runtime.abilities).map((able) => `${family.name}:${able}`);
+  const hints = new Set(lacking.flatMap((ability) => runtime.lacks?.[ability] ?? []));
+  const place = target?.system === undefined ? 'here' : `to ${target.name}`;
   const others = ableFamilies(families, runtime, target).map((other) => other.name);
   throw new UsageError(
-    `${where}: the ${runtime.name} runtime cannot do it here (it lacks: ${lacking.join(', ')}); ` +
+    `${where}: the ${runtime.name} runtime cannot do it ${place} ` +
+      `(it lacks: ${[lacking.join(', '), ...hints].join('; ')}); ` +
       `it can do ${[...can, ...others.filter((other) => other !== family.name)].join(', ') || 'no fault at all'}`,
   );
 }

@@ -1,0 +1,195 @@
+/**
+ * A cluster that others run. splitbrain does nothing to it but what the target's own functions do, and it undoes every
+ * fault that it began. The state of a node is only what these functions should have made it, so `ready` and `carries`
+ * must confirm each fault.
+ */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import {
+  type Ability,
+  type Link,
+  type NodeState,
+  type Parts,
+  type Reply,
+  type Runtime,
+  allLinks,
+  linkName,
+  native,
+} from '../cluster/cluster.ts';
+import { settleAll, within } from '../cluster/settle.ts';
+import { HarnessError, messageOf } from '../errors.ts';
+import type { JsonObject } from '../json.ts';
+import { thrownWords } from '../mistake.ts';
+import type { NodeId } from '../node/program.ts';
+import { type NodeAddresses, hostAndPort } from './access.ts';
+import { OutsideCluster } from './cluster.ts';
+import type { Deployment, Site } from './deployment.ts';
+import type { Means, Running } from './system.ts';
+
+/** Time for one of the user's functions, which may have to log in to another machine. */
+const MEANS_MS = 60_000;
+const DIAL_MS = 1000;
+
+type Family = keyof NonNullable<Running['faults']>;
+
+const ABILITIES: Readonly<Record<Family, Ability>> = { partition: 'cut', kill: 'kill', pause: 'pause' };
+
+export function runningRuntime(system: Running): Runtime {
+  const all = Object.keys(ABILITIES) as Family[];
+  const given = all.filter((family) => system.faults?.[family] !== undefined);
+  return {
+    name: 'running',
+    summary: 'a cluster that is running already',
+    abilities: new Map(given.map((family) => [ABILITIES[family], native(`the target's faults.${family}`)])),
+    lacks: Object.fromEntries(all.map((family) => [ABILITIES[family], `give running() a faults.${family}`])),
+    nodes: Object.keys(system.nodes),
+    nemesis: given.join(',') || 'none',
+    probe: () => Promise.resolve({ available: true, detail: 'it needs nothing of this machine' }),
+    create: (plan) => new OutsideCluster(plan, system, (site) => new RunningNodes(system, site)),
+    reap: () => Promise.resolve([]),
+  };
+}
+
+class RunningNodes implements Deployment {
+  readonly runtime = 'running';
+  readonly isBorrowed = true;
+  readonly links?: Parts['links'];
+  readonly #system: Running;
+  readonly #site: Site;
+  readonly #nodes: readonly NodeId[];
+  /** How to undo each fault in force, by its name: `kill of n1`. */
+  readonly #inForce = new Map<string, () => Promise<void>>();
+  /** Nonces of the pings that got through and were not asked for yet. */
+  readonly #heard = new Set<unknown>();
+
+  constructor(system: Running, site: Site) {
+    this.#system = system;
+    this.#site = site;
+    this.#nodes = Object.keys(system.nodes);
+    const partition = system.faults?.partition;
+    if (partition === undefined) return;
+    const nameOf = (link: Link): string => `partition of ${linkName(link)}`;
+    this.links = {
+      cut: (links) =>
+        settleAll(links.map((link) => this.#begin(nameOf(link), link.to, partition, () => link))),
+      heal: (links) => settleAll(links.map((link) => this.#end(nameOf(link)))),
+    };
+  }
+
+  async start(): Promise<void> {
+    const hasLogs = this.#system.logs !== undefined;
+    for (const node of this.#nodes) this.#site.log(node).event('info', 'running-already', { hasLogs });
+    // Later on, a probe that throws only tells nothing.
+    await Promise.all(allLinks(this.#nodes).map((link) => this.#carries(link)));
+  }
+
+  addresses(node: NodeId): NodeAddresses {
+    return { reach: this.#system.nodes[node], advertised: this.#system.nodes[node] };
+  }
+
+  state(node: NodeId): Promise<NodeState> {
+    if (this.#inForce.has(`kill of ${node}`)) return Promise.resolve('down');
+    return Promise.resolve(this.#inForce.has(`pause of ${node}`) ? 'paused' : 'running');
+  }
+
+  /** The user's means to kill may not work on a frozen node, and those to resume may not work on a dead one. */
+  async kill(node: NodeId): Promise<void> {
+    await this.resume(node);
+    await this.#strike('kill', node);
+  }
+
+  restart(node: NodeId): Promise<void> {
+    return this.#end(`kill of ${node}`);
+  }
+
+  pause(node: NodeId): Promise<void> {
+    return this.#strike('pause', node);
+  }
+
+  resume(node: NodeId): Promise<void> {
+    return this.#end(`pause of ${node}`);
+  }
+
+  async isListening(node: NodeId): Promise<boolean> {
+    const socket = connect(hostAndPort(Object.values(this.#system.nodes[node])[0]));
+    try {
+      await within(DIAL_MS, once(socket, 'connect'));
+      return true;
+    } catch {
+      return false;
+    } finally {
+      socket.destroy();
+    }
+  }
+
+  ending(): Promise<string> {
+    return Promise.resolve('by faults.kill, which was not undone');
+  }
+
+  async probe(from: NodeId, name: string, { to, nonce }: JsonObject): Promise<Reply> {
+    if (name === 'heard') return { kind: 'answer', body: { heard: this.#heard.delete(nonce) } };
+    if (name !== 'ping') return { kind: 'refused', error: `no probe ${name}`, details: {} };
+    try {
+      if (await this.#carries({ from, to: to as NodeId })) this.#heard.add(nonce);
+      return { kind: 'answer', body: { sent: true } };
+    } catch (error) {
+      return { kind: 'lost', error: messageOf(error) };
+    }
+  }
+
+  async collect(): Promise<void> {
+    const { logs } = this.#system;
+    if (logs === undefined) return;
+    const { log, access } = this.#site;
+    const fetch = (node: NodeId): Promise<string> =>
+      attempt(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
+    await settleAll(this.#nodes.map(async (node) => log(node).output(await fetch(node))));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.allSettled([...this.#inForce.keys()].map((fault) => this.#end(fault)));
+    if (this.#inForce.size === 0) return;
+    throw new HarnessError(`undo these faults by hand: ${[...this.#inForce.keys()].join(', ')}`);
+  }
+
+  #strike(family: 'kill' | 'pause', node: NodeId): Promise<void> {
+    const means = this.#system.faults?.[family];
+    if (means === undefined) throw new HarnessError(`running() has no faults.${family}`);
+    return this.#begin(`${family} of ${node}`, node, means, () => this.#site.access(node, MEANS_MS));
+  }
+
+  /** The fault is logged and remembered first, because a `do` that fails may have done a part of its work. */
+  async #begin<Subject>(
+    fault: string,
+    node: NodeId,
+    means: Means<Subject>,
+    subject: () => Subject,
+  ): Promise<void> {
+    const log = this.#site.log(node);
+    log.event('info', 'fault-begun', { fault });
+    const done = attempt(`\`do\` for the ${fault}`, () => means.do(subject()));
+    this.#inForce.set(fault, async () => {
+      await Promise.allSettled([done]);
+      await attempt(`\`undo\` for the ${fault}`, () => means.undo(subject()));
+      log.event('info', 'fault-undone', { fault });
+    });
+    await done;
+  }
+
+  async #end(fault: string): Promise<void> {
+    await this.#inForce.get(fault)?.();
+    this.#inForce.delete(fault);
+  }
+
+  #carries(link: Link): Promise<boolean | undefined> {
+    return attempt(`\`carries\` for ${linkName(link)}`, () => this.#system.faults?.partition?.carries(link));
+  }
+}
+
+async function attempt<T>(what: string, work: () => T | Promise<T>): Promise<T> {
+  try {
+    return await within(MEANS_MS, work());
+  } catch (error) {
+    throw new HarnessError(`${what} failed: ${thrownWords(error)}`, { cause: error });
+  }
+}

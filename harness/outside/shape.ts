@@ -1,0 +1,133 @@
+/**
+ * The shape of a target's `system`. Targets run without a type check, and a misspelt option would silently test another
+ * system than the user meant.
+ */
+import { z } from 'zod';
+import { didYouMean } from '../errors.ts';
+import { hostAndPort } from './access.ts';
+
+/** An object with these fields and no others. */
+function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
+  const names = Object.keys(fields).filter((name) => name !== 'kind');
+  return z.strictObject(fields, {
+    error: (issue) =>
+      issue.code === 'unrecognized_keys'
+        ? `there is no option "${issue.keys[0]}"${didYouMean(issue.keys[0], names)}; there are ${names.join(', ')}`
+        : undefined,
+  });
+}
+
+function isAddress(text: string): boolean {
+  try {
+    hostAndPort(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const hasEntries = (value: object): boolean => Object.keys(value).length > 0;
+
+export const FUNCTION = z.custom((value) => typeof value === 'function', 'expected a function');
+const TEXT = z.string().min(1);
+const LIST = z.array(z.string());
+const TEXTS = z.record(z.string(), z.string());
+const AMOUNT = z.int().positive();
+const PORT_NUMBERS = z.record(z.string(), AMOUNT.max(65_535));
+const PEM = z.union([z.string(), z.instanceof(Uint8Array)], 'expected the content of a PEM file');
+
+const PROTOCOL = z
+  .object({
+    ready: FUNCTION,
+    readyTimeoutMs: AMOUNT,
+    setup: FUNCTION,
+    leads: FUNCTION,
+    http: only({
+      headers: TEXTS,
+      tls: only({ ca: PEM, cert: PEM, key: PEM, servername: TEXT }).partial(),
+    }).partial(),
+  })
+  .partial().shape;
+
+const IMAGE = z.union(
+  [
+    TEXT,
+    only({ debian: LIST }),
+    only({ build: TEXT, dockerfile: TEXT.optional(), args: TEXTS.optional(), target: TEXT.optional() }),
+  ],
+  "expected the name of an image, { debian: ['package', …] } or { build: 'directory' }",
+);
+
+const SERVICE = only({
+  kind: z.literal('service'),
+  image: IMAGE.optional(),
+  command: z.string('expected the name or path of a program; its arguments belong in args').min(1).optional(),
+  ports: z
+    .union(
+      [LIST, PORT_NUMBERS],
+      "expected names, as ['client', 'peer'], or numbers by name, as { client: 6379 }",
+    )
+    .refine(hasEntries, 'expected at least the port for clients'),
+  // These may be functions of the node, so launch.ts checks them.
+  args: z.unknown().optional(),
+  env: z.unknown().optional(),
+  files: z.unknown().optional(),
+  data: z.string().startsWith('/', 'expected an absolute path in the container').optional(),
+  volumes: TEXTS.optional(),
+  user: TEXT.optional(),
+  memoryMiB: AMOUNT.optional(),
+  diskMiB: AMOUNT.optional(),
+  addresses: z.enum(['shared', 'per-peer']).optional(),
+  clock: FUNCTION.optional(),
+  ...PROTOCOL,
+}).refine(({ image, command }) => (image ?? command) !== undefined, 'expected an image, a command, or both');
+
+const COMPOSE = only({
+  kind: z.literal('compose'),
+  file: TEXT,
+  strike: LIST.min(1).optional(),
+  clients: LIST.min(1).optional(),
+  ports: PORT_NUMBERS.optional(),
+  env: TEXTS.optional(),
+  profiles: LIST.optional(),
+  clock: FUNCTION.optional(),
+  ...PROTOCOL,
+});
+
+const MEANS = { do: FUNCTION, undo: FUNCTION };
+const ADDRESSES = z
+  .record(z.string(), z.string().refine(isAddress, 'expected host:port, without a scheme or a password'))
+  .refine(hasEntries, "expected an address, as { client: 'host:2379' }");
+
+const RUNNING = only({
+  kind: z.literal('running'),
+  nodes: z
+    .record(z.string(), ADDRESSES)
+    .refine(hasEntries, 'expected at least one node')
+    .refine(
+      (nodes) => Object.keys(nodes).every((name) => /^\w[\w.-]*$/.test(name)),
+      'expected names of letters, digits, ".", "_" and "-", for they name directories',
+    ),
+  faults: only({ kill: only(MEANS), pause: only(MEANS), partition: only({ ...MEANS, carries: FUNCTION }) })
+    .partial()
+    .optional(),
+  logs: FUNCTION.optional(),
+  ...PROTOCOL,
+}).refine(({ ready, faults }) => ready !== undefined || (faults?.kill ?? faults?.pause) === undefined, {
+  path: ['ready'],
+  message: 'expected a function, because it is the probe that confirms kills and pauses',
+});
+
+const MAELSTROM = only({
+  kind: z.literal('maelstrom'),
+  command: TEXT,
+  args: LIST.optional(),
+  env: TEXTS.optional(),
+  latencyMs: z.number().nonnegative().optional(),
+});
+
+export const SYSTEM = z.discriminatedUnion(
+  'kind',
+  [SERVICE, COMPOSE, RUNNING, MAELSTROM],
+  'expected the result of service(…), compose(…), running(…) or maelstrom(…)',
+);

@@ -1,0 +1,68 @@
+/** Real ioredis on a real Redis stores an increment twice after a lost answer, and the harness says so. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Redis } from 'ioredis';
+import { hostAndPort, running } from '../../../harness/index.ts';
+import { temporaryDirectory } from '../../e2e/cli.ts';
+import { clientOn, listening, release } from '../../fixtures/outside/loopback.ts';
+import { requirePrograms } from '../../fixtures/programs.ts';
+
+describe('a driver that retries by itself', () => {
+  const directory = temporaryDirectory();
+  const path = join(directory.path, 'redis.sock');
+  let redis;
+
+  before(async function () {
+    requirePrograms(this, 'redis-server');
+    redis = spawn('redis-server', ['--port', '0', '--unixsocket', path, '--save', ''], {
+      cwd: directory.path,
+    });
+    for await (const line of createInterface({ input: redis.stdout }))
+      if (/ready to accept/i.test(line)) return;
+    assert.fail('Redis did not start');
+  });
+  afterEach(release);
+  after(async () => {
+    if (redis?.kill('SIGKILL')) await once(redis, 'exit');
+    directory.remove();
+  });
+
+  /** Increments once through a proxy that loses the answer, and reads the counter. */
+  async function incrementOnce(key: string, options) {
+    const proxy = createServer((client) => {
+      const server = client.pipe(connect(path)).on('error', () => undefined);
+      server.on('data', (bytes) => (String(bytes) === ':1\r\n' ? client.destroy() : client.write(bytes)));
+      client.on('close', () => server.destroy());
+    });
+    const { perform, cluster } = await clientOn({
+      system: running({ nodes: { n1: { client: await listening(proxy) } } }),
+      connect: ({ reach }) => new Redis({ ...hostAndPort(reach.client), ...options }),
+      disconnect: (connection) => connection.disconnect(),
+      client: {
+        add: ({ connection }) => connection.incr(key),
+        read: ({ connection }) => connection.get(key),
+      },
+    });
+    await perform('read');
+    const { type } = await perform('add');
+    return { type, stored: (await perform('read')).value, notes: cluster.notes };
+  }
+
+  it('should be noted with its default settings', async () => {
+    const { type, stored, notes } = await incrementOnce('default', {});
+    assert.deepEqual([type, stored], ['ok', '2']);
+    assert.match(notes[0], /driver repeated requests after lost answers \(add\)/);
+  });
+
+  it('should leave the outcome unknown, and no note, with its retries off', async () => {
+    assert.deepEqual(await incrementOnce('off', { retryStrategy: null }), {
+      type: 'info',
+      stored: '1',
+      notes: [],
+    });
+  });
+});
