@@ -11,7 +11,7 @@ import { plural } from './words.ts';
 
 const SUSPECTS_MAX = 2;
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
-const SPLIT = /(?:^|, )([\w |]+) cut both ways/;
+const SPLIT = /(?:^|, )([\w.\- |]+) cut both ways/;
 const REPEATEDLY = ' again and again';
 /** Descriptions of faults that stop a node. */
 const STOPS = /killed|paused|without power|out of memory|restarted|\bdies?\b/;

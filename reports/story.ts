@@ -60,11 +60,12 @@ export function problemGroups(results: RunResults): ProblemGroup[] {
   });
 }
 
-/** Quoted texts, lists, numbers and the names of nodes. */
+/** Quoted texts, lists, numbers and the usual names of nodes. */
 const VALUES = /"(?:[^"\\]|\\.)*"|\[.*\]|\{.*\}|-?\bn?\d+(?:[.,]\d+)*/g;
 
-function kindOf({ kind, title }: Problem): string {
-  return kind ?? title.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');
+function kindOf({ kind, title, nodes = [] }: Problem): string {
+  const nameless = title.replaceAll(/\w+(?:[.-]+\w+)*/g, (word) => (nodes.includes(word) ? '…' : word));
+  return kind ?? nameless.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');
 }
 
 export function sentenceOf({ sentence, title }: Problem): string {

@@ -102,6 +102,17 @@ describe('story of a run', () => {
     assert.equal(storyOf(run()).also, undefined);
   });
 
+  it('should tell the cause and group the problems where nodes have any names', () => {
+    const nodes = ['api', 'etcd-1', 'redis_a.1'];
+    const flaky = fault('partition', 'api redis_a.1 | etcd-1 cut both ways again and again', 6, 7, { nodes });
+    assert.equal(causeOf([flaky]), 'etcd-1 was cut off from the other two again and again from 6 s to 7 s.');
+    const problems = nodes.map((node) => ({ ...STALE, title: `A rapid end of ${node}.`, nodes: [node] }));
+    assert.deepEqual(
+      problemGroups(run({ problems }).results).map(({ kind }) => kind),
+      ['A rapid end of ….'],
+    );
+  });
+
   it('should give as reasons to believe it only what was done', () => {
     const holds = (parts) => reasonsToBelieve(run(parts), storyOf(run(parts))).map((reason) => reason.holds);
     const second = (valid) => [{ ...STALE, secondOpinion: { algorithm: 'wgl', valid } }];
