@@ -24,3 +24,28 @@ export async function within<T>(ms: number, work: T | Promise<T>): Promise<T> {
   });
   return Promise.race([work, late]);
 }
+
+/** A queue: each piece of work begins when the one before it has ended, even if that failed. */
+export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (work) => {
+    const result = last.then(work);
+    last = result.catch(() => undefined);
+    return result;
+  };
+}
+
+/**
+ * Works on all items at once. The first failure aborts the others, and is thrown only when they have ended. So nothing
+ * is created after the caller has begun to clean up.
+ */
+export async function allOrAbort<T>(
+  items: readonly T[],
+  stopped: AbortSignal,
+  work: (item: T, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const failed = new AbortController();
+  const signal = AbortSignal.any([stopped, failed.signal]);
+  await Promise.all(items.map((item) => work(item, signal).catch((error: unknown) => failed.abort(error))));
+  failed.signal.throwIfAborted();
+}

@@ -1,19 +1,31 @@
 /**
  * The agent disturbs messages in a node's container if the kernel cannot. It runs next to the node with its own user,
  * as a link proxy (harness/cluster/links) for each disturbed link of the node. Packet filter rules redirect the node's
- * connections to it (rules.ts). It reads orders from its standard input, one line of JSON each, answers on its standard
- * output, and ends with its input.
+ * connections to it (rules.ts).
  */
-import { createInterface } from 'node:readline';
-import { messageOf } from '../../errors.ts';
+import type { Address } from '../../node/config.ts';
 import { createRandom } from '../../random.ts';
+import type { LinkShape } from '../cluster.ts';
 import { LinkProxy } from '../links/link-proxy.ts';
-import type { AgentOrder, AgentReply } from './agent.ts';
+import { takeOrders } from './agent.ts';
+
+export interface AgentLink {
+  /** The port to which packet filter rules lead the node's connections. */
+  readonly listen: number;
+  readonly receiver: Address;
+  readonly shape: LinkShape;
+}
+
+/** The complete state that the agent brings about. */
+export interface AgentOrder {
+  readonly seed: string;
+  readonly links: readonly AgentLink[];
+}
 
 const proxies = new Map<number, LinkProxy>();
 
 /** Disturbs exactly these links from now on. Connections of other links end. */
-async function obey({ seed, links }: AgentOrder): Promise<void> {
+async function obey({ seed, links }: AgentOrder): Promise<null> {
   for (const [port, proxy] of proxies) {
     if (links.some(({ listen }) => listen === port)) continue;
     proxies.delete(port);
@@ -27,18 +39,7 @@ async function obey({ seed, links }: AgentOrder): Promise<void> {
     proxies.set(listen, proxy);
     await proxy.listen(listen);
   }
+  return null;
 }
 
-function answer(reply: AgentReply): void {
-  process.stdout.write(`${JSON.stringify(reply)}\n`);
-}
-
-for await (const line of createInterface({ input: process.stdin })) {
-  try {
-    await obey(JSON.parse(line) as AgentOrder);
-    answer({ done: true });
-  } catch (error) {
-    answer({ done: false, error: messageOf(error) });
-  }
-}
-process.exit();
+await takeOrders(obey);

@@ -1,31 +1,33 @@
-/** The harness's side of the agent (agent-main.ts), for one life of a node. */
-import { HarnessError } from '../../errors.ts';
-import type { Address } from '../../node/config.ts';
-import type { LinkShape } from '../cluster.ts';
-import { Conversation } from './conversation.ts';
+/**
+ * An agent is a program of ours that runs beside a node. It reads orders from its standard input, one line of JSON
+ * each, answers them in turn on its standard output, and ends with its input. This file has both ends.
+ */
+import { createInterface } from 'node:readline';
+import { HarnessError, messageOf } from '../../errors.ts';
+import type { Json } from '../../json.ts';
+import { Conversation, type Command } from './conversation.ts';
 import type { DockerEngine } from './engine.ts';
-import { AGENT_PATH, AGENT_USER } from './layout.ts';
 
 /** Time for one order: a new agent has to start first. */
 const ORDER_MS_MAX = 15_000;
 
-export interface AgentLink {
-  /** The port to which packet filter rules lead the node's connections. */
-  readonly listen: number;
-  readonly receiver: Address;
-  readonly shape: LinkShape;
+type AgentReply = { readonly answer: Json } | { readonly error: string };
+
+/** The main loop of an agent. */
+export async function takeOrders(obey: (order: never) => Json | Promise<Json>): Promise<never> {
+  const send = (reply: AgentReply): boolean => process.stdout.write(`${JSON.stringify(reply)}\n`);
+  for await (const line of createInterface({ input: process.stdin })) {
+    try {
+      send({ answer: await obey(JSON.parse(line) as never) });
+    } catch (error) {
+      send({ error: messageOf(error) });
+    }
+  }
+  process.exit();
 }
 
-/** The complete state that the agent brings about. */
-export interface AgentOrder {
-  readonly seed: string;
-  readonly links: readonly AgentLink[];
-}
-
-export type AgentReply = { readonly done: true } | { readonly done: false; readonly error: string };
-
-/** A running agent. It takes one order at a time. */
-export class Agent {
+/** A running agent, as the harness sees it. */
+export class Agent<Order> {
   readonly #conversation: Conversation;
 
   private constructor(conversation: Conversation) {
@@ -36,11 +38,12 @@ export class Agent {
    * Starts the agent in a running container that has its script. Rejects with an EngineError when the container is not
    * running.
    */
-  static async start(engine: DockerEngine, container: string): Promise<Agent> {
-    const command = ['node', AGENT_PATH];
-    return new Agent(
-      await Conversation.open(engine, container, { command, user: `${AGENT_USER}:${AGENT_USER}` }),
-    );
+  static async start<Order>(
+    engine: DockerEngine,
+    container: string,
+    command: Command,
+  ): Promise<Agent<Order>> {
+    return new Agent(await Conversation.open(engine, container, command));
   }
 
   get ended(): boolean {
@@ -48,12 +51,13 @@ export class Agent {
   }
 
   /** Sends an order. Rejects with a HarnessError when the agent fails or has ended. */
-  async order(order: AgentOrder): Promise<void> {
+  async order(order: Order): Promise<Json> {
     this.#conversation.write(`${JSON.stringify(order)}\n`);
     const line = await this.#conversation.next(performance.now() + ORDER_MS_MAX);
     if (!line.startsWith('{')) throw new HarnessError(`The agent beside a node said: ${line}`);
     const reply = JSON.parse(line) as AgentReply;
-    if (!reply.done) throw new HarnessError(`The agent beside a node failed: ${reply.error}`);
+    if ('error' in reply) throw new HarnessError(`The agent beside a node failed: ${reply.error}`);
+    return reply.answer;
   }
 
   close(): void {

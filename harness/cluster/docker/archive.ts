@@ -1,6 +1,8 @@
 /** The engine's two transfer formats: multiplexed output streams, and tar archives. */
 import { spawn } from 'node:child_process';
 import { pipeline } from 'node:stream/promises';
+import { Header } from 'tar/header';
+import { Pax } from 'tar/pax';
 import { HarnessError } from '../../errors.ts';
 
 const FRAME_HEADER_BYTES = 8;
@@ -23,28 +25,35 @@ export function demultiplex(output: Buffer): string {
   return Buffer.concat(payloads).toString('utf8');
 }
 
-/** A tar archive (POSIX ustar) of text files, by their absolute paths. */
-export function tarOf(files: ReadonlyMap<string, string>): Buffer {
-  const entries = [...files].flatMap(([path, text]) => tarEntry(path.slice(1), Buffer.from(text)));
-  return Buffer.concat([...entries, Buffer.alloc(2 * BLOCK_BYTES)]);
+/** A file, or without `content` a directory. Its default owner is root. */
+export interface TarEntry {
+  /** Absolute. */
+  readonly path: string;
+  readonly content?: string | Uint8Array;
+  readonly mode: number;
+  readonly uid?: number;
+  readonly gid?: number;
 }
 
-/** One file: header, bytes, and padding to a whole block. */
-function tarEntry(name: string, bytes: Buffer): Buffer[] {
+/** A tar archive of text files, by their absolute paths. */
+export function tarOf(files: ReadonlyMap<string, string>): Buffer {
+  return tarOfEntries([...files].map(([path, content]) => ({ path, content, mode: 0o644 })));
+}
+
+export function tarOfEntries(entries: readonly TarEntry[]): Buffer {
+  return Buffer.concat([...entries.flatMap(blocksOf), Buffer.alloc(2 * BLOCK_BYTES)]);
+}
+
+/** Header, bytes, and padding to a whole block. A long name needs an extended header first. */
+function blocksOf({ path, content, mode, uid = 0, gid = 0 }: TarEntry): Buffer[] {
+  const bytes = Buffer.from(content ?? '');
+  const fields = { path: path.slice(1), mode, uid, gid, size: bytes.length, mtime: new Date() };
   const header = Buffer.alloc(BLOCK_BYTES);
-  const octal = (value: number, width: number): string => value.toString(8).padStart(width - 1, '0') + '\0';
-  header.write(name, 0, 100);
-  header.write(octal(0o644, 8), 100);
-  header.write(octal(0, 8), 108); // owner
-  header.write(octal(0, 8), 116); // group
-  header.write(octal(bytes.length, 12), 124);
-  header.write(octal(Math.floor(Date.now() / 1000), 12), 136); // modification time
-  header.write(' '.repeat(8), 148); // the checksum counts itself as blanks
-  header.write('0', 156); // a regular file
-  header.write('ustar\u000000', 257);
-  const checksum = header.reduce((sum, byte) => sum + byte, 0);
-  header.write(checksum.toString(8).padStart(6, '0') + '\0 ', 148);
-  return [header, bytes, Buffer.alloc((BLOCK_BYTES - (bytes.length % BLOCK_BYTES)) % BLOCK_BYTES)];
+  const isExtended = new Header({ ...fields, type: content === undefined ? 'Directory' : 'File' }).encode(
+    header,
+  );
+  const padding = Buffer.alloc((BLOCK_BYTES - (bytes.length % BLOCK_BYTES)) % BLOCK_BYTES);
+  return [...(isExtended ? [new Pax(fields).encode()] : []), header, bytes, padding];
 }
 
 /** Unpacks a tar archive into an existing directory, with the system's tar. */

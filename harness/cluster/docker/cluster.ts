@@ -6,7 +6,7 @@
  * overlapping faults need not know of each other.
  */
 import { join } from 'node:path';
-import { HarnessError, messageOf, UsageError } from '../../errors.ts';
+import { HarnessError, UsageError } from '../../errors.ts';
 import type { JsonObject } from '../../json.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -15,11 +15,10 @@ import { callNode } from '../call.ts';
 import type { Cluster, ClusterPlan, NodeState, Reply } from '../cluster.ts';
 import { probeHealth } from '../probe.ts';
 import { RealCluster } from '../real-cluster.ts';
-import { settleAll, settledWithin } from '../settle.ts';
+import { allOrAbort, settleAll, settledWithin } from '../settle.ts';
 import { Clocks } from './clocks.ts';
 import { Disks } from './disks.ts';
-import { findEngine, type DockerEngine } from './engine.ts';
-import { ensureImage } from './image.ts';
+import { EngineRun, type EngineOptions } from './engine-run.ts';
 import { labelsFor } from './labels.ts';
 import {
   CLIENT_PORT,
@@ -32,11 +31,9 @@ import {
   TROUBLE_PATH,
 } from './layout.ts';
 import { DockerLinks } from './links.ts';
-import { createNetwork, nodeAddress } from './network.ts';
+import { nodeAddress } from './network.ts';
 import { NodeNetwork } from './node-network.ts';
 import { DockerNode } from './node.ts';
-import { findPublishedPorts, type PublishedPorts } from './reach.ts';
-import { removeRun } from './reap.ts';
 import { memoryMiBOf } from './settings.ts';
 import { startScript } from './start.ts';
 import { volumeOf } from './volumes.ts';
@@ -44,17 +41,9 @@ import { volumeOf } from './volumes.ts';
 /** Milliseconds that `stop` waits for a start that is still under way. */
 const START_SETTLE_MS = 10_000;
 
-/** Options that only tests set. */
-export interface DockerClusterOptions {
-  readonly engine?: DockerEngine;
-  readonly published?: PublishedPorts;
-}
-
 export class DockerCluster extends RealCluster implements Cluster {
   readonly runtime = 'docker';
-  readonly #runId: string;
-  readonly #options: DockerClusterOptions;
-  readonly #engine: DockerEngine;
+  readonly #run: EngineRun;
   readonly #memoryMiB = memoryMiBOf(this.plan.settings);
   readonly #stopping = new AbortController();
   readonly #members = new Map<NodeId, DockerNode>();
@@ -64,8 +53,6 @@ export class DockerCluster extends RealCluster implements Cluster {
   /** Versions of the nodes that do not run the first one. */
   readonly #versions = new Map<NodeId, string>();
   #starting: Promise<void> | undefined;
-  /** Whether the engine may hold anything of this run. */
-  #present = false;
 
   readonly links = new DockerLinks((node, work) => this.#member(node).onNetwork(work));
 
@@ -98,15 +85,13 @@ export class DockerCluster extends RealCluster implements Cluster {
     },
   };
 
-  constructor(plan: ClusterPlan, options: DockerClusterOptions = {}) {
+  constructor(plan: ClusterPlan, options: EngineOptions = {}) {
     super(plan);
-    this.#runId = plan.runId.replaceAll(/[^\w.-]/g, '-');
-    this.#options = options;
-    this.#engine = options.engine ?? findEngine();
+    this.#run = new EngineRun(plan, options);
     this.disks = new Disks({
-      engine: this.#engine,
+      engine: this.#run.engine,
       image: () => this.#image,
-      runId: this.#runId,
+      runId: this.#run.id,
       nodes: [...this.nodes, ...this.spares],
       state: (node) => this.state(node),
       troubles: this.troubles,
@@ -171,21 +156,7 @@ export class DockerCluster extends RealCluster implements Cluster {
     if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
     this.agent.destroy();
     for (const member of this.#members.values()) member.close();
-    if (!this.#present) return;
-    let failed: readonly string[];
-    try {
-      ({ failed } = await removeRun(this.#engine, labelsFor(this.#runId)));
-    } catch (error) {
-      failed = [messageOf(error)];
-    }
-    if (failed.length === 0) {
-      this.#present = false;
-      return;
-    }
-    throw new HarnessError(
-      `Could not remove everything of run ${this.#runId}; the next start does, or \`splitbrain doctor --fix\`:\n` +
-        failed.map((line) => `  - ${line}`).join('\n'),
-    );
+    await this.#run.remove();
   }
 
   protected override writeTroubleFile(node: NodeId, text: string): Promise<void> {
@@ -196,39 +167,29 @@ export class DockerCluster extends RealCluster implements Cluster {
     const { progress, nodeModule } = this.plan;
     const { signal } = this.#stopping;
     // Ask first whether the engine answers, before an image is built in vain.
-    await this.#engine.version();
+    await this.#run.engine.version();
     this.#programs.set(undefined, await bundleNode(nodeModule));
-    const [image] = await Promise.all([
-      ensureImage(this.#engine, { progress, signal }),
-      import('./node-container.ts'),
-    ]);
-    if (signal.aborted) throw new HarnessError(`Run ${this.#runId} was stopped while it was starting.`);
-    this.#present = true;
-    const labels = labelsFor(this.#runId);
-    const network = await createNetwork(this.#engine, this.#runId, labels);
-    const published =
-      this.#options.published ??
-      (await findPublishedPorts(network, { engine: this.#engine, image, labels, progress, signal }));
+    const { engine, runId, image, network, published } = await this.#run.prepare(signal);
     const all = [...this.nodes, ...this.spares];
     const ips = new Map(all.map((id, position) => [id, nodeAddress(network, position)]));
     this.#image = image;
     for (const [id, ip] of ips) {
       const node = new DockerNode({
         id,
-        engine: this.#engine,
-        runId: this.#runId,
+        engine,
+        runId,
         image,
         networkName: network.name,
         ip,
-        labels: labelsFor(this.#runId, id),
-        volume: volumeOf(this.#runId, id),
+        labels: labelsFor(runId, id),
+        volume: volumeOf(runId, id),
         memoryMiB: this.#memoryMiB,
         files: (life) => this.#filesOf(id, life, ips),
         network: new NodeNetwork({
           id,
-          engine: this.#engine,
+          engine,
           image,
-          labels: labelsFor(this.#runId, id),
+          labels: labelsFor(runId, id),
           addresses: { ips, peerPort: PEER_PORT },
           seed: `${this.plan.seed}/${id}`,
           state: () => this.links.stateOf(id),
@@ -239,19 +200,9 @@ export class DockerCluster extends RealCluster implements Cluster {
       this.#members.set(id, node);
     }
     progress(`a container for each node on network ${network.prefix}.0/24`);
-    await this.#launchAll();
-  }
-
-  async #launchAll(): Promise<void> {
-    const failed = new AbortController();
-    const signal = AbortSignal.any([this.#stopping.signal, failed.signal]);
-    const launches = this.nodes.map((node) => this.#member(node).launch(signal));
     try {
-      await Promise.all(launches);
+      await allOrAbort(this.nodes, signal, (node, over) => this.#member(node).launch(over));
     } catch (error) {
-      // The other starts must end too, so that no container is created after this has failed.
-      failed.abort();
-      await Promise.allSettled(launches);
       await this.collect({ disks: false }).catch(() => undefined);
       throw error;
     }

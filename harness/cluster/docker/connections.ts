@@ -1,6 +1,6 @@
 /**
  * Scripts that list and end the open connections between a node and its peers, for a shell in the node's network
- * (node-network.ts).
+ * (node-network.ts), or in a pod.
  *
  * `ss --kill` ends connections where the kernel has INET_DIAG_DESTROY, which the kernels of Docker Desktop and WSL2
  * lack. There, the packet filter answers the node's next packet on the connection with a reset. An idle connection has
@@ -9,11 +9,12 @@
  * resets. The other end then gets a SYN as well, and learns from the reset of its own acknowledgement that the
  * connection is gone. All these packets stay in the network of the run.
  */
+import { HarnessError } from '../../errors.ts';
 import { PEER_PORT } from './layout.ts';
 import { RESTORE } from './rules.ts';
 
-/** The end of a connection that has the peers' port: `dport` where the node has dialled. */
-export type Side = 'dport' | 'sport';
+/** The end of a connection that has the peers' port: `dport` where the node has dialled. `any`: all ports. */
+export type Side = 'dport' | 'sport' | 'any';
 
 /** One end of a connection. */
 interface End {
@@ -49,8 +50,34 @@ export function nameOf({ here, there }: Connection): string {
   return `${text(here)}>${text(there)}`;
 }
 
+/**
+ * Ends the connections with these addresses that are open now, and rejects if one survives. Connections that are made
+ * meanwhile may end or stay.
+ *
+ * @param run runs a script in the node's network, and returns the lines that it writes
+ */
+export async function endConnections(
+  node: string,
+  ips: readonly string[],
+  side: Side,
+  run: (script: string) => Promise<string[]>,
+): Promise<void> {
+  const list = listOf(ips, side);
+  const lines = await run([list, killOf(ips, side), 'echo then', list].join('\n'));
+  const then = lines.indexOf('then');
+  const before = new Set(connectionsIn(lines.slice(0, then)).map(nameOf));
+  const left = connectionsIn(lines.slice(then + 1)).filter((open) => before.has(nameOf(open)));
+  if (left.length === 0) return;
+  const still = connectionsIn(await run(resetOf(left)));
+  if (still.length === 0) return;
+  throw new HarnessError(
+    `Node ${node}: neither ss --kill nor iptables could end its connections ${still.map(nameOf).join(', ')}; ` +
+      '--runtime process needs neither',
+  );
+}
+
 /** Has the kernel end the connections with these addresses, if it can. */
-export function killOf(ips: readonly string[], side: Side): string {
+function killOf(ips: readonly string[], side: Side): string {
   // The command fails when there is no connection.
   return `ss -Ktn '${between(ips, side)}' > /dev/null 2>&1 || true`;
 }
@@ -90,13 +117,14 @@ const SEND =
 /** Matches everything but SYN and RST: the node's own packets on the connection. */
 function rejectionOf({ here, there }: Connection): string {
   // On a connection through the agent, the destination differs here.
-  const towards = here.port === PEER_PORT ? `-d ${there.ip} --dport ${there.port} ` : '';
+  const towards = there.port === PEER_PORT ? '' : `-d ${there.ip} --dport ${there.port} `;
   const own = `-p tcp -s ${here.ip} --sport ${here.port} ${towards}--tcp-flags SYN,RST NONE`;
   return `${own} -j REJECT --reject-with tcp-reset`;
 }
 
 function between(ips: readonly string[], side: Side): string {
-  return `( ${ips.map((ip) => `dst ${ip}`).join(' or ')} ) and ${side} = :${PEER_PORT}`;
+  const peers = `( ${ips.map((ip) => `dst ${ip}`).join(' or ')} )`;
+  return side === 'any' ? peers : `${peers} and ${side} = :${PEER_PORT}`;
 }
 
 const SYN = 0x02;
@@ -126,7 +154,9 @@ function checksumOf(bytes: readonly number[]): number {
 
 function endOf(words: string): End {
   const colon = words.lastIndexOf(':');
-  return { ip: words.slice(0, colon), port: Number(words.slice(colon + 1)) };
+  // A socket that serves both versions of IP shows an IPv4 address as `[::ffff:10.0.0.2]`.
+  const ip = words.slice(0, colon).replace(/^\[::ffff:(.*)\]$/, '$1');
+  return { ip, port: Number(words.slice(colon + 1)) };
 }
 
 function text({ ip, port }: End): string {

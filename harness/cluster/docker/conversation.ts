@@ -15,6 +15,16 @@ export interface Command {
   readonly user?: string;
 }
 
+/**
+ * The engine's deadline is for requests: a stream from a container may rightly be silent for longer. An idle stream does
+ * not keep the harness alive.
+ */
+export function letIdle(stream: NodeJS.ReadableStream): void {
+  const socket = stream as Partial<Pick<import('node:net').Socket, 'setTimeout' | 'unref'>>;
+  socket.setTimeout?.(0);
+  socket.unref?.();
+}
+
 export class Conversation {
   readonly #stream: Duplex;
   readonly #waiting: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void }[] =
@@ -44,11 +54,7 @@ export class Conversation {
 
   private constructor(stream: Duplex) {
     this.#stream = stream;
-    // The engine's deadline is for requests: a command may rightly be silent for longer. An idle command does not keep
-    // the harness alive.
-    const socket = stream as Partial<Pick<import('node:net').Socket, 'setTimeout' | 'unref'>>;
-    socket.setTimeout?.(0);
-    socket.unref?.();
+    letIdle(stream);
     stream.on('data', (chunk: Buffer) => this.#read(chunk));
     stream.on('error', () => undefined);
     stream.on('close', () => this.#end());
@@ -99,7 +105,7 @@ export class Conversation {
     this.#bytes = Buffer.concat([this.#bytes, chunk]);
     while (this.#bytes.length >= HEADER_BYTES) {
       const end = HEADER_BYTES + this.#bytes.readUInt32BE(4);
-      if (this.#bytes.length < end) return;
+      if (this.#bytes.length < end) break;
       this.#text += this.#bytes.toString('utf8', HEADER_BYTES, end);
       this.#bytes = this.#bytes.subarray(end);
     }

@@ -84,7 +84,7 @@ async function toItsEnd(container: Docker.Container): Promise<ExecResult> {
   return { exitCode: StatusCode, output: demultiplex(output) };
 }
 
-function assignments(environment: Readonly<Record<string, string>>): string[] {
+export function assignments(environment: Readonly<Record<string, string>>): string[] {
   return Object.entries(environment).map(([name, value]) => `${name}=${value}`);
 }
 

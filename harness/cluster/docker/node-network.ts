@@ -12,12 +12,13 @@ import { moduleBeside } from '../../module-url.ts';
 import type { NodeId } from '../../node/program.ts';
 import { bundleScript } from '../bundle.ts';
 import type { Link, LinkShape, NodeState } from '../cluster.ts';
-import { Agent, type AgentLink } from './agent.ts';
-import { connectionsIn, killOf, listOf, nameOf, resetOf, type Side } from './connections.ts';
+import type { AgentLink, AgentOrder } from './agent-main.ts';
+import { Agent } from './agent.ts';
+import { connectionsIn, endConnections, listOf, type Side } from './connections.ts';
 import type { DockerEngine } from './engine.ts';
 import { runOnce, type ExecResult } from './exec.ts';
 import { stateBehind } from './fate.ts';
-import { AGENT_PATH, AGENT_PORT } from './layout.ts';
+import { AGENT_PATH, AGENT_PORT, AGENT_USER } from './layout.ts';
 import { NETEM_TRIAL, NETEM_WORKS, queuedPart, queuesOf, unqueuedPart } from './netem.ts';
 import { redirectsOf, RESTORE, rulesOf, type Addresses, type HalfOpen } from './rules.ts';
 import { Shell } from './shell.ts';
@@ -54,7 +55,7 @@ export interface Place {
 export class NodeNetwork {
   readonly #options: NodeNetworkOptions;
   #shell: Shell | undefined;
-  #agent: Agent | undefined;
+  #agent: Agent<AgentOrder> | undefined;
   #agentLinks: readonly AgentLink[] = [];
   #lives = 0;
   /** Tables that this life has: one that was never needed is left alone. */
@@ -220,27 +221,18 @@ export class NodeNetwork {
     }
   }
 
-  async #startAgent(place: Place, container: string): Promise<Agent> {
+  async #startAgent(place: Place, container: string): Promise<Agent<AgentOrder>> {
     const [script, end] = [await agentScript(), randomUUID()];
     await this.#require(place, `cat > ${AGENT_PATH} <<'${end}'\n${script}\n${end}`);
-    return Agent.start(this.#options.engine, container);
+    return Agent.start(this.#options.engine, container, {
+      command: ['node', AGENT_PATH],
+      user: `${AGENT_USER}:${AGENT_USER}`,
+    });
   }
 
-  /** Ends the connections that are open now. Connections that are made meanwhile may end or stay. */
   async #kill(place: Place, peers: readonly NodeId[], side: Side): Promise<void> {
     const ips = peers.map((node) => this.#ip(node));
-    const list = listOf(ips, side);
-    const lines = await this.#require(place, [list, killOf(ips, side), 'echo then', list].join('\n'));
-    const then = lines.indexOf('then');
-    const before = connectionsIn(lines.slice(0, then)).map(nameOf);
-    const left = connectionsIn(lines.slice(then + 1)).filter((open) => before.includes(nameOf(open)));
-    if (left.length === 0) return;
-    const still = connectionsIn(await this.#require(place, resetOf(left)));
-    if (still.length === 0) return;
-    throw this.#error(
-      `neither ss --kill nor iptables could end its connections ${still.map(nameOf).join(', ')}; ` +
-        '--runtime process needs neither',
-    );
+    await endConnections(this.#options.id, ips, side, (script) => this.#require(place, script));
   }
 
   /**

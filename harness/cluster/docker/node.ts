@@ -4,23 +4,23 @@
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type Docker from 'dockerode';
 import { HarnessError, messageOf } from '../../errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../time.ts';
 import type { NodeState } from '../cluster.ts';
 import { mistakeInLog } from '../not-started.ts';
-import { settledWithin } from '../settle.ts';
+import { oneAtATime, settledWithin } from '../settle.ts';
 import { demultiplex, tarOf, unpack } from './archive.ts';
 import { lastLines } from './command.ts';
+import { Container } from './container.ts';
 import { DESCRIPTORS } from './descriptors.ts';
-import { EngineError, type DockerEngine } from './engine.ts';
+import type { DockerEngine } from './engine.ts';
 import { execIn } from './exec.ts';
 import { ranOutOfMemory, stateBehind } from './fate.ts';
 import { CLIENT_PORT, DATA_DIRECTORY, NETWORK_PATH } from './layout.ts';
 import type { NetworkWork } from './links.ts';
 import type { NodeNetwork, Place } from './node-network.ts';
-import { isPortConflict, LOCAL, type PublishedPorts } from './reach.ts';
+import { isPortConflict, LOCAL, onFreePorts, type PublishedPorts } from './reach.ts';
 import type { Volume } from './volumes.ts';
 
 const READY_TIMEOUT_MS = 30_000;
@@ -31,9 +31,6 @@ const POLLS_A_LOOK = 5;
 const MADE_TIMEOUT_MS = 5000;
 const PORT_ATTEMPTS = 5;
 const PORT_RETRY_MS = 300;
-/** Most attempts to pause, resume or kill a node. */
-const ATTEMPTS = 5;
-const COLLECT_TIMEOUT_MS = 60_000;
 const LOG_LINES_SHOWN = 8;
 /** In microseconds: the engine's default period, and the smallest quota that the kernel accepts. */
 const CPU_PERIOD = 100_000;
@@ -60,14 +57,9 @@ export interface DockerNodeOptions {
   readonly published?: PublishedPorts;
 }
 
-/** The engine could not publish a node's client port. */
-class PortTaken extends HarnessError {}
-
-type ContainerRequest<T> = (container: Docker.Container) => Promise<T>;
-
 export class DockerNode {
   readonly #options: DockerNodeOptions;
-  #container: string | undefined;
+  #container: Container | undefined;
   #hostPort: number | undefined;
   #life = 0;
   #isPaused = false;
@@ -77,7 +69,7 @@ export class DockerNode {
   #descriptors: keyof typeof DESCRIPTORS | undefined;
   /** The files as they are in the container, by path. */
   #written = new Map<string, string>();
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #serially = oneAtATime();
 
   constructor(options: DockerNodeOptions) {
     this.#options = options;
@@ -102,20 +94,18 @@ export class DockerNode {
   }
 
   async state(): Promise<NodeState> {
-    if (!this.isMade) return 'down';
-    const { Status, Paused, Running } = await this.#inspect();
-    return Paused || Status === 'paused' ? 'paused' : Running ? 'running' : 'down';
+    return (await this.#container?.state()) ?? 'down';
   }
 
   /** Whether the kernel ended the node's last life because it had used up its memory. */
   ranOutOfMemory(): Promise<boolean> {
-    return ranOutOfMemory(() => this.#inspect());
+    return ranOutOfMemory(() => this.#made.inspect());
   }
 
   /** Sends SIGKILL, also to a paused node. */
   kill(): Promise<void> {
     return this.#serially(async () => {
-      await this.#bring('kill', 'down', (container) => container.kill({ signal: 'KILL' }));
+      await this.#made.kill();
       this.#isPaused = false;
     });
   }
@@ -148,14 +138,14 @@ export class DockerNode {
 
   pause(): Promise<void> {
     return this.#serially(async () => {
-      await this.#bring('pause', 'paused', (container) => container.pause());
+      await this.#made.pause();
       this.#isPaused = true;
     });
   }
 
   resume(): Promise<void> {
     return this.#serially(async () => {
-      await this.#bring('resume', 'running', (container) => container.unpause());
+      await this.#made.resume();
       this.#isPaused = false;
       await this.#options.network.resumed(this.#place);
       await this.#applyDescriptors();
@@ -215,7 +205,7 @@ export class DockerNode {
   async collectDisk(directory: string): Promise<void> {
     if (this.#container === undefined) return;
     await mkdir(directory, { recursive: true });
-    await this.#askPatiently('copy the files of', async (container) => {
+    await this.#made.askPatiently('copy the files of', async (container) => {
       await unpack(await container.getArchive({ path: DATA_DIRECTORY }), directory);
     });
   }
@@ -224,23 +214,8 @@ export class DockerNode {
     return this.#options.published ?? LOCAL;
   }
 
-  async #launch(signal: AbortSignal): Promise<void> {
-    const tried: number[] = [];
-    while (tried.length < PORT_ATTEMPTS) {
-      const port = await this.#published.pickPort();
-      tried.push(port);
-      try {
-        await this.#launchAt(port, signal);
-        return;
-      } catch (error) {
-        if (!(error instanceof PortTaken)) throw error;
-        await this.#discard();
-      }
-    }
-    throw this.#error(
-      `ports ${tried.join(', ')} of ${this.#published.boundTo} were all taken when Docker came to publish them; ` +
-        'see what listens there (ss -ltnp)',
-    );
+  #launch(signal: AbortSignal): Promise<void> {
+    return onFreePorts(this.#options.id, this.#published, 1, ([port]) => this.#launchAt(port, signal));
   }
 
   async #launchAt(port: number, signal: AbortSignal): Promise<void> {
@@ -257,12 +232,12 @@ export class DockerNode {
       published: { ip: this.#published.boundTo, port },
       files,
       onCreated: (containerId) => {
-        this.#container = containerId;
+        this.#container = new Container(this.#options.engine, containerId, `node ${id}`);
         made.resolve(undefined);
       },
     });
     const started = container.startOn(this.#options.engine).catch((error: unknown) => {
-      if (isPortConflict(error)) throw new PortTaken(messageOf(error));
+      if (isPortConflict(error)) throw error;
       throw this.#error(`Docker could not start its container: ${messageOf(error)}`);
     });
     const failed = new AbortController();
@@ -275,26 +250,8 @@ export class DockerNode {
       failed.abort();
       // A container that is still being made could not be found and removed.
       await settledWithin(Promise.race([made.promise, started]), MADE_TIMEOUT_MS);
+      if (isPortConflict(error)) await this.#discard();
       throw error;
-    }
-  }
-
-  /**
-   * Brings the container into this state. An engine refuses a request for a state that is already reached, each in its
-   * own words. It also refuses one that took the kernel too long, such as freezing all threads of a node on a busy
-   * machine: then another attempt helps.
-   */
-  async #bring(verb: string, wanted: NodeState, request: ContainerRequest<unknown>): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await this.#ask(verb, request);
-        return;
-      } catch (error) {
-        if (!(error instanceof EngineError) || error.status === undefined) throw error;
-        const state = await this.state();
-        if (state === wanted) return;
-        if (state === 'down' || attempt === ATTEMPTS) throw error;
-      }
     }
   }
 
@@ -303,7 +260,7 @@ export class DockerNode {
     if (!this.isMade) return;
     const share = this.#processorShare;
     const quota = share >= 1 ? -1 : Math.max(CPU_QUOTA_MIN, Math.round(share * CPU_PERIOD));
-    const { Warnings = [] } = (await this.#ask('limit the processor of', (container) =>
+    const { Warnings = [] } = (await this.#made.ask('limit the processor of', (container) =>
       container.update({ CpuPeriod: CPU_PERIOD, CpuQuota: quota }),
     )) as { Warnings?: readonly string[] | null };
     // The engine reports no error when the kernel lacks this limit.
@@ -326,14 +283,16 @@ export class DockerNode {
   async #putFiles(files: ReadonlyMap<string, string>): Promise<void> {
     const changed = new Map([...files].filter(([path, text]) => this.#written.get(path) !== text));
     if (changed.size === 0) return;
-    await this.#ask('write files of', (container) => container.putArchive(tarOf(changed), { path: '/' }));
+    await this.#made.ask('write files of', (container) =>
+      container.putArchive(tarOf(changed), { path: '/' }),
+    );
     for (const [path, text] of changed) this.#written.set(path, text);
   }
 
   async #startAgain(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#ask('start', (container) => container.start());
+        await this.#made.ask('start', (container) => container.start());
         return;
       } catch (error) {
         if (!isPortConflict(error)) throw error;
@@ -360,7 +319,7 @@ export class DockerNode {
 
   async #failIfEnded(): Promise<void> {
     if (this.#container === undefined) return;
-    const { Status, ExitCode } = await this.#inspect();
+    const { Status, ExitCode } = await this.#made.inspect();
     if (Status !== 'exited' && Status !== 'dead') return;
     const memory = (await this.ranOutOfMemory()) ? ', out of memory' : '';
     throw this.#error(
@@ -383,10 +342,6 @@ export class DockerNode {
     return words === '' ? 'It logged nothing.' : `The last lines of its log:\n${words}`;
   }
 
-  async #inspect(): Promise<Docker.ContainerInspectInfo['State']> {
-    return (await this.#ask('inspect', (container) => container.inspect())).State;
-  }
-
   /**
    * Returns false when the node is paused or down. Rejects with a HarnessError that names the problem when the command
    * fails for another reason.
@@ -398,7 +353,7 @@ export class DockerNode {
   ): Promise<boolean> {
     const { engine } = this.#options;
     try {
-      const { exitCode, output } = await execIn(engine, this.#container ?? '', command, environment);
+      const { exitCode, output } = await execIn(engine, this.#made.id, command, environment);
       if (exitCode !== 0) throw this.#error(`${problem}: ${output.trim()}`);
       return true;
     } catch (error) {
@@ -408,12 +363,12 @@ export class DockerNode {
   }
 
   get #place(): Place {
-    return { container: this.#container, isPaused: this.#isPaused, state: () => this.state() };
+    return { container: this.#container?.id, isPaused: this.#isPaused, state: () => this.state() };
   }
 
   async #log(): Promise<string> {
     return demultiplex(
-      await this.#askPatiently('read the log of', (container) =>
+      await this.#made.askPatiently('read the log of', (container) =>
         container.logs({ stdout: true, stderr: true }),
       ),
     );
@@ -421,27 +376,14 @@ export class DockerNode {
 
   async #discard(): Promise<void> {
     if (this.#container === undefined) return;
-    await this.#ask('remove', (container) => container.remove({ force: true, v: true }));
+    await this.#container.remove();
     this.#container = undefined;
     this.#life--;
   }
 
-  async #ask<T>(verb: string, request: ContainerRequest<T>, engine = this.#options.engine): Promise<T> {
-    const container = this.#container;
-    if (container === undefined) throw this.#error(`cannot ${verb} it: it was never started`);
-    return engine.ask(`${verb} node ${this.#options.id}`, (docker) =>
-      request(docker.getContainer(container)),
-    );
-  }
-
-  #askPatiently<T>(verb: string, request: ContainerRequest<T>): Promise<T> {
-    return this.#ask(verb, request, this.#options.engine.within(COLLECT_TIMEOUT_MS));
-  }
-
-  #serially<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(work);
-    this.#last = result.catch(() => undefined);
-    return result;
+  get #made(): Container {
+    if (this.#container === undefined) throw this.#error('it was never started');
+    return this.#container;
   }
 
   #error(what: string): HarnessError {

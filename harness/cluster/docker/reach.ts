@@ -9,7 +9,7 @@ import type Docker from 'dockerode';
 import { HarnessError, messageOf } from '../../errors.ts';
 import { sleep } from '../../time.ts';
 import { choosePort, drawPort, PORT_RANGE } from '../ports.ts';
-import type { DockerEngine } from './engine.ts';
+import { EngineError, type DockerEngine } from './engine.ts';
 import { CLIENT_PORT } from './layout.ts';
 import { isOwnAddress, type RunNetwork } from './network.ts';
 
@@ -33,13 +33,40 @@ function portsAt(boundTo: string, reachedAt: string): PublishedPorts {
 
 /** Whether the engine failed to publish a port because it is taken. The words differ by version and platform. */
 export function isPortConflict(error: unknown): boolean {
-  return /port is already allocated|address already in use|ports are not available/i.test(messageOf(error));
+  const words = /port is already allocated|address already in use|ports are not available/i;
+  return error instanceof EngineError && words.test(error.message);
 }
 
 /** Time for a container to start listening on a busy machine. */
 const ANSWER_TIMEOUT_MS = 10_000;
 const POLL_MS = 50;
 const PORT_ATTEMPTS = 5;
+
+/**
+ * Starts a container that publishes `count` ports. If another program takes one of them first, `start` gets other
+ * ports. It must remove its container before it rejects with such a conflict.
+ */
+export async function onFreePorts<T>(
+  node: string,
+  published: PublishedPorts,
+  count: number,
+  start: (ports: readonly number[]) => Promise<T>,
+): Promise<T> {
+  const tried: number[] = [];
+  for (let attempt = 0; attempt < PORT_ATTEMPTS; attempt++) {
+    const ports = await Promise.all(Array.from({ length: count }, () => published.pickPort()));
+    tried.push(...ports);
+    try {
+      return await start(ports);
+    } catch (error) {
+      if (!isPortConflict(error)) throw error;
+    }
+  }
+  throw new HarnessError(
+    `Node ${node}: ports ${tried.join(', ')} of ${published.boundTo} were all taken when Docker came to publish ` +
+      'them; see what listens there (ss -ltnp)',
+  );
+}
 
 export interface ReachOptions {
   readonly engine: DockerEngine;

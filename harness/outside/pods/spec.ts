@@ -7,6 +7,8 @@ export type Mount =
   | { readonly type: 'volume'; readonly name: string; readonly target: string; readonly readOnly?: boolean }
   /** An absolute path of this machine. A test never changes the user's files, so it is read-only. */
   | { readonly type: 'bind'; readonly source: string; readonly target: string }
+  /** A copy of a path of this machine, which the program may change. A directory becomes the volume of this name. */
+  | { readonly type: 'copy'; readonly name: string; readonly source: string; readonly target: string }
   | { readonly type: 'tmpfs'; readonly target: string };
 
 /** The user's container. An undefined field keeps the default of the image. */
@@ -20,7 +22,7 @@ export interface ContainerSpec {
   readonly user?: string | undefined;
   readonly workingDirectory?: string | undefined;
   readonly memoryMiB?: number | undefined;
-  /** Whether the engine starts a program again that has ended by itself. A kill of the nemesis lasts. */
+  /** Whether a program that has ended by itself is started again. A kill of the nemesis lasts. */
   readonly restart?: 'always' | 'on-failure' | undefined;
   /** As the engine takes it: `['CMD', …]`, `['CMD-SHELL', '…']` or `['NONE']`. */
   readonly healthcheck?: readonly string[] | undefined;
@@ -40,7 +42,10 @@ export interface PodSpec {
   readonly image: Image;
   /** TCP ports inside the pod, the first port first. All are published. Several names may share a number. */
   readonly ports: ReadonlyMap<string, number>;
-  /** Where the node's own volume is mounted. Disk faults strike it, and a failed run keeps its files. */
+  /**
+   * Where the node's volume is mounted: that of `mounts` with this target, or else one of its own. Disk faults strike
+   * it, and a failed run keeps its files.
+   */
   readonly data?: string | undefined;
   readonly diskMiB?: number | undefined;
   /** The program first starts when these pods have come so far. */

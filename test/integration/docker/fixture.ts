@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DockerCluster, type DockerClusterOptions } from '../../../harness/cluster/docker/cluster.ts';
+import { DockerCluster } from '../../../harness/cluster/docker/cluster.ts';
+import type { EngineOptions } from '../../../harness/cluster/docker/engine-run.ts';
 import type { DockerEngine } from '../../../harness/cluster/docker/engine.ts';
 import { linkName, type ClusterPlan, type Link } from '../../../harness/cluster/cluster.ts';
 import { probeLinks } from '../../../harness/cluster/probe.ts';
@@ -22,7 +23,7 @@ export interface Fixture extends AsyncDisposable {
 export function notebooks(
   nodes: readonly string[],
   nodeOptions: JsonObject = {},
-  options: DockerClusterOptions = {},
+  options: EngineOptions = {},
 ): Fixture {
   return fixtureOf({ nodes, options: nodeOptions }, options);
 }
@@ -30,7 +31,7 @@ export function notebooks(
 /** A cluster of this plan that is not started yet. By default its nodes are notebooks. */
 export function fixtureOf(
   own: Partial<ClusterPlan> & Pick<ClusterPlan, 'nodes'>,
-  options: DockerClusterOptions = {},
+  options: EngineOptions = {},
 ): Fixture {
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-test-'));
   const progress: string[] = [];

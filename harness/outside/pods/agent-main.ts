@@ -1,0 +1,58 @@
+/**
+ * The agent in the holder of a node (cluster/docker/agent.ts). It answers the probes of links in the place of the
+ * user's program, and disturbs the packets that leave the pod.
+ */
+import type { LinkShape } from '../../cluster/cluster.ts';
+import { takeOrders } from '../../cluster/docker/agent.ts';
+import type { Json } from '../../json.ts';
+import type { NodeId } from '../../node/program.ts';
+import { createRandom } from '../../random.ts';
+import { Detour } from './detour.ts';
+import { Witness } from './witness.ts';
+
+/** The agent's only argument, as JSON. */
+export interface AgentConfig {
+  readonly ip: string;
+  /** The addresses of the other nodes. */
+  readonly peers: Readonly<Record<NodeId, string>>;
+  readonly port: number;
+  readonly seed: string;
+}
+
+interface Pings {
+  readonly nonce: string;
+  readonly times?: number;
+}
+
+export type AgentOrder =
+  | { readonly name: 'open' | 'connections' }
+  | { readonly name: 'shape'; readonly receivers: readonly string[]; readonly shape: LinkShape }
+  | ({ readonly name: 'ping'; readonly to: NodeId } & Pings)
+  | ({ readonly name: 'heard' } & Pings);
+
+const { ip, peers, port, seed } = JSON.parse(process.argv[2]) as AgentConfig;
+const witness = new Witness(peers);
+let detour: Detour | undefined;
+
+function noncesOf({ nonce, times = 1 }: Pings): string[] {
+  return Array.from({ length: times }, (_, number) => `${nonce}#${number}`);
+}
+
+await takeOrders(async (order: AgentOrder): Promise<Json> => {
+  switch (order.name) {
+    case 'open':
+      await witness.open(port);
+      return {};
+    case 'shape':
+      detour ??= new Detour(ip, createRandom(seed));
+      detour.shape(order.receivers, order.shape);
+      return {};
+    case 'ping':
+      witness.ping(order.to, noncesOf(order));
+      return {};
+    case 'heard':
+      return witness.heard(noncesOf(order));
+    case 'connections':
+      return witness.connections();
+  }
+});

@@ -1,0 +1,196 @@
+/**
+ * The deployment of an outside system in containers: one pod for each node and each bystander, on a network of the run.
+ * Faults on links select packets by the addresses of two nodes, so they never touch clients or bystanders.
+ */
+import { join } from 'node:path';
+import { bundleScript } from '../../cluster/bundle.ts';
+import type { Ability, ClusterPlan, Link, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
+import { EngineRun, type EngineOptions, type Footing } from '../../cluster/docker/engine-run.ts';
+import { nodeAddress } from '../../cluster/docker/network.ts';
+import { allOrAbort, oneAtATime, settleAll, within } from '../../cluster/settle.ts';
+import { HarnessError, messageOf } from '../../errors.ts';
+import type { JsonObject } from '../../json.ts';
+import { moduleBeside } from '../../module-url.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { NodeAddresses } from '../access.ts';
+import type { Deployment, Site } from '../deployment.ts';
+import type { AgentConfig, AgentOrder } from './agent-main.ts';
+import { Holder, namesOf } from './holder.ts';
+import { ensureUserImage } from './image.ts';
+import { launchInOrder } from './launch-order.ts';
+import { Pod } from './pod.ts';
+import type { PodsSpec } from './spec.ts';
+
+/** The abilities that need the detour (detour.ts). */
+export const SHAPES: readonly Ability[] = ['delay', 'rate', 'loss', 'duplicate', 'reorder'];
+const LINK_PROBES = new Set(['ping', 'heard', 'connections']);
+/** The agents' port, unless a pod declares it. It lies above the ports that Linux gives to outgoing connections. */
+const AGENT_PORT = 64_777;
+const LAUNCH_MS = 60_000;
+
+export interface PodsOptions extends EngineOptions {
+  readonly readyTimeoutMs?: number | undefined;
+}
+
+export class Pods implements Deployment {
+  readonly runtime = 'docker';
+  readonly bystanders: readonly NodeId[];
+  readonly entries: readonly NodeId[];
+  readonly #specs: PodsSpec['pods'];
+  readonly #plan: ClusterPlan;
+  readonly #site: Site;
+  readonly #run: EngineRun;
+  readonly #launchMs: number;
+  readonly #holders = new Map<NodeId, Holder>();
+  readonly #pods = new Map<NodeId, Pod>();
+
+  readonly links: Parts['links'] = {
+    cut: (links) => this.#atEach('to', links, (holder, senders) => holder.cut(senders)),
+    heal: (links) => this.#atEach('to', links, (holder, senders) => holder.heal(senders)),
+    shape: (links, shape) => this.#atEach('from', links, (holder, peers) => holder.shape(peers, shape)),
+    reset: (links) => this.#atEach('from', links, (holder, peers) => holder.reset(peers)),
+  };
+
+  constructor({ pods, entries }: PodsSpec, plan: ClusterPlan, site: Site, options: PodsOptions) {
+    this.#specs = pods;
+    this.#plan = plan;
+    this.#site = site;
+    this.#run = new EngineRun(plan, options);
+    this.#launchMs = options.readyTimeoutMs ?? LAUNCH_MS;
+    this.bystanders = pods.map(({ id }) => id).filter((id) => !plan.nodes.includes(id));
+    this.entries = entries ?? plan.nodes;
+  }
+
+  async start(): Promise<void> {
+    const { progress } = this.#plan;
+    const { stopped } = this.#site;
+    const images = new Map<NodeId, string>();
+    await allOrAbort(this.#specs, stopped, async ({ id, image }, signal) => {
+      images.set(id, await ensureUserImage(this.#run.engine, image, { progress, signal }));
+    });
+    const footing = await this.#run.prepare(stopped);
+    progress(`a pod for each node on network ${footing.network.prefix}.0/24`);
+    await this.#makePods(footing, images);
+    const options = { timeoutMs: this.#launchMs, progress, stopped };
+    await launchInOrder([...images.keys()], (id) => of(this.#pods, id), options);
+  }
+
+  addresses(node: NodeId): NodeAddresses {
+    return of(this.#holders, node).addresses;
+  }
+
+  state(node: NodeId): Promise<NodeState> {
+    return of(this.#pods, node).program.state();
+  }
+
+  kill(node: NodeId): Promise<void> {
+    return of(this.#pods, node).program.kill();
+  }
+
+  restart(node: NodeId): Promise<void> {
+    return of(this.#pods, node).program.start();
+  }
+
+  pause(node: NodeId): Promise<void> {
+    return of(this.#pods, node).program.pause();
+  }
+
+  resume(node: NodeId): Promise<void> {
+    return of(this.#pods, node).program.resume();
+  }
+
+  ending(node: NodeId): Promise<string> {
+    return of(this.#pods, node).program.ending();
+  }
+
+  isListening(node: NodeId): Promise<boolean> {
+    return of(this.#pods, node).isListening();
+  }
+
+  hint(node: NodeId): Promise<string | undefined> {
+    return of(this.#pods, node).hint();
+  }
+
+  async probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    if (!LINK_PROBES.has(name))
+      return { kind: 'refused', error: `a pod has no probe "${name}"`, details: {} };
+    try {
+      const answer = of(this.#holders, node).order({ ...body, name } as AgentOrder);
+      return { kind: 'answer', body: await within(timeoutMs, answer) };
+    } catch (error) {
+      return { kind: 'lost', error: messageOf(error) };
+    }
+  }
+
+  async collect({ disks }: { readonly disks: boolean }): Promise<void> {
+    if (!disks) return;
+    const { directory } = this.#plan;
+    await settleAll(
+      [...this.#pods].map(([id, pod]) => pod.collectData(join(directory, 'nodes', id, 'data'))),
+    );
+  }
+
+  stop(): Promise<void> {
+    for (const holder of this.#holders.values()) holder.close();
+    return this.#run.remove();
+  }
+
+  async #makePods(footing: Footing, images: ReadonlyMap<NodeId, string>): Promise<void> {
+    const { nodes, abilities } = this.#plan;
+    const { stopped, log } = this.#site;
+    const ips = new Map(this.#specs.map(({ id }, position) => [id, nodeAddress(footing.network, position)]));
+    const hosts = this.#specs.flatMap((spec) => namesOf(spec).map((name) => `${name}:${of(ips, spec.id)}`));
+    const isShaped = SHAPES.some((ability) => abilities?.has(ability) ?? true);
+    const script = await bundleScript(moduleBeside(import.meta.url, './agent-main'));
+    // Two containers that fill the same volume at once get in each other's way.
+    const inTurn = oneAtATime();
+    const filled = new Set<string>();
+    await allOrAbort(this.#specs, stopped, async (spec, signal) => {
+      const { id } = spec;
+      const isNode = nodes.includes(id);
+      const inside = spec.container(ips);
+      const holder = await Holder.start({
+        footing,
+        pod: spec,
+        ip: of(ips, id),
+        hosts,
+        hasDetour: isNode && isShaped,
+      });
+      this.#holders.set(id, holder);
+      // A bystander may be a job.
+      const mayEnd = (exitCode: number): boolean => !isNode && exitCode === 0;
+      const plan = { footing, spec, inside, image: of(images, id), holder, log: log(id), mayEnd, stopped };
+      const made = inTurn(async () => {
+        signal.throwIfAborted();
+        this.#pods.set(id, await Pod.make(plan, filled));
+      });
+      await settleAll(isNode ? [made, holder.startAgent(script, this.#agentOf(id, ips))] : [made]);
+    });
+  }
+
+  #agentOf(id: NodeId, ips: ReadonlyMap<NodeId, string>): AgentConfig {
+    const { nodes, seed } = this.#plan;
+    const taken = new Set(this.#specs.flatMap(({ ports }) => [...ports.values()]));
+    let port = AGENT_PORT;
+    while (taken.has(port)) port--;
+    const peers = Object.fromEntries([...ips].filter(([peer]) => peer !== id && nodes.includes(peer)));
+    return { ip: of(ips, id), peers, port, seed: `${seed}/${id}` };
+  }
+
+  /** Works on the holder at one end of each link, with the addresses of the other ends. */
+  #atEach(
+    end: keyof Link,
+    links: readonly Link[],
+    work: (holder: Holder, others: readonly string[]) => Promise<void>,
+  ): Promise<void> {
+    const otherEnd = ({ from, to }: Link): string => of(this.#holders, end === 'to' ? from : to).ip;
+    const groups = [...Map.groupBy(links, (link) => link[end])];
+    return settleAll(groups.map(async ([node, own]) => work(of(this.#holders, node), own.map(otherEnd))));
+  }
+}
+
+function of<T>(byPod: ReadonlyMap<NodeId, T>, id: NodeId): T {
+  const found = byPod.get(id);
+  if (found === undefined) throw new HarnessError(`This cluster has not started a pod "${id}".`);
+  return found;
+}

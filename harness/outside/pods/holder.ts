@@ -1,0 +1,196 @@
+/**
+ * The holder of a pod: a container from our base image that owns the pod's network, its published ports, its host name
+ * and its host entries. No fault strikes the holder. So its rules and its agent outlast every kill and pause of the
+ * user's container, which needs no tool and no capability of its own.
+ */
+import type Docker from 'dockerode';
+import type { LinkShape } from '../../cluster/cluster.ts';
+import { Agent } from '../../cluster/docker/agent.ts';
+import { tarOf } from '../../cluster/docker/archive.ts';
+import { connectionsIn, endConnections } from '../../cluster/docker/connections.ts';
+import { Container } from '../../cluster/docker/container.ts';
+import type { Footing } from '../../cluster/docker/engine-run.ts';
+import { labelsFor } from '../../cluster/docker/labels.ts';
+import { AGENT_PATH, CAPABILITIES } from '../../cluster/docker/layout.ts';
+import { onFreePorts } from '../../cluster/docker/reach.ts';
+import { RESTORE } from '../../cluster/docker/rules.ts';
+import { Shell } from '../../cluster/docker/shell.ts';
+import { oneAtATime } from '../../cluster/settle.ts';
+import { HarnessError, UsageError, messageOf } from '../../errors.ts';
+import type { Json } from '../../json.ts';
+import type { NodeAddresses } from '../access.ts';
+import type { AgentConfig, AgentOrder } from './agent-main.ts';
+import { DETOUR_CONFIG, TUN_PATH } from './detour.ts';
+import type { PodSpec } from './spec.ts';
+
+const CHAIN = 'SPLITBRAIN';
+
+export interface HolderPlan {
+  readonly footing: Footing;
+  readonly pod: PodSpec;
+  readonly ip: string;
+  /** `name:address` for all pods. */
+  readonly hosts: readonly string[];
+  /** Whether the test may disturb the packets of this pod. */
+  readonly hasDetour: boolean;
+}
+
+/** The port on the engine's machine for each port of the pod. */
+type Bindings = ReadonlyMap<number, number>;
+
+/** The names by which all pods know this one. */
+export function namesOf({ id, hostname = id, aliases = [] }: PodSpec): string[] {
+  return [...new Set([hostname, id, ...aliases])];
+}
+
+/** `host:port` for each named port. */
+export function addressesAt(
+  host: string,
+  ports: PodSpec['ports'],
+  bindings?: Bindings,
+): NodeAddresses['reach'] {
+  return Object.fromEntries(
+    [...ports].map(([name, port]) => [name, `${host}:${bindings?.get(port) ?? port}`]),
+  );
+}
+
+export class Holder {
+  readonly container: Container;
+  readonly ip: string;
+  readonly addresses: NodeAddresses;
+  readonly #plan: HolderPlan;
+  readonly #serially = oneAtATime();
+  /** The addresses whose packets are dropped. */
+  readonly #unheard = new Set<string>();
+  #hasChain = false;
+  #shell: Shell | undefined;
+  #agent: Agent<AgentOrder> | undefined;
+
+  static start(plan: HolderPlan): Promise<Holder> {
+    const { pod, footing } = plan;
+    const ports = [...new Set(pod.ports.values())];
+    return onFreePorts(pod.id, footing.published, ports.length, async (free) => {
+      const bindings = new Map(ports.map((port, index) => [port, free[index]]));
+      const container = await Container.make(
+        footing.engine,
+        `the pod of ${pod.id}`,
+        optionsOf(plan, bindings),
+      );
+      try {
+        await container.askPatiently('start', (made) => made.start());
+      } catch (error) {
+        await container.remove();
+        if (!messageOf(error).includes(TUN_PATH)) throw error;
+        throw new UsageError(
+          `the faults slow-link and packets need ${TUN_PATH} on the machine of the Docker engine; ` +
+            'run `modprobe tun` there, or leave these faults out',
+          { cause: error },
+        );
+      }
+      return new Holder(plan, container, bindings);
+    });
+  }
+
+  private constructor(plan: HolderPlan, container: Container, bindings: Bindings) {
+    const { pod, ip, footing } = plan;
+    this.#plan = plan;
+    this.container = container;
+    this.ip = ip;
+    this.addresses = {
+      reach: addressesAt(footing.published.reachedAt, pod.ports, bindings),
+      advertised: addressesAt(ip, pod.ports),
+    };
+  }
+
+  /** @param script agent-main.ts, bundled */
+  async startAgent(script: string, config: AgentConfig): Promise<void> {
+    const archive = tarOf(new Map([[AGENT_PATH, script]]));
+    await this.container.ask('write files of', (container) => container.putArchive(archive, { path: '/' }));
+    const command = ['node', AGENT_PATH, JSON.stringify(config)];
+    this.#agent = await Agent.start(this.#plan.footing.engine, this.container.id, { command });
+    // The shell is opened now, so that the first fault need not wait for it.
+    await Promise.all([this.order({ name: 'open' }), this.#run(':')]);
+  }
+
+  async order(order: AgentOrder): Promise<Json> {
+    if (this.#agent === undefined) throw new HarnessError(`${this.#plan.pod.id} is no node of this cluster.`);
+    return this.#agent.order(order);
+  }
+
+  /** Drops all packets from these addresses. A rule at the sender would not be silent: `send` would fail there. */
+  cut(senders: readonly string[]): Promise<void> {
+    for (const ip of senders) this.#unheard.add(ip);
+    return this.#filter();
+  }
+
+  heal(senders: readonly string[]): Promise<void> {
+    for (const ip of senders) this.#unheard.delete(ip);
+    return this.#filter();
+  }
+
+  async shape(receivers: readonly string[], shape: LinkShape): Promise<void> {
+    await this.order({ name: 'shape', receivers, shape });
+  }
+
+  /** A connection carries both directions, so it breaks whichever end has dialled it. */
+  reset(peers: readonly string[]): Promise<void> {
+    return endConnections(this.#plan.pod.id, peers, 'any', (script) => this.#run(script));
+  }
+
+  /** The addresses on which a program of the pod listens at this TCP port. */
+  async listeners(port: number): Promise<string[]> {
+    const lines = await this.#run(`ss -Htn state listening 'sport = :${port}'`);
+    return connectionsIn(lines).map(({ here }) => here.ip);
+  }
+
+  close(): void {
+    this.#shell?.close();
+    this.#agent?.close();
+  }
+
+  /** Replaces all our rules at once, and leaves other chains alone. */
+  async #filter(): Promise<void> {
+    const drops = [...this.#unheard].map((ip) => `-A ${CHAIN} -s ${ip} -j DROP`);
+    const jump = this.#hasChain ? [] : [`-I INPUT -j ${CHAIN}`];
+    const rules = ['*filter', `:${CHAIN} - [0:0]`, ...jump, ...drops, 'COMMIT'];
+    await this.#run([`${RESTORE} <<'END'`, ...rules, 'END'].join('\n'));
+    this.#hasChain = true;
+  }
+
+  /** The lines that the script writes. */
+  #run(script: string): Promise<string[]> {
+    const { footing, pod } = this.#plan;
+    return this.#serially(async () => {
+      if (this.#shell?.ended !== false) this.#shell = await Shell.open(footing.engine, this.container.id);
+      const { exitCode, output } = await this.#shell.run(script);
+      if (exitCode !== 0) throw new HarnessError(`A command on the network of ${pod.id} failed: ${output}`);
+      return output.split('\n').filter((line) => line !== '');
+    });
+  }
+}
+
+function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreateOptions {
+  const { pod, ip, hosts, hasDetour } = plan;
+  const { runId, image, network, published } = plan.footing;
+  const byPort = <T>(value: (outer: number) => T): Record<string, T> =>
+    Object.fromEntries([...bindings].map(([inner, outer]) => [`${inner}/tcp`, value(outer)]));
+  return {
+    name: `splitbrain-${runId}.pod-${pod.id}`,
+    Image: image,
+    Cmd: ['sleep', 'infinity'],
+    Hostname: pod.hostname ?? pod.id,
+    Labels: labelsFor(runId, pod.id),
+    ExposedPorts: byPort(() => ({})),
+    // The aliases are for programs that ask the name server without a look at /etc/hosts.
+    NetworkingConfig: {
+      EndpointsConfig: { [network.name]: { IPAMConfig: { IPv4Address: ip }, Aliases: namesOf(pod) } },
+    },
+    HostConfig: {
+      NetworkMode: network.name,
+      CapAdd: CAPABILITIES,
+      ExtraHosts: [...(pod.extraHosts ?? []), ...hosts],
+      PortBindings: byPort((outer) => [{ HostIp: published.boundTo, HostPort: String(outer) }]),
+      ...(hasDetour && DETOUR_CONFIG),
+    },
+  };
+}

@@ -1,0 +1,170 @@
+/** A pod: the user's container, made from its unchanged image, in the network of its holder (holder.ts). */
+import type Docker from 'dockerode';
+import { Container } from '../../cluster/docker/container.ts';
+import type { Footing } from '../../cluster/docker/engine-run.ts';
+import { EngineError } from '../../cluster/docker/engine.ts';
+import { assignments } from '../../cluster/docker/exec.ts';
+import { labelsFor } from '../../cluster/docker/labels.ts';
+import { volumeMount, volumeOf, type Volume } from '../../cluster/docker/volumes.ts';
+import { UsageError } from '../../errors.ts';
+import { copyInto, isFile } from './copy.ts';
+import { copyOut, furnish } from './files.ts';
+import type { Holder } from './holder.ts';
+import { Program, type ProgramOptions } from './program.ts';
+import type { ContainerSpec, Mount, PodSpec } from './spec.ts';
+
+export interface PodPlan extends Omit<ProgramOptions, 'restart'> {
+  readonly footing: Footing;
+  readonly spec: PodSpec;
+  readonly inside: ContainerSpec;
+  /** The name of the user's image in the engine. */
+  readonly image: string;
+  readonly holder: Holder;
+}
+
+const isLoopback = (ip: string): boolean => ip.startsWith('127.') || ip === '[::1]';
+
+export class Pod {
+  readonly plan: PodPlan;
+  readonly program: Program;
+
+  /** @param filled the shared volumes that have their files already; this pod adds its own */
+  static async make(plan: PodPlan, filled: Set<string>): Promise<Pod> {
+    const { footing, spec, inside } = plan;
+    try {
+      const container = await Container.make(footing.engine, `the container of ${spec.id}`, optionsOf(plan));
+      for (const mount of inside.mounts ?? []) {
+        if (mount.type !== 'copy' || filled.has(mount.name)) continue;
+        if (!isFile(mount.source)) filled.add(mount.name);
+        await container.askPatiently(`copy ${mount.source} into`, (made) => copyInto(made, mount));
+      }
+      await furnish(container, inside.files, spec.data);
+      return new Pod(plan, container);
+    } catch (error) {
+      throw explained(error, plan);
+    }
+  }
+
+  private constructor(plan: PodPlan, container: Container) {
+    this.plan = plan;
+    this.program = new Program(container, { ...plan, restart: plan.inside.restart });
+  }
+
+  /** Starts the program for the first time. */
+  launch(): Promise<void> {
+    return this.program.start().catch((error: unknown) => {
+      throw explained(error, this.plan);
+    });
+  }
+
+  async isListening(): Promise<boolean> {
+    const port = this.#firstPort;
+    if (port === undefined) return (await this.program.container.state()) === 'running';
+    return !(await this.plan.holder.listeners(port)).every(isLoopback);
+  }
+
+  /** Why clients cannot reach a program that runs, if the pod shows a reason. */
+  async hint(): Promise<string | undefined> {
+    const port = this.#firstPort;
+    if (port === undefined) return undefined;
+    const ips = await this.plan.holder.listeners(port);
+    if (ips.length === 0) return `nothing listens on port ${port} in its container`;
+    if (!ips.every(isLoopback)) return undefined;
+    return `it listens only on ${ips[0]}:${port}, which no client or peer can reach; make it listen on 0.0.0.0`;
+  }
+
+  /** Copies the data directory, without the files that the user has supplied: they may be secret. */
+  async collectData(directory: string): Promise<void> {
+    const { data } = this.plan.spec;
+    if (data === undefined) return;
+    const { files = {}, mounts = [] } = this.plan.inside;
+    const supplied = mounts.filter((mount) => 'source' in mount && mount.target.startsWith(`${data}/`));
+    const secrets = [...Object.keys(files), ...supplied.map(({ target }) => target)];
+    await this.program.whileStill(() => copyOut(this.program.container, data, directory, secrets));
+  }
+
+  get #firstPort(): number | undefined {
+    return this.plan.spec.ports.values().next().value;
+  }
+}
+
+function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
+  const { footing, spec, inside, image, holder } = plan;
+  const memory = (inside.memoryMiB ?? 0) * 2 ** 20;
+  return {
+    name: `splitbrain-${footing.runId}-${spec.id}`,
+    Image: image,
+    // One empty word is the engine's way to clear the entry point of the image.
+    Entrypoint: inside.entrypoint?.length === 0 ? [''] : inside.entrypoint?.slice(),
+    Cmd: inside.args?.slice(),
+    Env: assignments(inside.env ?? {}),
+    User: inside.user,
+    WorkingDir: inside.workingDirectory,
+    Labels: labelsFor(footing.runId, spec.id),
+    // The check runs only while another pod waits for it (launch-order.ts).
+    Healthcheck: { Test: ['NONE'] },
+    HostConfig: {
+      Memory: memory,
+      MemorySwap: memory,
+      ...inside.hostConfig,
+      NetworkMode: `container:${holder.container.id}`,
+      Mounts: mountsOf(plan),
+    },
+  };
+}
+
+function mountsOf({
+  footing: { runId },
+  spec: { id, data },
+  inside: { mounts = [] },
+}: PodPlan): Docker.MountConfig {
+  const given = mounts.flatMap((mount) => settingsOf(mount, runId) ?? []);
+  if (data === undefined || given.some(({ Target }) => Target === data)) return given;
+  return [withImageFiles(volumeMount(volumeOf(runId, id), data)), ...given];
+}
+
+function settingsOf(mount: Mount, runId: string): Docker.MountSettings | undefined {
+  const { target } = mount;
+  switch (mount.type) {
+    case 'volume':
+      return {
+        ...withImageFiles(volumeMount(sharedVolume(runId, mount.name), target)),
+        ReadOnly: mount.readOnly,
+      };
+    case 'copy':
+      return isFile(mount.source) ? undefined : volumeMount(sharedVolume(runId, mount.name), target);
+    case 'bind':
+      return { Type: 'bind', Source: mount.source, Target: target, ReadOnly: true };
+    case 'tmpfs':
+      return { Type: 'tmpfs', Source: '', Target: target };
+  }
+}
+
+function sharedVolume(runId: string, name: string): Volume {
+  return { name: `splitbrain-${runId}.shared-${name}`, labels: labelsFor(runId) };
+}
+
+function withImageFiles(mount: Docker.MountSettings): Docker.MountSettings {
+  return { ...mount, VolumeOptions: mount.VolumeOptions && { ...mount.VolumeOptions, NoCopy: false } };
+}
+
+/** The engine's words for mistakes in the description of a container, and their remedies. */
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [/exec: ".*?": .*?(?=: unknown|$)/, 'name a `command` that the image has, and that its user may execute'],
+  [/no command specified/i, 'the image has no command of its own, so give a `command`'],
+  [/unable to find (user|group) [^:]*/, 'give a `user` that the image has, or a number'],
+  [/bind source path does not exist.*/, '`volumes` must name paths on the machine of the Docker engine'],
+  [/cannot overwrite .*|(rootfs|volume) is marked read-only/, 'choose another path for the file'],
+];
+
+/** A UsageError, if the engine has refused what the user has described. */
+function explained(error: unknown, { spec, image }: PodPlan): unknown {
+  if (!(error instanceof EngineError)) return error;
+  const mistake = (words: string): UsageError =>
+    new UsageError(`${spec.id} cannot start from the image ${image}: ${words}`, { cause: error });
+  for (const [pattern, remedy] of REMEDIES) {
+    const found = pattern.exec(error.reason);
+    if (found !== null) return mistake(`${found[0]}; ${remedy}`);
+  }
+  return error.status === 400 ? mistake(error.reason) : error;
+}

@@ -1,0 +1,167 @@
+/**
+ * The lives of the user's container in a pod. Each life is followed from before its start to its end, so that no output
+ * is lost and no end goes unnoticed.
+ *
+ * The harness carries out `restart` itself. The engine's own policy would start lives that are not followed, and would
+ * race with the kills and pauses of the nemesis.
+ */
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
+import type Docker from 'dockerode';
+import type { NodeState } from '../../cluster/cluster.ts';
+import type { Container } from '../../cluster/docker/container.ts';
+import { letIdle } from '../../cluster/docker/conversation.ts';
+import { stateBehind } from '../../cluster/docker/fate.ts';
+import { oneAtATime, settledWithin } from '../../cluster/settle.ts';
+import { messageOf } from '../../errors.ts';
+import { sleep } from '../../time.ts';
+import type { OutputLog } from '../output-log.ts';
+import type { ContainerSpec } from './spec.ts';
+
+/** Keeps a program that fails at once from taking all of the engine's time. */
+const RESTART_MS = 500;
+/** Time for the last output of a program that has ended. */
+const DRAIN_MS = 10_000;
+
+export interface ProgramOptions {
+  readonly log: OutputLog;
+  readonly restart: ContainerSpec['restart'];
+  /** Whether an end that no kill has caused is in order all the same. */
+  readonly mayEnd: (exitCode: number) => boolean;
+  readonly stopped: AbortSignal;
+}
+
+export class Program {
+  readonly container: Container;
+  readonly #options: ProgramOptions;
+  readonly #serially = oneAtATime();
+  /** Resolves when the latest life has ended, and its end is in the log. */
+  #life: Promise<void> = Promise.resolve();
+  #isKilled = false;
+  /** Whether the program has ended by itself, and is about to be started again. */
+  #isDue = false;
+
+  constructor(container: Container, options: ProgramOptions) {
+    this.container = container;
+    this.#options = options;
+  }
+
+  /** A program that is about to be started again counts as running. */
+  state(): Promise<NodeState> {
+    return this.#serially(async () => {
+      const state = await this.#settledState();
+      return this.#isDue ? 'running' : state;
+    });
+  }
+
+  /** Does nothing unless the program is down. Two faults may ask for the same start. */
+  start(): Promise<void> {
+    return this.#serially(async () => {
+      if ((await this.#settledState()) === 'down') await this.#begin();
+    });
+  }
+
+  kill(): Promise<void> {
+    return this.#serially(async () => {
+      // An end that came before the kill must be logged as the program's own.
+      await this.#settledState();
+      this.#isKilled = true;
+      this.#isDue = false;
+      await this.container.kill();
+      await settledWithin(this.#life, DRAIN_MS);
+    });
+  }
+
+  pause(): Promise<void> {
+    return this.#serially(async () => {
+      await this.#settledState();
+      await this.#beginIfDue();
+      await this.container.pause();
+    });
+  }
+
+  resume(): Promise<void> {
+    return this.#serially(() => this.container.resume());
+  }
+
+  /** Does the work while the program is frozen, so that its files are those of one moment. */
+  whileStill(work: () => Promise<void>): Promise<void> {
+    return this.#serially(async () => {
+      if ((await this.container.state()) !== 'running') return work();
+      try {
+        await this.container.pause();
+      } catch (error) {
+        await stateBehind(error, 'running', () => this.container.state());
+        return work();
+      }
+      await work().finally(() => this.container.resume());
+    });
+  }
+
+  /** How the latest life has ended. */
+  async ending(): Promise<string> {
+    const { ExitCode, OOMKilled } = await this.container.inspect();
+    return `exit code ${ExitCode}${OOMKilled ? ', out of memory' : ''}`;
+  }
+
+  /** The container's state. If that is `down`, the end has been dealt with. */
+  async #settledState(): Promise<NodeState> {
+    const state = await this.container.state();
+    if (state === 'down') await settledWithin(this.#life, DRAIN_MS);
+    return state;
+  }
+
+  async #beginIfDue(): Promise<void> {
+    if (this.#isDue && !this.#options.stopped.aborted) await this.#begin();
+  }
+
+  async #begin(): Promise<void> {
+    const { log } = this.#options;
+    this.#isKilled = false;
+    this.#isDue = false;
+    const { drained } = await this.container.ask('follow', (container) => follow(container, log));
+    log.event('info', 'started');
+    await this.container.askPatiently('start', (container) => container.start());
+    this.#life = this.#inBackground(drained.then(() => this.#ended()));
+  }
+
+  async #ended(): Promise<void> {
+    const { log, mayEnd, stopped } = this.#options;
+    if (this.#isKilled || stopped.aborted) return;
+    const end = this.container.ask('await the end of', (container) => container.wait());
+    const { StatusCode: exitCode } = (await end) as { StatusCode: number };
+    const ending = await this.ending();
+    if (!this.#comesBack(exitCode))
+      return log.event(mayEnd(exitCode) ? 'info' : 'error', 'ended', { ending });
+    log.event('warn', 'ended', { ending });
+    this.#isDue = true;
+    void this.#inBackground(sleep(RESTART_MS, stopped).then(() => this.#serially(() => this.#beginIfDue())));
+  }
+
+  #comesBack(exitCode: number): boolean {
+    const { restart } = this.#options;
+    return !this.#isKilled && (restart === 'always' || (restart === 'on-failure' && exitCode !== 0));
+  }
+
+  /** No caller waits for this work, so its failure goes into the log. */
+  #inBackground(work: Promise<void>): Promise<void> {
+    const { log, stopped } = this.#options;
+    return work.catch((error: unknown) => {
+      if (!stopped.aborted) log.event('error', 'engine failed', { error: messageOf(error) });
+    });
+  }
+}
+
+/** Logs the output of the container's next life. The engine closes the stream when that life ends. */
+async function follow(container: Docker.Container, log: OutputLog): Promise<{ drained: Promise<unknown> }> {
+  const stream = await container.attach({ hijack: true, stream: true, stdout: true, stderr: true });
+  letIdle(stream);
+  const outputs = [new PassThrough(), new PassThrough()] as const;
+  (container.modem as Docker['modem']).demuxStream(stream, ...outputs);
+  stream.on('error', () => undefined);
+  for (const output of outputs) {
+    log.follow(output);
+    stream.once('close', () => output.end());
+  }
+  return { drained: Promise.all(outputs.map((output) => once(output, 'close'))) };
+}

@@ -1,0 +1,27 @@
+/** The runtime `docker` for outside systems: which faults reach a program in a pod, and by which means. */
+import { emulated, native, type Abilities, type Runtime } from '../../cluster/cluster.ts';
+import type { EngineOptions } from '../../cluster/docker/engine-run.ts';
+import { dockerRuntime } from '../../cluster/docker/runtime.ts';
+import { OutsideCluster } from '../cluster.ts';
+import type { Protocol } from '../system.ts';
+import { Pods, SHAPES } from './deployment.ts';
+import type { PodsSpec } from './spec.ts';
+
+const ABILITIES: Abilities = new Map([
+  ['kill', native('docker kill -s KILL, docker start')],
+  ['pause', native('docker pause (the cgroup freezer)')],
+  ['cut', native('iptables in the pod of the receiver')],
+  ['reset', native('ss --kill in the pod, or a TCP reset by its iptables')],
+  ...SHAPES.map((shape) => [shape, emulated('IP packets pass an agent in the pod of the sender')] as const),
+]);
+
+export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineOptions = {}): Runtime {
+  const settings = { ...options, readyTimeoutMs: protocol.readyTimeoutMs };
+  return {
+    ...dockerRuntime,
+    summary: 'one pod a node: your image, unchanged, beside a container that holds its network',
+    abilities: ABILITIES,
+    lacks: { corrupt: 'the kernel drops a damaged packet before the program sees it; use packets:loss' },
+    create: (plan) => new OutsideCluster(plan, protocol, (site) => new Pods(spec, plan, site, settings)),
+  };
+}

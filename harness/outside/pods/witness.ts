@@ -1,0 +1,103 @@
+/**
+ * Traffic of our own between the pods, by which faults on links are confirmed. Faults select packets by their addresses
+ * alone, so this traffic suffers exactly what the system's traffic does.
+ *
+ * Pings are datagrams, because they must show each direction by itself. An idle TCP connection to each peer shows
+ * resets, also on links on which the system has no connection at the moment.
+ */
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import type { JsonObject } from '../../json.ts';
+import type { PeerConnections } from '../../node/connections.ts';
+import { HeardProbes } from '../../node/heard-probes.ts';
+import type { NodeId } from '../../node/program.ts';
+
+const REDIAL_MS = 50;
+/** Left to itself, the kernel would wait longer and longer during a cut, and miss its end. */
+const DIAL_MS = 1000;
+
+const ignore = (): void => undefined;
+
+class Peer {
+  readonly ip: string;
+  /** A socket for each peer has a buffer for each peer. A shared one would overflow when all ping at once. */
+  readonly pings: Socket = createSocket({ type: 'udp4', reuseAddr: true }).on('error', ignore);
+  readonly in = { opened: 0, open: 0, damaged: 0 };
+  readonly out = {
+    dialled: 0,
+    opened: 0,
+    open: false,
+    ended: { unresolved: 0, unreachable: 0, silent: 0, broken: 0, closed: 0 },
+  };
+
+  constructor(ip: string) {
+    this.ip = ip;
+  }
+
+  async open(port: number): Promise<void> {
+    await once(this.pings.bind(port), 'listening');
+    this.pings.connect(port, this.ip);
+    await once(this.pings, 'connect');
+    this.#dial(port);
+  }
+
+  #dial(port: number): void {
+    const { out } = this;
+    out.dialled++;
+    const socket = connect({ host: this.ip, port, timeout: DIAL_MS }, () => {
+      socket.setTimeout(0);
+      out.opened++;
+      out.open = true;
+    });
+    socket.on('error', ignore).on('timeout', () => socket.destroy());
+    socket.on('close', () => {
+      out.ended[out.open ? 'broken' : 'unreachable']++;
+      out.open = false;
+      setTimeout(() => this.#dial(port), REDIAL_MS);
+    });
+  }
+}
+
+export class Witness {
+  readonly #peers: ReadonlyMap<NodeId, Peer>;
+  readonly #heard = new HeardProbes();
+
+  /** @param peers the addresses of the other nodes */
+  constructor(peers: Readonly<Record<NodeId, string>>) {
+    this.#peers = new Map(Object.entries(peers).map(([id, ip]) => [id, new Peer(ip)]));
+  }
+
+  /** @param port the same in all pods, for TCP and UDP */
+  async open(port: number): Promise<void> {
+    const server = createServer((socket) => {
+      socket.on('error', ignore);
+      const counts = [...this.#peers.values()].find(({ ip }) => ip === socket.remoteAddress)?.in;
+      if (counts === undefined) return void socket.destroy();
+      counts.opened++;
+      counts.open++;
+      socket.on('close', () => counts.open--);
+    });
+    await once(server.listen(port, '0.0.0.0'), 'listening');
+    for (const [id, peer] of this.#peers) {
+      peer.pings.on('message', (nonce) => this.#heard.remember(nonce.toString(), id));
+      await peer.open(port);
+    }
+  }
+
+  ping(to: NodeId, nonces: readonly string[]): void {
+    const peer = this.#peers.get(to);
+    if (peer === undefined) throw new RangeError(`there is no peer "${to}"`);
+    for (const nonce of nonces) peer.pings.send(nonce);
+  }
+
+  heard(nonces: readonly string[]): JsonObject {
+    const found = nonces.flatMap((nonce) => this.#heard.find(nonce) ?? []);
+    const copies = found.reduce((sum, { times }) => sum + times, 0);
+    return { heard: copies > 0, probes: found.length, copies };
+  }
+
+  connections(): Record<NodeId, PeerConnections> {
+    return Object.fromEntries([...this.#peers].map(([id, peer]) => [id, { out: peer.out, in: peer.in }]));
+  }
+}
