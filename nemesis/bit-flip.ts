@@ -23,6 +23,7 @@ import {
 } from './confirm.ts';
 import { defineNodeFamily } from './family.ts';
 import { ANY_ERROR, unlockFiles, lockFiles, withoutLock } from './file-locks.ts';
+import { restartOnDamage } from './files.ts';
 import { ALIVE, createOutage } from './outage.ts';
 
 const ANSWER_MS = 1000;
@@ -152,7 +153,7 @@ function whileDown({ nodes, flips, ledger }: Struck): Fault {
     async heal() {
       await outage.end(nodes, async (node) => {
         // A node that fails to start is restarted below, with its bits restored.
-        await ledger.cluster.restart(node).catch(() => refused.add(node));
+        await restartOnDamage(node, ledger.cluster).catch(() => refused.add(node));
       });
       await flips.restore();
       hold.letGo();

@@ -10,9 +10,10 @@ import type { Ability, SavedDisk } from '../harness/cluster/cluster.ts';
 import type { Fault, FaultLedger } from '../harness/cluster/fault.ts';
 import type { FullCluster } from '../harness/cluster/full-cluster.ts';
 import { probeHealth } from '../harness/cluster/probe.ts';
+import { HarnessError } from '../harness/errors.ts';
 import type { NodeId } from '../harness/node/program.ts';
 import { AIMED, AIMING, drawAim } from './aim.ts';
-import { confirmEach, confirmHealed, holdDistrusted, isDown } from './confirm.ts';
+import { confirmEach, confirmHealed, eventually, holdDistrusted, isDown } from './confirm.ts';
 import { defineNodeFamily, drawWhole, type Range } from './family.ts';
 import { ANY_ERROR, unlockFiles, lockFiles, withoutLock } from './file-locks.ts';
 import { ALIVE, createOutage } from './outage.ts';
@@ -24,6 +25,8 @@ const SWAPS_MAX = 16;
 const GOLDEN = 0.618034;
 /** The age of the disk that is put back, in milliseconds. */
 const AGO_MS: Range = [300, 2000];
+/** Time in which a program that listens already may still refuse its files. */
+const REFUSAL_MS = 2000;
 
 const PARAMETERS = z.strictObject({
   ...AIMED,
@@ -99,6 +102,19 @@ class Disks {
   }
 }
 
+/**
+ * Restarts a node on damaged files, and rejects if it refuses them. An outside program may do so late: etcd listens
+ * before it reads its log, and misses lost entries only when the leader names them.
+ */
+export async function restartOnDamage(node: NodeId, cluster: FullCluster): Promise<void> {
+  await cluster.restart(node);
+  if (cluster.system === undefined) return;
+  const hasFailed = async (): Promise<boolean> =>
+    !(await probeHealth(cluster, node, ANSWER_MS)) && (await cluster.state(node)) !== 'paused';
+  if (await eventually(cluster.time, REFUSAL_MS, hasFailed))
+    throw new HarnessError(`${node} did not keep running on its damaged files`);
+}
+
 function spoil(
   kind: string,
   nodes: readonly NodeId[],
@@ -112,7 +128,7 @@ function spoil(
   const refused = new Set<NodeId>();
   const startFromIt = async (node: NodeId): Promise<void> => {
     try {
-      await cluster.restart(node);
+      await restartOnDamage(node, cluster);
     } catch {
       refused.add(node);
       if ((await cluster.state(node)) !== 'down') await cluster.kill(node);

@@ -7,8 +7,14 @@
  */
 import type { BlockPlace, FlippedBit, SwappedBlocks, TruncatedFile } from './cluster.ts';
 
-/** The bytes of each file, by name. */
-export type Contents = ReadonlyMap<string, Uint8Array>;
+/** The bytes of a file. Only the damaged ones are asked for, so a big file can stay on its disk. */
+export interface Bytes {
+  readonly length: number;
+  subarray(start: number, end: number): Uint8Array;
+}
+
+/** The files by name. */
+export type Contents = ReadonlyMap<string, Bytes>;
 
 /** Overwrites bytes of a file in place, or truncates it. */
 export type Edit =
@@ -98,18 +104,20 @@ function blockBytes(total: number): number {
 /** The files with all edits so far applied. */
 class Files {
   readonly edits: Edit[] = [];
-  readonly #contents: Map<string, Uint8Array>;
+  readonly #contents: Contents;
+  readonly #sizes: Map<string, number>;
 
   constructor(contents: Contents) {
-    this.#contents = new Map(contents);
+    this.#contents = contents;
+    this.#sizes = new Map(Array.from(contents, ([file, { length }]) => [file, length]));
   }
 
   get total(): number {
-    return [...this.#contents.values()].reduce((sum, { length }) => sum + length, 0);
+    return [...this.#sizes.values()].reduce((sum, length) => sum + length, 0);
   }
 
   size(file: string): number {
-    return this.#contents.get(file)?.length ?? 0;
+    return this.#sizes.get(file) ?? 0;
   }
 
   has(file: string, offset: number): boolean {
@@ -117,17 +125,24 @@ class Files {
   }
 
   byte(file: string, offset: number): number {
-    return this.#contents.get(file)?.[offset] ?? 0;
+    return this.slice({ file, offset }, 1)[0];
   }
 
   slice({ file, offset }: BlockPlace, bytes: number): Uint8Array {
-    return new Uint8Array(this.#contents.get(file)?.slice(offset, offset + bytes) ?? []);
+    const slice = new Uint8Array(this.#contents.get(file)?.subarray(offset, offset + bytes) ?? []);
+    for (const edit of this.edits) {
+      if (edit.file !== file || 'length' in edit) continue;
+      const start = Math.max(offset, edit.offset);
+      const end = Math.min(offset + bytes, edit.offset + edit.bytes.length);
+      if (start < end) slice.set(edit.bytes.subarray(start - edit.offset, end - edit.offset), start - offset);
+    }
+    return slice;
   }
 
   /** The file and offset of a place, counted in units of which a byte has `parts`. */
   locate(place: number, parts = 1): BlockPlace | undefined {
     let offset = Math.floor(place * this.total * parts);
-    for (const [file, { length }] of this.#contents) {
+    for (const [file, length] of this.#sizes) {
       if (offset < length * parts) return { file, offset };
       offset -= length * parts;
     }
@@ -141,14 +156,11 @@ class Files {
   }
 
   write(file: string, offset: number, bytes: Uint8Array): void {
-    const changed = new Uint8Array(this.#contents.get(file) ?? []);
-    changed.set(bytes, offset);
-    this.#contents.set(file, changed);
     this.edits.push({ file, offset, bytes });
   }
 
   truncate(file: string, length: number): void {
-    this.#contents.set(file, new Uint8Array(this.#contents.get(file)?.slice(0, length) ?? []));
+    this.#sizes.set(file, length);
     this.edits.push({ file, length });
   }
 }

@@ -10,16 +10,25 @@ import { CLOCK_PATH } from './layout.ts';
 /** Debian's package. */
 export const FAKETIME_PACKAGE = 'libfaketime';
 
-/** Arguments of `env` with which a program's wall clock follows the file `CLOCK_PATH`. The file must exist. */
-export const FAKED_CLOCK = [
-  // The loader replaces $LIB by the architecture's directory. This is the library's build for threads.
-  `LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1'`,
-  `FAKETIME_TIMESTAMP_FILE=${CLOCK_PATH}`,
-  // Reads the file at each call, which then takes 12 us instead of 0.1 us.
-  'FAKETIME_NO_CACHE=1',
-  'FAKETIME_DONT_FAKE_MONOTONIC=1',
-  'NO_FAKE_STAT=1',
-].join(' ');
+/** The library's build for threads. The loader replaces $LIB by the architecture's directory. */
+export const FAKETIME_LIBRARY = '/usr/$LIB/faketime/libfaketimeMT.so.1';
+
+/** The environment in which a program's wall clock follows this file. The file must exist. */
+export function fakedClock(library: string, file: string): Record<string, string> {
+  return {
+    LD_PRELOAD: library,
+    FAKETIME_TIMESTAMP_FILE: file,
+    // Reads the file at each call, which then takes 12 us instead of 0.1 us.
+    FAKETIME_NO_CACHE: '1',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    NO_FAKE_STAT: '1',
+  };
+}
+
+/** The same for the base image and the file `CLOCK_PATH`, as arguments of `env` in a script. */
+export const FAKED_CLOCK = Object.entries(fakedClock(`'${FAKETIME_LIBRARY}'`, CLOCK_PATH))
+  .map(([name, value]) => `${name}=${value}`)
+  .join(' ');
 
 /** The file's text for a clock that is ahead by this offset. */
 export function clockText(offsetMs: number): string {

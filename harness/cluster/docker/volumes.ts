@@ -9,6 +9,8 @@ import { labelsFor } from './labels.ts';
 export interface Volume {
   readonly name: string;
   readonly labels: Record<string, string>;
+  /** Puts the volume into memory, with this size. It loses its files when no running container mounts it. */
+  readonly sizeMiB?: number;
 }
 
 /** The disk of this node in this run. */
@@ -17,11 +19,15 @@ export function volumeOf(runId: string, node: NodeId): Volume {
 }
 
 /** The mount for a container. The engine creates the volume when it is first used. */
-export function volumeMount({ name, labels }: Volume, path: string): Docker.MountSettings {
+export function volumeMount({ name, labels, sizeMiB }: Volume, path: string): Docker.MountSettings {
+  const options =
+    sizeMiB === undefined
+      ? {}
+      : { type: 'tmpfs', device: 'tmpfs', o: `size=${Math.ceil(sizeMiB)}m,mode=0755` };
   return {
     Type: 'volume',
     Source: name,
     Target: path,
-    VolumeOptions: { NoCopy: true, Labels: labels, DriverConfig: { Name: 'local', Options: {} } },
+    VolumeOptions: { NoCopy: true, Labels: labels, DriverConfig: { Name: 'local', Options: options } },
   };
 }

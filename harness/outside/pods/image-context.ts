@@ -42,7 +42,7 @@ export async function readContext(directory: string, dockerfile: string): Promis
 async function entriesOf(directory: string, needed: readonly string[]): Promise<Set<string>> {
   const entries = new Set(needed.filter((file) => existsSync(join(directory, file))));
   const rules = entries.has('.dockerignore') ? await readFile(join(directory, '.dockerignore'), 'utf8') : '';
-  const filter = dockerignore({ ignorecase: false }).add(rules);
+  const filter = dockerignore.default({ ignorecase: false }).add(rules);
   // Only an exception with a slash or `**` can name a file below an ignored directory.
   const looksBelow = /^\s*!.*(\/|\*\*)/m.test(rules);
   const walk = async (parent: string): Promise<void> => {

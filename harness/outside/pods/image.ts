@@ -128,7 +128,7 @@ async function fromDockerfile(
     const cannot = `image.build: cannot build ${dockerfile} in ${directory}`;
     const isRefused = error instanceof EngineError && error.status !== undefined;
     if (!isRefused && !(error instanceof BuildError)) throw error;
-    const reason = isRefused ? error.reason : error.message + endOf(error);
+    const reason = error instanceof BuildError ? error.message + endOf(error) : error.reason;
     throw new UsageError(
       `${cannot}: ${reason}\nIf the Dockerfile needs BuildKit or a login, run \`docker build\` and give the image's name.`,
     );

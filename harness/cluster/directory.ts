@@ -1,0 +1,165 @@
+/**
+ * Applies damage (damage.ts) to the real files below a directory, while their program may be running. Each file stays
+ * open from the first read to the last write, so an edit never strikes another file that has taken its name.
+ *
+ * Databases allocate files ahead: etcd starts with 128 MB of zeros around a few kB of data. Such zeros do not count as
+ * contents, or hardly any damage would hit the data.
+ */
+import assert from 'node:assert';
+import { closeSync, fstatSync, ftruncateSync, openSync, readSync, readdirSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import type { FlippedBit, SwappedBlocks, TruncatedFile } from './cluster.ts';
+import {
+  type Bytes,
+  type Contents,
+  type Damage,
+  flipBits,
+  swapBlocks,
+  truncateFiles,
+  unflipBits,
+} from './damage.ts';
+
+/** Fewer zeros at the end of a file are taken as data. */
+const UNUSED_BYTES_MIN = 4096;
+const ZEROS = Buffer.alloc(65_536);
+
+export class Directory {
+  readonly path: string;
+  /** The identity of the file in which each bit was flipped. */
+  readonly #flippedIn = new Map<string, string>();
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  flip(places: readonly number[]): readonly FlippedBit[] {
+    return this.#damage((files) => {
+      const damage = flipBits(usedParts(files), places);
+      for (const bit of damage.done) this.#flippedIn.set(keyOf(bit), fileOf(files, bit).identity);
+      return damage;
+    });
+  }
+
+  unflip(bits: readonly FlippedBit[]): void {
+    this.#damage((files) => {
+      const left = bits.filter((bit) => this.#flippedIn.get(keyOf(bit)) === files.get(bit.file)?.identity);
+      return { edits: unflipBits(files, left), done: [] };
+    });
+    for (const bit of bits) this.#flippedIn.delete(keyOf(bit));
+  }
+
+  truncate(places: readonly number[]): readonly TruncatedFile[] {
+    return this.#damage((files) => truncateFiles(usedParts(files), places));
+  }
+
+  swap(pairs: readonly (readonly [number, number])[]): readonly SwappedBlocks[] {
+    return this.#damage((files) => swapBlocks(usedParts(files), pairs));
+  }
+
+  /** Undefined if the file is missing or too short. */
+  byte(name: string, offset: number): number | undefined {
+    const file = unlessGone(() => new OpenFile(join(this.path, name)));
+    try {
+      return file !== undefined && offset < file.length ? file.subarray(offset, offset + 1)[0] : undefined;
+    } finally {
+      file?.close();
+    }
+  }
+
+  /** A write into a hole of a file takes space. A subclass that fills the disk must make room for it. */
+  protected withRoom(write: () => void): void {
+    write();
+  }
+
+  #damage<T>(plan: (files: OpenFiles) => Damage<T>): readonly T[] {
+    const files = new Map<string, OpenFile>();
+    try {
+      for (const name of this.#names('').sort())
+        unlessGone(() => files.set(name, new OpenFile(join(this.path, name))));
+      const { edits, done } = plan(files);
+      this.withRoom(() => {
+        for (const edit of edits) {
+          const { descriptor } = fileOf(files, edit);
+          if ('length' in edit) ftruncateSync(descriptor, edit.length);
+          else writeSync(descriptor, edit.bytes, 0, edit.bytes.length, edit.offset);
+        }
+      });
+      return done;
+    } finally {
+      for (const file of files.values()) file.close();
+    }
+  }
+
+  /** Leaves out links, and hidden files at the top, where a node's runner keeps its own (node/durable-file.ts). */
+  #names(parent: string): string[] {
+    const entries = unlessGone(() => readdirSync(join(this.path, parent), { withFileTypes: true })) ?? [];
+    return entries.flatMap((entry) => {
+      const name = join(parent, entry.name);
+      if (entry.isDirectory()) return this.#names(name);
+      return entry.isFile() && (parent !== '' || !name.startsWith('.')) ? [name] : [];
+    });
+  }
+}
+
+type OpenFiles = ReadonlyMap<string, OpenFile>;
+
+class OpenFile implements Bytes {
+  readonly descriptor: number;
+  readonly length: number;
+  /** Tells the file from others of its name. Inode numbers are used again, times of birth are not. */
+  readonly identity: string;
+
+  constructor(path: string) {
+    this.descriptor = openSync(path, 'r+');
+    const { size, ino, birthtimeNs } = fstatSync(this.descriptor, { bigint: true });
+    this.length = Number(size);
+    this.identity = `${ino} ${birthtimeNs}`;
+  }
+
+  subarray(start: number, end: number): Buffer {
+    const bytes = Buffer.alloc(end - start);
+    readSync(this.descriptor, bytes, 0, bytes.length, start);
+    return bytes;
+  }
+
+  /** The file without the zeros that were allocated ahead. */
+  usedPart(): Bytes {
+    let used = 0;
+    for (let end = this.length; end > 0 && used === 0; end -= ZEROS.length) {
+      const start = Math.max(0, end - ZEROS.length);
+      const chunk = this.subarray(start, end);
+      if (!chunk.equals(ZEROS.subarray(0, chunk.length))) used = start + chunk.findLastIndex(Boolean) + 1;
+    }
+    if (this.length - used < UNUSED_BYTES_MIN) return this;
+    return { length: used, subarray: (start, end) => this.subarray(start, end) };
+  }
+
+  close(): void {
+    closeSync(this.descriptor);
+  }
+}
+
+function usedParts(files: OpenFiles): Contents {
+  return new Map(Array.from(files, ([name, file]) => [name, file.usedPart()]));
+}
+
+function fileOf(files: OpenFiles, { file }: { readonly file: string }): OpenFile {
+  const open = files.get(file);
+  assert(open !== undefined, `damage to ${file}, which is not open`);
+  return open;
+}
+
+function keyOf({ file, offset, was, is }: FlippedBit): string {
+  return `${offset} ${was} ${is} ${file}`;
+}
+
+/** Undefined if the program has removed the file meanwhile, or executes it, which forbids changes. */
+function unlessGone<T>(open: () => T): T | undefined {
+  try {
+    return open();
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ETXTBSY') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * The processor and the memory of one user's container. The engine sets the limits, and a script beside the program
+ * (tools.ts) runs into them.
+ *
+ * A low limit of memory alone kills no program: cgroup v1 refuses a limit below the present use, and an idle program
+ * never reaches one above it. So the script takes the memory that is left, after it has made all other processes of the
+ * container the first victims of the kernel.
+ */
+import type Docker from 'dockerode';
+import { Container } from '../../../cluster/docker/container.ts';
+import type { DockerEngine } from '../../../cluster/docker/engine.ts';
+import { ranOutOfMemory, stateBehind } from '../../../cluster/docker/fate.ts';
+import { quotaOf, setLimits } from '../../../cluster/docker/quota.ts';
+import { HarnessError, messageOf } from '../../../errors.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { runBeside } from './tools.ts';
+
+const MIB = 2 ** 20;
+/** Room for the script to start, and for a program that grows meanwhile. */
+const HEADROOM_MIB = 32;
+/** The script is slow in a container that is throttled as well. */
+const EXHAUST_MS_MAX = 60_000;
+const ENDED_MS_MAX = 10_000;
+/** The unit of processor time in /proc. */
+const TICK_MS = 10;
+
+/**
+ * Computes for $1 ticks, and prints the seconds that have passed, and those used in user and in kernel mode. It stops
+ * after two seconds, because a busy program leaves it little of their common quota.
+ */
+const COMPUTE = `
+used() { read -ra stat < /proc/self/stat; ticks=$((stat[13] + stat[14])); now=\${EPOCHREALTIME/.}; }
+used; goal=$((ticks + $1)) deadline=$((now + 2000000)) TIMEFORMAT='took %3R %3U %3S'
+time while ((ticks <= goal && now < deadline)); do used; done`;
+
+/** Takes $1 MiB at most, so that the machine is safe even if the limit has no effect. */
+const DEVOUR = `
+for process in /proc/[0-9]*; do
+  [[ $process == /proc/$$ ]] || echo 1000 > $process/oom_score_adj
+done
+printf -v mebibyte %${MIB}s
+for ((taken = 0; taken < $1; taken++)); do kept[taken]=$mebibyte; done`;
+
+export class Limits {
+  readonly #engine: DockerEngine;
+  readonly #node: NodeId;
+  readonly #container: Container;
+  /** The settings before the first fault. */
+  #own: Docker.HostConfig | undefined;
+
+  constructor(engine: DockerEngine, node: NodeId, container: string) {
+    this.#engine = engine;
+    this.#node = node;
+    this.#container = new Container(engine, container, `node ${node}`);
+  }
+
+  /** 1 gives the container its own limit back. A fault never raises that limit. */
+  async throttle(share: number): Promise<void> {
+    const { CpuQuota = 0, CpuPeriod = 0 } = await this.#ownSettings();
+    const keepsOwn = CpuQuota > 0 && (share >= 1 || CpuQuota < share * CpuPeriod);
+    await this.#set(keepsOwn ? { CpuQuota, CpuPeriod } : quotaOf(share));
+  }
+
+  /** Uses about `cpuMs` of the container's processor time, and measures how long that takes. */
+  async compute(cpuMs: number): Promise<{ cpuMs: number; ms: number }> {
+    const { output } = await runBeside(this.#engine, this.#container.id, COMPUTE, [
+      Math.ceil(cpuMs / TICK_MS),
+    ]);
+    const times = /^took (.*)$/m.exec(output)?.[1];
+    if (times === undefined) throw new HarnessError(`Node ${this.#node} could not compute: ${output.trim()}`);
+    const [ms, userMs, kernelMs] = times.split(' ').map((seconds) => 1000 * Number(seconds));
+    return { cpuMs: userMs + kernelMs, ms };
+  }
+
+  /** Resolves when the program is down: the kernel has ended it for lack of memory, unless it ended just before. */
+  async exhaust(): Promise<void> {
+    const { Memory = 0, MemorySwap } = await this.#ownSettings();
+    const stats = await this.#container.ask('measure', (it) => it.stats({ stream: false, 'one-shot': true }));
+    const { usage, limit } = stats.memory_stats;
+    if ((await this.#container.state()) === 'down') return;
+    const tight = Math.min(limit, usage + HEADROOM_MIB * MIB);
+    try {
+      await this.#set({ Memory: tight, MemorySwap: tight });
+      await this.#devour(2 * Math.ceil(tight / MIB));
+    } finally {
+      // The engine cannot take a limit away. A container that had none gets all memory of the machine.
+      await this.#set(Memory > 0 ? { Memory, MemorySwap } : { Memory: limit, MemorySwap: -1 });
+    }
+  }
+
+  async #devour(mebibytes: number): Promise<void> {
+    const container = this.#container;
+    const said = await runBeside(this.#engine.within(EXHAUST_MS_MAX), container.id, DEVOUR, [mebibytes]).then(
+      ({ exitCode, output }) => `exit code ${exitCode} ${output}`.trim(),
+      messageOf,
+    );
+    const failure = new HarnessError(
+      `Node ${this.#node} did not die of the script that took its memory (${said})`,
+    );
+    await stateBehind(failure, 'running', () => container.state(), ENDED_MS_MAX);
+    if (!(await ranOutOfMemory(() => container.inspect()))) throw failure;
+  }
+
+  async #ownSettings(): Promise<Docker.HostConfig> {
+    return (this.#own ??= (await this.#container.ask('inspect', (it) => it.inspect())).HostConfig);
+  }
+
+  #set(limits: Docker.HostConfig): Promise<void> {
+    return this.#container.ask('limit', (container) => setLimits(this.#node, container, limits));
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Faults on the disks, processors, memory and clocks of pods, and their probes. Some of them change how the program
+ * runs: a disk that can be filled lies in memory, and a clock that can be wrong needs libfaketime. So each is prepared
+ * only for a test that needs it.
+ */
+import type Docker from 'dockerode';
+import {
+  type Ability,
+  type NodeState,
+  type Parts,
+  type Reply,
+  type Runtime,
+  type Way,
+  native,
+} from '../../../cluster/cluster.ts';
+import { Disks } from '../../../cluster/docker/disks.ts';
+import type { DockerEngine } from '../../../cluster/docker/engine.ts';
+import type { Volume } from '../../../cluster/docker/volumes.ts';
+import { settleAll, within } from '../../../cluster/settle.ts';
+import { UsageError, messageOf } from '../../../errors.ts';
+import type { JsonObject } from '../../../json.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { Limits } from './limits.ts';
+import { Tools } from './tools.ts';
+
+/** Twice the size of a new etcd's files. */
+const DISK_MIB = 256;
+
+const OF_DATA = new Map<Ability, string>([
+  ['disk-full', 'ballast on a volume of a fixed size, in memory'],
+  ['bit-flip', 'bytes of the files on the volume are changed'],
+  ['truncate', 'the files on the volume are truncated'],
+  ['swap', 'blocks of the files on the volume are exchanged'],
+  ['rollback', 'the volume is copied, and copied back'],
+]);
+
+/**
+ * @param system.hasData whether every node has a data directory
+ * @param system.hasClock whether the protocol can ask the program for its time
+ */
+export function resourceAbilities(system: {
+  readonly hasData: boolean;
+  readonly hasClock: boolean;
+}): Required<Pick<Runtime, 'abilities' | 'lacks'>> {
+  const abilities = new Map<Ability, Way>([
+    ['cpu', native("docker update: a quota of the kernel's scheduler")],
+    ['memory', native("the kernel's out-of-memory killer, at a lowered limit of the container")],
+  ]);
+  const onlyFull = 'the volume of a container can only be full: use disk:full';
+  const lacks: Partial<Record<Ability, string>> = system.hasData
+    ? { 'disk-failing': onlyFull, 'disk-slow': onlyFull }
+    : {};
+  for (const [ability, how] of OF_DATA) {
+    if (system.hasData) abilities.set(ability, native(how));
+    else lacks[ability] = 'every node needs a volume for its data';
+  }
+  if (system.hasClock) abilities.set('clock', native('libfaketime, if the program believes it'));
+  else lacks.clock = 'give the system a `clock` function, which asks the program for its time';
+  return { abilities, lacks };
+}
+
+export interface ResourcesOptions {
+  readonly engine: DockerEngine;
+  readonly runId: string;
+  /** The abilities that the test needs. */
+  readonly needs: ReadonlySet<Ability> | undefined;
+  /** The data volume of each node. Bystanders are left out. */
+  readonly pods: ReadonlyMap<
+    NodeId,
+    { readonly volume: Volume | undefined; readonly diskMiB: number | undefined }
+  >;
+  /** The id or name of the user's container, which is the same in all lives of the node. */
+  readonly container: (node: NodeId) => string;
+  readonly state: (node: NodeId) => Promise<NodeState>;
+}
+
+export class Resources {
+  readonly disks: Disks;
+  readonly clocks: Parts['clocks'] = {
+    skew: async (node, skew) => {
+      this.#require('clock');
+      await this.#tools.skew(node, skew);
+    },
+  };
+  readonly processors: Parts['processors'] = {
+    throttle: (node, share) => this.#limitsOf(node).throttle(share),
+  };
+  readonly memory: Parts['memory'] = { exhaust: (node) => this.#exhaust(node) };
+  readonly #options: ResourcesOptions;
+  readonly #tools: Tools;
+  readonly #limits = new Map<NodeId, Limits>();
+  readonly #full = new Set<NodeId>();
+  /** The last deadly fault in the present life of each program. */
+  readonly #suffered = new Map<NodeId, string>();
+  #image: string | undefined;
+
+  constructor(options: ResourcesOptions) {
+    this.#options = options;
+    const site = { ...options, image: () => this.#image };
+    const volumes = new Map<NodeId, Volume>();
+    for (const [node, { volume, diskMiB = DISK_MIB }] of options.pods)
+      if (volume !== undefined)
+        volumes.set(node, this.#needs('disk-full') ? { ...volume, sizeMiB: diskMiB } : volume);
+    this.#tools = new Tools(site);
+    this.disks = new Disks({
+      ...site,
+      nodes: [...volumes.keys()],
+      volumes,
+      troubles: { disks: { break: (node, { full = false }) => this.#setFull(node, full) } },
+    });
+  }
+
+  /** Comes before any other container mounts a data volume. All that it makes is removed with the run. */
+  async start(baseImage: string): Promise<void> {
+    this.#image = baseImage;
+    await settleAll([
+      ...(this.#needs('disk-full') ? [this.disks.mount()] : []),
+      ...(this.#needsTools ? [this.#tools.install([...this.#options.pods.keys()])] : []),
+    ]);
+  }
+
+  /** The mounts and variables that the user's container needs in this test. */
+  additions(pod: NodeId): { mounts: Docker.MountSettings[]; env: Record<string, string> } {
+    if (!this.#options.pods.has(pod) || !this.#needsTools) return { mounts: [], env: {} };
+    return {
+      mounts: [this.#tools.mount],
+      env: this.#needs('clock') ? this.#tools.clockEnvironment(pod) : {},
+    };
+  }
+
+  /** Answers the probes `disk` and `processor`. Like a node program, it answers only while the node runs. */
+  async probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    try {
+      return { kind: 'answer', body: await within(timeoutMs, this.#answer(node, name, body)) };
+    } catch (error) {
+      return { kind: 'lost', error: messageOf(error) };
+    }
+  }
+
+  /** Ends a life of the program. Returns the fault that explains its exit, which may come after the fault is over. */
+  causeOfExit(node: NodeId): string | undefined {
+    const cause = this.#suffered.get(node);
+    if (this.#full.has(node)) this.#suffered.set(node, 'full disk');
+    else this.#suffered.delete(node);
+    return cause;
+  }
+
+  async #answer(node: NodeId, name: string, { cpuMs, file, offset }: JsonObject): Promise<JsonObject> {
+    const state = await this.#options.state(node);
+    if (state !== 'running') throw new Error(`${node} is ${state}`);
+    if (name === 'processor') return this.#limitsOf(node).compute(Number(cpuMs));
+    if (name !== 'disk') throw new Error(`a pod has no probe ${name}`);
+    const disk = this.disks.of(node);
+    if (typeof file !== 'string') return { ...(await disk('tryWrite')) };
+    return { byte: (await disk('byte', file, Number(offset))) ?? null };
+  }
+
+  async #setFull(node: NodeId, isFull: boolean): Promise<void> {
+    this.#require('disk-full');
+    if (isFull) {
+      this.#full.add(node);
+      this.#suffered.set(node, 'full disk');
+    }
+    await this.disks.of(node)('setFull', isFull);
+    if (!isFull) this.#full.delete(node);
+  }
+
+  async #exhaust(node: NodeId): Promise<void> {
+    this.#require('memory');
+    this.#suffered.set(node, 'out of memory');
+    await this.#limitsOf(node).exhaust();
+  }
+
+  #limitsOf(node: NodeId): Limits {
+    const { engine, container } = this.#options;
+    const limits = this.#limits.get(node) ?? new Limits(engine, node, container(node));
+    this.#limits.set(node, limits);
+    return limits;
+  }
+
+  get #needsTools(): boolean {
+    return this.#needs('cpu') || this.#needs('memory') || this.#needs('clock');
+  }
+
+  #needs(ability: Ability): boolean {
+    return this.#options.needs?.has(ability) === true;
+  }
+
+  #require(ability: Ability): void {
+    if (!this.#needs(ability))
+      throw new UsageError(
+        `The pods are not prepared for ${ability}: add it to the abilities of the test's plan.`,
+      );
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * Fills the volume of tools (tools.ts), and keeps the files there that tell libfaketime the offset of each clock.
+ * libfaketime's own rates would bend timers too. So for drift and strobe, the offset is written again and again.
+ */
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, renameSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import type { ClockSkew } from '../../../cluster/cluster.ts';
+import { FAKETIME_LIBRARY, clockText } from '../../../cluster/docker/faketime.ts';
+import { serve } from '../../../cluster/docker/remote.ts';
+import { aheadMs } from '../../../node/clock.ts';
+
+const TICK_MS = 2;
+const SHELL = '/bin/bash';
+
+const directory = process.argv[2];
+const tickers = new Map<string, NodeJS.Timeout>();
+
+const toolbox = {
+  /** Copies bash, libfaketime, the libraries of both, and the loader, whose name becomes `loader`. */
+  install(): void {
+    const env = { LD_PRELOAD: FAKETIME_LIBRARY, LD_TRACE_LOADED_OBJECTS: '1' };
+    const libraries = execFileSync(SHELL, { env, encoding: 'utf8' }).match(/\/\S+(?= \()/g) ?? [];
+    for (const path of [SHELL, ...libraries])
+      copyFileSync(path, join(directory, basename(path).replace(/^ld.*/, 'loader')));
+  },
+
+  skew(file: string, skew: ClockSkew): void {
+    const since = performance.now();
+    const write = (): void => {
+      writeFileSync(`${file}~`, clockText(aheadMs(skew, performance.now() - since)));
+      renameSync(`${file}~`, file);
+    };
+    clearInterval(tickers.get(file));
+    write();
+    if (skew.driftMs !== undefined || skew.strobe !== undefined)
+      tickers.set(file, setInterval(write, TICK_MS));
+  },
+};
+
+export type Toolbox = typeof toolbox;
+
+await serve(toolbox);
