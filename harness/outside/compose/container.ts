@@ -1,0 +1,188 @@
+/** The program of a service and its limits: everything about its container but storage and network. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { isFile } from '../pods/copy.ts';
+import type { ContainerSpec } from '../pods/spec.ts';
+import type { Image } from '../system.ts';
+import type { Field } from './field.ts';
+import type { Project, Service } from './project.ts';
+import { type Keys, Section } from './section.ts';
+import { type Variables, readVariables } from './variables.ts';
+
+const BUILD_FIRST = 'build the image yourself, and name it in the field image instead';
+const BUILD: Keys = {
+  short: 'context',
+  read: 'context dockerfile args target',
+  ignored: 'cache_from cache_to no_cache pull labels tags platforms provenance sbom network shm_size ulimits',
+  refused: {
+    'dockerfile_inline additional_contexts secrets ssh extra_hosts privileged entitlements isolation':
+      BUILD_FIRST,
+  },
+};
+const ENV_FILE: Keys = {
+  short: 'path',
+  read: 'path required',
+  refused: { format: 'put single quotes around the values instead' },
+};
+const HEALTHCHECK: Keys = {
+  read: 'test disable',
+  ignored: 'interval timeout retries start_period start_interval',
+};
+const RESTART_POLICY: Keys = { read: 'condition', ignored: 'delay max_attempts window' };
+const RESERVATIONS: Keys = {
+  read: '',
+  ignored: 'cpus memory',
+  refused: { 'devices generic_resources': 'remove it' },
+};
+const CPU_PERIOD_MICROS = 100_000;
+
+/** A service without `build` may use the image that another service builds. */
+export function imageOf({ fields }: Service, { services, variables }: Project): Image {
+  const name = fields.text('image');
+  const namesakes = services
+    .map((other) => other.fields)
+    .filter((other) => name !== undefined && other.text('image') === name);
+  const builder = [fields, ...namesakes].find((other) => other.get('build') !== undefined);
+  if (builder === undefined) return name ?? fields.refuse('expected the field image or build');
+  const build = builder.section('build', BUILD);
+  if (/^(\w+:\/\/|git@)/.test(build.text('context') ?? ''))
+    build.refuse(`a remote context is not supported; ${BUILD_FIRST}`);
+  const context = build.get('context')?.localPath() ?? builder.need('build').localPath('.');
+  const dockerfile = resolve(context, build.text('dockerfile') ?? 'Dockerfile');
+  if (!isFile(dockerfile)) build.refuse(`there is no file ${dockerfile}`);
+  const target = build.text('target');
+  const args = completed(build.assignments('args'), variables);
+  return { build: context, dockerfile, args, ...(target !== undefined && { target }) };
+}
+
+export function containerOf(service: Service, variables: Variables): ContainerSpec {
+  const { fields, deploy } = service;
+  const resources = deploy.section('resources', { read: 'limits reservations' });
+  resources.section('reservations', RESERVATIONS);
+  const limits = resources.section('limits', { read: 'memory cpus pids' });
+  const memory = bytesOf(limits.get('memory') ?? fields.get('mem_limit')) ?? 0;
+  return {
+    entrypoint: wordsOf(fields.get('entrypoint')),
+    args: wordsOf(fields.get('command')),
+    env: environmentOf(fields, variables),
+    user: fields.text('user'),
+    workingDirectory: fields.text('working_dir'),
+    memoryMiB: memory === 0 ? undefined : Math.ceil(memory / 2 ** 20),
+    restart: restartOf(service),
+    healthcheck: healthcheckOf(fields.section('healthcheck', HEALTHCHECK)),
+    hostConfig: hostConfigOf(fields, limits),
+  };
+}
+
+/** A piece of a word: in single quotes, in double quotes, escaped, or plain. */
+const PIECE = /'[^']*'|"(?:[^"\\]|\\.)*"|\\.|[^\s'"\\;&|<>]/gs;
+const WORD = new RegExp(`(?:${PIECE.source})+`, 'gs');
+const ESCAPES: Readonly<Partial<Record<string, string>>> = { n: '\n', t: '\t' };
+
+/** Splits a text as Compose does. Unlike a shell, it also drops each backslash inside double quotes. */
+function wordsOf(field: Field | undefined): string[] | undefined {
+  if (field?.form !== 'a text') return field?.items().map((item) => item.text());
+  const text = field.text();
+  const stray = text.replaceAll(WORD, '').trim().at(0);
+  if (stray !== undefined)
+    field.refuse(
+      /['"\\]/.test(stray)
+        ? `a ${stray} is left open; close it, or write the words as a list`
+        : `no shell reads this text, so "${stray}" has no effect; quote it, or write sh -c '…'`,
+    );
+  const unquoted = (piece: string): string => {
+    const inner = /^['"]/.test(piece) ? piece.slice(1, -1) : piece;
+    return piece.startsWith("'")
+      ? inner
+      : inner.replaceAll(/\\(.)/gs, (_, char: string) => ESCAPES[char] ?? char);
+  };
+  return (text.match(WORD) ?? []).map((word) => word.replaceAll(PIECE, unquoted));
+}
+
+function environmentOf(fields: Section, variables: Variables): Record<string, string> {
+  const inFiles = new Map<string, string>();
+  const known: Variables = { ...variables, get: (name) => variables.get(name) ?? inFiles.get(name) };
+  for (const item of fields.items('env_file')) {
+    const entry = new Section([item], ENV_FILE);
+    const file = entry.need('path').localPath();
+    if (entry.get('required')?.flag() === false && !existsSync(file)) continue;
+    for (const [name, value] of readVariables(file, known, item.refuse)) inFiles.set(name, value);
+  }
+  return completed([...inFiles, ...fields.assignments('environment')], variables);
+}
+
+/** A name without a value takes that of the variable, or else is left out. */
+function completed(
+  assignments: [string, string | undefined][],
+  variables: Variables,
+): Record<string, string> {
+  return Object.fromEntries(
+    [...new Map(assignments)].flatMap(([name, value = variables.get(name)]) =>
+      name === '' || value === undefined ? [] : [[name, value]],
+    ),
+  );
+}
+
+function restartOf({ fields, deploy }: Service): ContainerSpec['restart'] {
+  const condition = deploy.section('restart_policy', RESTART_POLICY).get('condition');
+  if (condition !== undefined)
+    return condition.choice({ none: undefined, 'on-failure': 'on-failure', any: 'always' } as const);
+  const policies = {
+    no: undefined,
+    'on-failure': 'on-failure',
+    always: 'always',
+    'unless-stopped': 'always',
+  } as const;
+  return fields.get('restart')?.choice(policies, fields.text('restart')?.replace(/:\d+$/, '') ?? 'no');
+}
+
+function healthcheckOf(check: Section): string[] | undefined {
+  if (check.get('disable')?.flag() === true) return ['NONE'];
+  const test = check.get('test');
+  if (test?.form === 'a text') return ['CMD-SHELL', test.text()];
+  test
+    ?.items()
+    .at(0)
+    ?.match(/^(CMD|CMD-SHELL|NONE)$/, 'CMD, CMD-SHELL or NONE');
+  return wordsOf(test);
+}
+
+function hostConfigOf(fields: Section, limits: Section): Record<string, unknown> {
+  const cpus = Number(
+    (limits.get('cpus') ?? fields.get('cpus'))?.match(/^(\d*\.?\d+)$/, 'a number such as 0.5')[0] ?? 0,
+  );
+  const ulimits = new Map(fields.all('ulimits').flatMap((field) => field.entries()));
+  for (const option of fields.items('security_opt'))
+    if (/^seccomp[:=](?!unconfined$)/.test(option.text()))
+      option.refuse('a seccomp file is not supported; remove it');
+  const config = {
+    // The engine cannot change the quota of a container that has `NanoCpus`, and faults change it.
+    ...(cpus > 0 && { CpuPeriod: CPU_PERIOD_MICROS, CpuQuota: Math.round(cpus * CPU_PERIOD_MICROS) }),
+    PidsLimit: (limits.get('pids') ?? fields.get('pids_limit'))?.integer(),
+    ShmSize: bytesOf(fields.get('shm_size')),
+    Ulimits: [...ulimits].map(([name, field]) => {
+      const limit = new Section([field], { read: 'soft hard', short: 'soft' });
+      return {
+        Name: name,
+        Soft: limit.need('soft').integer(),
+        Hard: (limit.get('hard') ?? limit.need('soft')).integer(),
+      };
+    }),
+    Sysctls: Object.fromEntries(fields.assignments('sysctls')),
+    Init: fields.get('init')?.flag(),
+    ReadonlyRootfs: fields.get('read_only')?.flag(),
+    CapAdd: fields.texts('cap_add'),
+    CapDrop: fields.texts('cap_drop'),
+    GroupAdd: fields.texts('group_add'),
+    SecurityOpt: fields.texts('security_opt'),
+  };
+  const isGiven = (value: unknown): boolean =>
+    value instanceof Object ? Object.keys(value).length > 0 : value !== undefined;
+  return Object.fromEntries(Object.entries(config).filter(([, value]) => isGiven(value)));
+}
+
+export function bytesOf(field: Field | undefined): number | undefined {
+  if (field === undefined) return undefined;
+  const [amount, unit] = field.match(/^(\d+(?:\.\d+)?) ?([kmgt]?)i?b?$/i, 'a size such as 512m or 2gb');
+  return Math.round(Number(amount) * 1024 ** ['', 'k', 'm', 'g', 't'].indexOf(unit.toLowerCase()));
+}

@@ -1,0 +1,175 @@
+/**
+ * A value in a compose file, with its place, so that each error can name the file, the line and the field. Fields are
+ * views of the YAML syntax tree. That keeps scalars as they are written (`1.10`, `0777`), and an alias costs nothing
+ * until it is read.
+ */
+import { homedir } from 'node:os';
+import { dirname, resolve } from 'node:path';
+import {
+  LineCounter,
+  type Node,
+  type Pair,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  parseDocument,
+  visit,
+} from 'yaml';
+import { didYouMean } from '../../errors.ts';
+import { type Refuse, readText, refuseAt } from './text-file.ts';
+import { type Variables, interpolate } from './variables.ts';
+
+interface Source {
+  readonly file: string;
+  readonly variables: Variables;
+  readonly lines: LineCounter;
+  /** The node that each alias stands for. */
+  readonly aliased: Map<unknown, Node>;
+  /** The pairs of each map that was read, with those of its merge keys. */
+  readonly merged: Map<unknown, ReadonlyMap<string, Pair>>;
+}
+
+/** @param refuseFile blames the place that names the file */
+export function readFields(file: string, variables: Variables, refuseFile: Refuse): Field {
+  const lines = new LineCounter();
+  const refuse = (offset: number, problem: string): never =>
+    refuseAt(`${file}:${lines.linePos(offset).line}`)(problem);
+  const options = { lineCounter: lines, prettyErrors: false, uniqueKeys: false };
+  const document = parseDocument(readText(file, refuseFile), options);
+  for (const { code, pos, message } of document.errors)
+    refuse(
+      pos[0],
+      code === 'MULTIPLE_DOCS' ? 'a second document begins; join the two' : `invalid YAML: ${message}`,
+    );
+  const anchors = new Map<string, Node>();
+  const aliased = new Map<unknown, Node>();
+  visit(document, {
+    Node(_, node, parents) {
+      const fail = (problem: string): never => refuse(offsetOf(node), problem);
+      if (node.tag?.startsWith('!') === true)
+        fail('tags such as !reset are not supported; quote a text that begins with "!"');
+      if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      if (!isAlias(node)) return;
+      const { source: name } = node;
+      const anchor =
+        anchors.get(name) ??
+        fail(`there is no anchor &${name} above${didYouMean(name, [...anchors.keys()])}`);
+      if (parents.includes(anchor)) fail(`*${name} stands inside its own anchor; move it out`);
+      aliased.set(node, anchor);
+    },
+  });
+  return new Field({ file, variables, lines, aliased, merged: new Map() }, '', document.contents);
+}
+
+const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0);
+
+export class Field {
+  readonly #source: Source;
+  /** `services.db.ports[0]` */
+  readonly #path: string;
+  readonly #node: unknown;
+  readonly #offset: number;
+
+  /** @param key the node whose line is named in errors */
+  constructor(source: Source, path: string, node: unknown, key = node) {
+    this.#source = source;
+    this.#path = path;
+    this.#node = source.aliased.get(node) ?? node;
+    this.#offset = offsetOf(key);
+  }
+
+  get place(): string {
+    const { file, lines } = this.#source;
+    return `${file}:${lines.linePos(this.#offset).line}${this.#path && `: ${this.#path}`}`;
+  }
+
+  get form(): 'nothing' | 'a text' | 'a list' | 'a map' {
+    if (isMap(this.#node)) return 'a map';
+    if (isSeq(this.#node)) return 'a list';
+    return isScalar(this.#node) && this.#node.value !== null ? 'a text' : 'nothing';
+  }
+
+  readonly refuse: Refuse = (problem) => refuseAt(this.place)(problem);
+
+  /** The text as it is written, with its variables replaced. */
+  text(): string {
+    if (!isScalar(this.#node) || this.form === 'nothing')
+      this.refuse(
+        `expected a text, got ${this.form}${this.form === 'a map' ? '; quote a text that has ": "' : ''}`,
+      );
+    return interpolate(this.#node.source ?? '', this.#source.variables, this.refuse);
+  }
+
+  /** The groups of the pattern, which the text must match. */
+  match(pattern: RegExp, expected: string): string[] {
+    return (pattern.exec(this.text()) ?? this.refuse(`expected ${expected}, got "${this.text()}"`)).slice(1);
+  }
+
+  /** The meaning of the text, which must be a key of this table. */
+  choice<T>(meanings: Readonly<Record<string, T>>, text = this.text()): T {
+    if (Object.hasOwn(meanings, text)) return meanings[text];
+    const known = Object.keys(meanings);
+    return this.refuse(`expected one of ${known.join(', ')}, got "${text}"${didYouMean(text, known)}`);
+  }
+
+  flag(): boolean {
+    const meanings = { true: true, false: false, yes: true, no: false, on: true, off: false };
+    return this.choice(meanings, this.text().toLowerCase());
+  }
+
+  integer(): number {
+    return Number(this.match(/^(-?\d{1,15})$/, 'a whole number')[0]);
+  }
+
+  /** An absolute path of this machine. Relative paths start at the file that has this field. */
+  localPath(text = this.text()): string {
+    return resolve(dirname(this.#source.file), text.replace(/^~(?=\/|$)/, homedir));
+  }
+
+  /** The items of a list. A text counts as a list of one. */
+  items(): Field[] {
+    if (isSeq(this.#node))
+      return this.#node.items.map((item, index) => new Field(this.#source, `${this.#path}[${index}]`, item));
+    if (this.form === 'a map') this.refuse('expected a list, got a map; begin each item with "- "');
+    return this.form === 'nothing' ? [] : [this];
+  }
+
+  entries(): [string, Field][] {
+    return [...this.#pairs()].map(([name, pair]) => [name, this.#child(name, pair)]);
+  }
+
+  /** The entry of a map, even an empty one. */
+  entry(name: string): Field | undefined {
+    const pair = this.#pairs().get(name);
+    return pair && this.#child(name, pair);
+  }
+
+  #child(name: string, { key, value }: Pair): Field {
+    return new Field(this.#source, this.#path === '' ? name : `${this.#path}.${name}`, value, key);
+  }
+
+  #pairs(): ReadonlyMap<string, Pair> {
+    if (this.form === 'nothing') return new Map();
+    if (!isMap(this.#node)) this.refuse(`expected a map of "name: value", got ${this.form}`);
+    const pairs = this.#source.merged.get(this.#node) ?? this.#merge(this.#node.items);
+    this.#source.merged.set(this.#node, pairs);
+    return pairs;
+  }
+
+  /** A map's own keys win over those of `<<`, and there the earlier map wins. */
+  #merge(written: readonly Pair[]): Map<string, Pair> {
+    const own = new Map<string, Pair>();
+    const bases: Field[] = [];
+    for (const pair of written) {
+      const key = this.#source.aliased.get(pair.key) ?? pair.key;
+      const name = (isScalar(key) ? key.source : undefined) ?? this.refuse('expected a text before each ":"');
+      const child = this.#child(name, pair);
+      if (own.has(name)) child.refuse('is given twice; remove one');
+      if (name === '<<') bases.push(...(child.form === 'a list' ? child.items() : [child]));
+      else own.set(name, pair);
+    }
+    return new Map([...bases.toReversed().flatMap((base) => [...base.#pairs()]), ...own]);
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * The services of a compose file that take part in a test, and the order in which they start. A service of an inactive
+ * profile is not looked at, so a profile can set aside what splitbrain does not support.
+ */
+import { basename, dirname, join } from 'node:path';
+import { didYouMean } from '../../errors.ts';
+import type { NodeId } from '../../node/program.ts';
+import { isFile } from '../pods/copy.ts';
+import type { Compose } from '../system.ts';
+import { type Field, readFields } from './field.ts';
+import { type Keys, Section } from './section.ts';
+import { refuseAt } from './text-file.ts';
+import { type Variables, readVariables } from './variables.ts';
+
+const FILE: Keys = {
+  read: 'name services volumes networks secrets configs',
+  ignored: 'version models',
+  refused: { include: 'join the files with `docker compose config`, or use extends' },
+};
+
+const SERVICE: Keys = {
+  read: `image build command entrypoint environment env_file ports expose volumes tmpfs secrets configs depends_on
+    healthcheck restart hostname container_name links networks extra_hosts profiles extends scale deploy user group_add
+    working_dir init read_only mem_limit cpus pids_limit shm_size ulimits sysctls cap_add cap_drop security_opt`,
+  ignored: `labels label_file annotations logging attach develop pull_policy pull_refresh_after platform tty stdin_open
+    stop_signal stop_grace_period pre_stop mem_reservation mem_swappiness memswap_limit cpu_shares oom_score_adj`,
+  refused: {
+    'network_mode mac_address domainname dns dns_opt dns_search external_links':
+      'remove it: faults need all services on the network of the run, where they find each other by name',
+    privileged: 'name the capabilities in cap_add',
+    volumes_from: 'mount a named volume in both services',
+    post_start: 'use system.setup, or a service that runs once',
+    'cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpuset': 'use cpus',
+    [`pid ipc uts userns_mode cgroup cgroup_parent devices device_cgroup_rules gpus runtime isolation blkio_config
+      storage_opt oom_kill_disable credential_spec use_api_socket provider models`]:
+      'remove it, or give the service a profile to leave it out',
+  },
+};
+
+const DEPLOY: Keys = {
+  read: 'replicas resources restart_policy',
+  ignored: 'mode labels placement endpoint_mode update_config rollback_config',
+};
+
+const CONDITIONS = {
+  service_started: 'started',
+  service_healthy: 'healthy',
+  service_completed_successfully: 'completed',
+} as const;
+
+const REPLICAS_MAX = 50;
+
+type Resource = 'volumes' | 'networks' | 'secrets' | 'configs';
+
+interface Dependency {
+  readonly service: Service;
+  readonly until: (typeof CONDITIONS)[keyof typeof CONDITIONS];
+}
+
+export interface Service {
+  readonly name: string;
+  /** One for each replica: `db`, or `db-1` and `db-2`. */
+  readonly ids: readonly NodeId[];
+  readonly fields: Section;
+  readonly deploy: Section;
+  readonly needs: readonly Dependency[];
+}
+
+export class Project {
+  readonly name: string;
+  readonly variables: Variables;
+  /** In the order of the file. */
+  readonly services: readonly Service[];
+  /** Differences from what the user may expect, which do not stop the test. */
+  readonly warnings = new Set<string>();
+  readonly #top: Section;
+  readonly #declared: ReadonlyMap<string, readonly Field[]>;
+  readonly #active: ReadonlySet<string>;
+  readonly #extended = new Map<string, Field>();
+  readonly #services = new Map<string, Service>();
+
+  constructor(file: string, options: Compose) {
+    const refuse = refuseAt('system.file');
+    const values = new Map(Object.entries({ ...process.env, ...options.env }));
+    this.variables = {
+      get: (name) => values.get(name),
+      missed: (name) => this.warnings.add(`${file}: the variable ${name} is not set, and counts as empty`),
+    };
+    const dotEnv = join(dirname(file), '.env');
+    for (const [name, value] of isFile(dotEnv) ? readVariables(dotEnv, this.variables, refuse) : [])
+      if (!values.has(name)) values.set(name, value);
+    const root = readFields(file, this.variables, refuse);
+    this.#top = new Section([root], FILE);
+    const folder = basename(dirname(file))
+      .toLowerCase()
+      .replaceAll(/[^\w-]/g, '');
+    this.name = values.get('COMPOSE_PROJECT_NAME') ?? this.#top.text('name') ?? folder;
+    values.set('COMPOSE_PROJECT_NAME', this.name);
+    const override = file.replace(/\.ya?ml$/, '.override$&');
+    if (override !== file && isFile(override))
+      this.warnings.add(`${override} is not read; \`docker compose config\` joins the two files`);
+    const declared = this.#top
+      .need('services')
+      .entries()
+      .filter(([name]) => !name.startsWith('x-'));
+    this.#declared = new Map(declared.map(([name, field]) => [name, this.#layersOf([field], root)]));
+    this.#active = this.#activeNames(options);
+    this.services = [...this.#active]
+      .map((name) => this.#service(name, []))
+      .filter(({ ids }) => ids.length > 0);
+    if (this.services.length === 0)
+      this.#top.need('services').refuse('no service would start; see system.profiles');
+  }
+
+  defines(kind: Resource, name: string): boolean {
+    return this.#top.get(kind)?.entry(name) !== undefined;
+  }
+
+  /** Finds and checks a definition at the top of the file. If there is none, its user is at fault. */
+  definition(kind: Resource, name: string, keys: Keys, user: Field | Section): Section {
+    return new Section([entryOf(this.#top.get(kind), kind, name, user)], keys);
+  }
+
+  /** Puts the services that the first layer extends before it. */
+  #layersOf(layers: readonly Field[], root: Field): readonly Field[] {
+    const field = layers[0].entry('extends');
+    if (field === undefined) return layers;
+    const link = new Section([field], { read: 'service file', short: 'service' });
+    const file = link.get('file')?.localPath();
+    const other =
+      file === undefined
+        ? root
+        : (this.#extended.get(file) ?? readFields(file, this.variables, field.refuse));
+    if (file !== undefined) this.#extended.set(file, other);
+    const base = entryOf(other.entry('services'), 'services', link.need('service').text(), field);
+    if (layers.some(({ place }) => place === base.place))
+      field.refuse('the service extends itself; break the cycle');
+    return this.#layersOf([base, ...layers], other);
+  }
+
+  #activeNames({ profiles, strike = [], clients = [] }: Compose): Set<string> {
+    const profilesOf = (layers: readonly Field[]): string[] =>
+      layers.flatMap((layer) => layer.entry('profiles')?.items() ?? []).map((item) => item.text());
+    const known = [...new Set([...this.#declared.values()].flatMap(profilesOf))];
+    for (const name of profiles ?? [])
+      if (name !== '*' && !known.includes(name))
+        refuseAt('system.profiles')(notAmong('profiles', name, known));
+    const wanted = profiles ?? this.variables.get('COMPOSE_PROFILES')?.split(/\s*,\s*/) ?? [];
+    const isWanted = (own: string[]): boolean =>
+      own.length === 0 || wanted.some((one) => one === '*' || own.includes(one));
+    const named = [...strike, ...clients];
+    return new Set(
+      [...this.#declared].flatMap(([name, layers]) =>
+        named.includes(name) || isWanted(profilesOf(layers)) ? name : [],
+      ),
+    );
+  }
+
+  /** @param waiting the services that wait for this one, the outermost first */
+  #service(name: string, waiting: readonly string[]): Service {
+    const known = this.#services.get(name);
+    if (known !== undefined) return known;
+    const fields = new Section(this.#declared.get(name) ?? [], SERVICE);
+    if (!/^[A-Za-z\d][\w.-]*$/.test(name))
+      fields.refuse(
+        'expected a name of letters, digits, ".", "_" and "-" that begins with a letter or a digit',
+      );
+    const deploy = fields.section('deploy', DEPLOY);
+    const ids = idsOf(name, fields.get('scale') ?? deploy.get('replicas'));
+    const taken = ids.find((id) => id !== name && this.#active.has(id));
+    if (taken !== undefined)
+      fields.refuse(`its replica ${taken} has the name of another service; rename one`);
+    const service = { name, ids, fields, deploy, needs: this.#needsOf(fields, [...waiting, name]) };
+    this.#services.set(name, service);
+    return service;
+  }
+
+  #needsOf(fields: Section, waiting: readonly string[]): Dependency[] {
+    const find = (name: string, place: Field | Section): Service => {
+      if (!this.#declared.has(name)) place.refuse(notAmong('services', name, [...this.#declared.keys()]));
+      if (!this.#active.has(name))
+        place.refuse(`the profile of ${name} is not active; add it to system.profiles`);
+      const cycle = waiting.includes(name) ? [...waiting.slice(waiting.indexOf(name)), name] : undefined;
+      if (cycle !== undefined)
+        place.refuse(`services wait for each other (${cycle.join(' → ')}); break the cycle`);
+      return this.#service(name, waiting);
+    };
+    const linked = fields.items('links').map((link) => find(link.text().split(':')[0], link));
+    const awaited = [...fields.named('depends_on', { read: 'condition required', ignored: 'restart' })]
+      .filter(([name, how]) => this.#active.has(name) || how.get('required')?.flag() !== false)
+      .map(([name, how]) => ({
+        service: find(name, how),
+        until: how.get('condition')?.choice(CONDITIONS) ?? 'started',
+      }));
+    return [...linked.map((service) => ({ service, until: 'started' as const })), ...awaited];
+  }
+}
+
+function idsOf(name: string, replicas: Field | undefined): NodeId[] {
+  const count = replicas?.integer() ?? 1;
+  if (count < 0 || count > REPLICAS_MAX)
+    replicas?.refuse(`expected 0 to ${REPLICAS_MAX} replicas, got ${count}`);
+  return count === 1 ? [name] : Array.from({ length: count }, (_, index) => `${name}-${index + 1}`);
+}
+
+function entryOf(map: Field | undefined, kind: string, name: string, user: Field | Section): Field {
+  return map?.entry(name) ?? user.refuse(notAmong(kind, name, map?.entries().map(([key]) => key) ?? []));
+}
+
+export function notAmong(kind: string, name: string, known: readonly string[]): string {
+  return `"${name}" is not among the ${kind} of the file${didYouMean(name, known)}; there are ${known.join(', ') || 'none'}`;
+}

@@ -1,0 +1,103 @@
+/**
+ * The part that each service has in a test: whether faults strike it, whether clients talk to it, and which names its
+ * ports have. A compose file says none of this, so the options do, and the defaults follow what the file suggests.
+ */
+import type { NodeId } from '../../node/program.ts';
+import type { Compose } from '../system.ts';
+import { listedPorts } from './network.ts';
+import { type Service, notAmong } from './project.ts';
+import { refuseAt } from './text-file.ts';
+
+interface Roles {
+  /** The services that keep running. */
+  readonly lasting: readonly Service[];
+  readonly nodes: readonly NodeId[];
+  readonly entries: readonly NodeId[];
+}
+
+const numbersOf = (service: Service): number[] => [...listedPorts(service).values()];
+const idsOf = (services: readonly Service[]): NodeId[] => services.flatMap(({ ids }) => ids);
+
+export function rolesOf(services: readonly Service[], options: Compose): Roles {
+  const awaited = services.flatMap(({ needs }) => needs.filter(({ until }) => until === 'completed'));
+  const lasting = services.filter((one) => !awaited.some(({ service }) => service === one));
+  const find = (option: string, name: string): readonly NodeId[] => {
+    const refuse = refuseAt(`system.${option}`);
+    const service =
+      services.find((one) => one.name === name || one.ids.includes(name)) ??
+      refuse(
+        notAmong(
+          'services',
+          name,
+          services.map((one) => one.name),
+        ),
+      );
+    if (!lasting.includes(service))
+      refuse(`${name} runs only once, and another service waits for its end; leave it out`);
+    return service.name === name ? service.ids : [name];
+  };
+  const given = (option: 'strike' | 'clients'): NodeId[] | undefined =>
+    options[option] && [...new Set(options[option].flatMap((name) => find(option, name)))];
+  const nodes = given('strike') ?? idsOf(lasting.filter((service) => !seemsToEnd(service)));
+  const entries =
+    given('clients') ?? idsOf(defaultEntries(lasting, nodes, Object.values(options.ports ?? {}).at(0)));
+  return { lasting, nodes, entries };
+}
+
+/** The usual form of a job that sets up other services. */
+function seemsToEnd(service: Service): boolean {
+  return (
+    service.fields.text('restart') === 'no' && service.needs.length > 0 && numbersOf(service).length === 0
+  );
+}
+
+/** One client must fit all of them, so they must have a port in common. */
+function defaultEntries(
+  services: readonly Service[],
+  nodes: readonly NodeId[],
+  port: number | undefined,
+): Service[] {
+  const isStruck = ({ ids }: Service): boolean => ids.some((id) => nodes.includes(id));
+  const signs: ((service: Service) => boolean)[] = [
+    (service) => port !== undefined && numbersOf(service).includes(port),
+    (service) => port !== undefined || numbersOf(service).length > 0,
+    isStruck,
+  ];
+  const likely = signs.reduce((left, sign) => (left.some(sign) ? left.filter(sign) : left), [...services]);
+  const inFront = likely.filter(
+    (one) => !likely.some(({ needs }) => needs.some(({ service }) => service === one)),
+  );
+  const published = inFront.filter(({ fields }) => fields.items('ports').length > 0);
+  const names = likely.map(({ name }) => name);
+  return (
+    [likely, inFront, published].find(areAlike) ??
+    refuseAt('system.clients')(
+      `the file does not show which of ${names.join(', ')} the clients talk to; name them, as in clients: ['${names[0]}']`,
+    )
+  );
+}
+
+/** Whether the services list a common port. Where none lists any, they must run the same image. */
+function areAlike(services: readonly Service[]): boolean {
+  const lists = services.map(numbersOf);
+  if (lists.flat().length === 0)
+    return new Set(services.map(({ fields }) => fields.text('image'))).size === 1;
+  return lists[0].some((number) => lists.every((list) => list.includes(number)));
+}
+
+/**
+ * A name applies to each service that lists its number, and to each service that clients talk to. Ports that are both
+ * named and listed come first, because the program surely listens there.
+ */
+export function portsOf(
+  service: Service,
+  isEntry: boolean,
+  names: Compose['ports'] = {},
+): Map<string, number> {
+  const listed = listedPorts(service);
+  const own = Object.entries(names).filter(([, number]) => numbersOf(service).includes(number));
+  const ports = new Map([...own, ...listed, ...(isEntry ? Object.entries(names) : own)]);
+  if (isEntry && ports.size === 0)
+    service.fields.refuse('clients need a TCP port; list one under expose, or name one in system.ports');
+  return ports;
+}

@@ -1,0 +1,118 @@
+/**
+ * A map of a compose file whose keys are known, such as a service. Each key is read, ignored or refused, so none is
+ * dropped by mistake. With `extends`, a section has several layers. They are never merged into one, because each field
+ * must keep its file and its line.
+ */
+import { didYouMean } from '../../errors.ts';
+import type { Field } from './field.ts';
+
+/** Names are separated by spaces. Keys that begin with `x-` are always allowed. */
+export interface Keys {
+  readonly read: string;
+  /** Keys that change nothing for the programs in a test. */
+  readonly ignored?: string;
+  /** The remedy, by the keys that it is for. */
+  readonly refused?: Readonly<Record<string, string>>;
+  /** The key that a plain text stands for, as in `build: ./api`. */
+  readonly short?: string;
+}
+
+const namesIn = (text = ''): string[] => text.match(/\S+/g) ?? [];
+
+export class Section {
+  /** The base comes first. */
+  readonly #layers: readonly Field[];
+  readonly #short: string | undefined;
+
+  constructor(layers: readonly Field[], { read, ignored, refused = {}, short }: Keys) {
+    this.#layers = layers;
+    this.#short = short;
+    const known = [read, ignored, ...Object.keys(refused)].flatMap(namesIn);
+    for (const [name, field] of layers.flatMap((layer) => (this.#isShort(layer) ? [] : layer.entries())))
+      if (!known.includes(name) && !name.startsWith('x-'))
+        field.refuse(
+          `there is no such field${didYouMean(name, known) || '; begin a field of your own with x-'}`,
+        );
+    for (const [names, remedy] of Object.entries(refused))
+      for (const field of namesIn(names).flatMap((name) => this.get(name) ?? []))
+        if (!isOff(field)) field.refuse(`is not supported; ${remedy}`);
+  }
+
+  refuse(problem: string): never {
+    return this.#layers[this.#layers.length - 1].refuse(problem);
+  }
+
+  /** The field in each layer that has it. */
+  all(name: string): Field[] {
+    return this.#layers
+      .flatMap((layer) =>
+        this.#isShort(layer) ? (name === this.#short ? layer : []) : (layer.entry(name) ?? []),
+      )
+      .filter((field) => field.form !== 'nothing');
+  }
+
+  get(name: string): Field | undefined {
+    return this.all(name).at(-1);
+  }
+
+  need(name: string): Field {
+    return this.get(name) ?? this.refuse(`the field ${name} is missing`);
+  }
+
+  /** An empty text, which an unset variable leaves, counts as absent. */
+  text(name: string): string | undefined {
+    const text = this.get(name)?.text();
+    return text === '' ? undefined : text;
+  }
+
+  items(name: string): Field[] {
+    return this.all(name).flatMap((field) => field.items());
+  }
+
+  texts(name: string): string[] {
+    return this.items(name).map((item) => item.text());
+  }
+
+  section(name: string, keys: Keys): Section {
+    return new Section(this.all(name), keys);
+  }
+
+  /** A list of names, or a map from names to their settings. */
+  named(name: string, keys: Keys): Map<string, Section> {
+    const entries = this.all(name).flatMap((field) =>
+      field.form === 'a map'
+        ? field.entries().map(([key, value]) => [key, new Section([value], keys)] as const)
+        : field
+            .items()
+            .map((item) => [item.text(), new Section([item], { ...keys, short: 'name' })] as const),
+    );
+    return new Map(entries);
+  }
+
+  /** A list of `NAME=value`, or a map. A name alone has no value. */
+  assignments(name: string, separator = /=/): [string, string | undefined][] {
+    return this.all(name).flatMap((field): [string, string | undefined][] => {
+      if (field.form === 'a map')
+        return field
+          .entries()
+          .map(([key, value]) => [key, value.form === 'nothing' ? undefined : value.text()]);
+      if (field.form === 'a text')
+        field.refuse('expected lines of "- NAME=value" or of "NAME: value", got a text');
+      return field.items().map((item) => {
+        const text = item.text();
+        const at = text.search(separator);
+        return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
+      });
+    });
+  }
+
+  #isShort(layer: Field): boolean {
+    return this.#short !== undefined && layer.form === 'a text';
+  }
+}
+
+/** Whether the field asks for nothing, as `privileged: false` does. */
+function isOff(field: Field): boolean {
+  if (field.form === 'a text') return /^(false|no|)$/i.test(field.text());
+  return (field.form === 'a map' ? field.entries() : field.items()).length === 0;
+}

@@ -1,0 +1,211 @@
+/**
+ * The volumes, secrets and configs of a service. A test never changes what the user has: each volume is a new one of
+ * the run, and a writable bind mount becomes a copy. The program thus starts on the files that it would see under
+ * Compose, and every run starts on the same ones.
+ */
+import { createHash } from 'node:crypto';
+import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { messageOf } from '../../errors.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Mount } from '../pods/spec.ts';
+import { bytesOf } from './container.ts';
+import type { Field } from './field.ts';
+import type { Project } from './project.ts';
+import { type Keys, Section } from './section.ts';
+
+const MOUNT: Keys = { read: 'type source target read_only volume tmpfs', ignored: 'bind consistency image' };
+const VOLUME_OPTIONS: Keys = { read: '', ignored: 'labels', refused: { 'nocopy subpath': 'remove it' } };
+const VOLUME: Keys = {
+  read: 'driver',
+  ignored: 'name labels',
+  refused: {
+    'external driver_opts':
+      'a test never touches existing volumes, so remove it, or mount a directory, which is copied',
+  },
+};
+const GRANT: Keys = { short: 'source', read: 'source target', ignored: 'uid gid mode' };
+const CONTENT: Keys = {
+  read: 'file environment content',
+  ignored: 'name labels',
+  refused: {
+    'external driver driver_opts template_driver': 'give the content by the field file or environment',
+  },
+};
+const MODE = /^(r[ow]|[zZ]|cached|delegated|consistent|r?(shared|slave|private))$/;
+const COPY_MIB_MAX = 1024;
+
+interface Storage {
+  readonly mounts: readonly Mount[];
+  readonly files: Readonly<Record<string, string>>;
+  /** Options of each tmpfs, by its path. */
+  readonly tmpfs: Readonly<Record<string, string>>;
+}
+
+/** An item of `volumes`, from its short or its long form. */
+interface Volume {
+  readonly item: Field;
+  readonly type: 'volume' | 'bind' | 'tmpfs';
+  readonly source: string | undefined;
+  readonly target: string;
+  readonly readOnly: boolean;
+  readonly options?: string;
+}
+
+export class Volumes {
+  readonly #project: Project;
+  /** The paths that some service may write to. Their readers get the copy too, in order to see what is written. */
+  readonly #copied = new Map<string, Field>();
+
+  constructor(project: Project) {
+    this.#project = project;
+    for (const { item, type, source, readOnly } of project.services.flatMap(({ fields }) =>
+      volumesOf(fields),
+    ))
+      if (type === 'bind' && !readOnly) this.#copied.set(item.localPath(source), item);
+    for (const [path, item] of this.#copied) if (existsSync(path)) requireCopyable(path, item);
+  }
+
+  storageOf(id: NodeId, fields: Section): Storage {
+    const volumes = volumesOf(fields);
+    const grants = [
+      ...this.#grants(fields, 'secrets', '/run/secrets'),
+      ...this.#grants(fields, 'configs', '/'),
+    ];
+    return {
+      mounts: [
+        ...volumes.filter(({ type }) => type !== 'tmpfs').map((volume) => this.#mount(id, volume)),
+        ...grants.flatMap(([, content]) => (typeof content === 'string' ? [] : content)),
+      ],
+      files: Object.fromEntries(
+        grants.flatMap(([path, content]) => (typeof content === 'string' ? [[path, content]] : [])),
+      ),
+      tmpfs: Object.fromEntries(
+        volumes.flatMap(({ type, target, options = '' }) => (type === 'tmpfs' ? [[target, options]] : [])),
+      ),
+    };
+  }
+
+  #mount(id: NodeId, { item, type, source, target, readOnly }: Volume): Mount {
+    if (source === undefined) return { type: 'volume', name: nameFor(`${id}:${target}`), target, readOnly };
+    if (type === 'volume') {
+      const driver = this.#project.definition('volumes', source, VOLUME, item).get('driver');
+      driver?.match(/^local$/, 'local, the only driver that is supported');
+      return { type, name: source, target, readOnly };
+    }
+    const path = item.localPath(source);
+    const outer = [...this.#copied.keys()].find((other) => path.startsWith(`${other}/`));
+    if (outer !== undefined)
+      this.#project.warnings.add(
+        `${item.place}: does not share changes with the mount of ${outer}, which is a copy`,
+      );
+    if (this.#copied.has(path)) return { type: 'copy', name: nameFor(path), source: path, target };
+    return { type: 'bind', source: requirePlain(path, item), target };
+  }
+
+  /** The text or the file of each secret or config, by its path in the container. */
+  #grants(fields: Section, kind: 'secrets' | 'configs', directory: string): Map<string, string | Mount> {
+    const grants = fields.items(kind).map((item): [string, string | Mount] => {
+      const grant = new Section([item], GRANT);
+      const name = grant.need('source').text();
+      const target = posix.resolve(directory, grant.text('target') ?? name);
+      const definition = this.#project.definition(kind, name, CONTENT, item);
+      const [content, variable] = [definition.get('content'), definition.text('environment')];
+      if (content !== undefined) return [target, content.text()];
+      if (variable !== undefined)
+        return [
+          target,
+          this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`),
+        ];
+      const file = definition.need('file');
+      return [target, { type: 'bind', source: requirePlain(file.localPath(), file), target }];
+    });
+    return new Map(grants);
+  }
+}
+
+const nameFor = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
+
+/** Of two mounts at one path, the later counts. */
+function volumesOf(fields: Section): Volume[] {
+  const volumes = [
+    ...fields.items('volumes').map((item) => (item.form === 'a map' ? longForm(item) : shortForm(item))),
+    ...fields.items('tmpfs').map((item): Volume => {
+      const [target, options] = item.match(/^([^:]+):?(.*)$/, 'a path');
+      return {
+        item,
+        type: 'tmpfs',
+        source: undefined,
+        target: containerPath(item, target),
+        readOnly: false,
+        options,
+      };
+    }),
+  ];
+  return [...new Map(volumes.map((volume) => [volume.target, volume])).values()];
+}
+
+function shortForm(item: Field): Volume {
+  const parts = item.match(/^([^:]+(?::[^:]+){0,2})$/, 'source:/path or source:/path:ro')[0].split(':');
+  const source = parts.length === 1 ? undefined : parts.shift();
+  const target = containerPath(item, parts[0]);
+  const modes = parts.at(1)?.split(',') ?? [];
+  for (const mode of modes)
+    if (!MODE.test(mode)) item.refuse(`the mode "${mode}" is not supported; use ro or rw`);
+  return {
+    item,
+    type: /^[./~]/.test(source ?? '') ? 'bind' : 'volume',
+    source,
+    target,
+    readOnly: modes.includes('ro'),
+  };
+}
+
+function longForm(item: Field): Volume {
+  const mount = new Section([item], MOUNT);
+  const type = mount.need('type').choice({ volume: 'volume', bind: 'bind', tmpfs: 'tmpfs' } as const);
+  const source = mount.text('source');
+  if (type === 'bind' && source === undefined) item.refuse('a bind mount needs a source');
+  mount.section('volume', VOLUME_OPTIONS);
+  const tmpfs = mount.section('tmpfs', { read: 'size mode' });
+  const mode = tmpfs.get('mode')?.match(/^(?:0o)?([0-7]+)$/, 'an octal mode such as 01777')[0];
+  const options = Object.entries({ size: bytesOf(tmpfs.get('size')), mode })
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`))
+    .join(',');
+  const readOnly = mount.get('read_only')?.flag() === true;
+  return { item, type, source, target: containerPath(mount.need('target')), readOnly, options };
+}
+
+export function containerPath(field: Field, text = field.text()): string {
+  if (!text.startsWith('/')) field.refuse(`expected an absolute path in the container, got "${text}"`);
+  return posix.resolve(text);
+}
+
+/** Through a socket or a device, a program can change this machine even where the mount is read-only. */
+function requirePlain(path: string, field: Field): string {
+  if (!existsSync(path)) field.refuse(`there is no file or directory ${path}`);
+  const stats = statSync(path);
+  if (!stats.isFile() && !stats.isDirectory())
+    field.refuse(
+      `${path} is a socket or a device; remove the mount, or give the service a profile to leave it out`,
+    );
+  return path;
+}
+
+function requireCopyable(source: string, item: Field): void {
+  const left = [realpathSync(requirePlain(source, item))];
+  let bytes = 0;
+  try {
+    for (let path = left.pop(); path !== undefined; path = left.pop()) {
+      const stats = lstatSync(path);
+      if (stats.isFile()) accessSync(path, constants.R_OK);
+      if (stats.isDirectory()) for (const name of readdirSync(path)) left.push(join(path, name));
+      bytes += stats.size;
+      if (bytes > COPY_MIB_MAX * 2 ** 20) throw new Error(`it has more than ${COPY_MIB_MAX} MiB`);
+    }
+  } catch (error) {
+    item.refuse(
+      `a test works on a copy of ${source}, but cannot make one (${messageOf(error)}); add :ro, or use a named volume`,
+    );
+  }
+}

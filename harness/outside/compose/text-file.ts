@@ -1,0 +1,41 @@
+/** Reads a compose file or a file of variables, as any editor may have saved it. */
+import { readFileSync, statSync } from 'node:fs';
+import { UsageError, messageOf } from '../../errors.ts';
+import { Utf8Converter, encodingFault } from '../../history/encoding.ts';
+
+const MIB_MAX = 1;
+
+/** Throws a UsageError that adds the place of the problem. */
+export type Refuse = (problem: string) => never;
+
+export function refuseAt(place: string): Refuse {
+  return (problem) => {
+    throw new UsageError(`${place}: ${problem}`);
+  };
+}
+
+/**
+ * The text, with `\n` between its lines.
+ * @param refuse blames the place that names the file
+ */
+export function readText(file: string, refuse: Refuse): string {
+  const converter = new Utf8Converter(file);
+  const bytes = Buffer.concat([converter.take(bytesOf(file, refuse)), converter.rest()]);
+  const fault = encodingFault(bytes, false);
+  // The message of the fault quotes the line, which may hold a password.
+  if (fault !== undefined)
+    throw new UsageError(`${file}:${fault.line}: this line is not UTF-8; save the file as UTF-8`);
+  return bytes.toString().replaceAll(/\r\n?/g, '\n');
+}
+
+function bytesOf(file: string, refuse: Refuse): Buffer {
+  try {
+    const stats = statSync(file, { throwIfNoEntry: false });
+    if (stats?.isFile() !== true)
+      throw new Error(stats === undefined ? 'there is no such file' : 'it is not a file');
+    if (stats.size > MIB_MAX * 2 ** 20) throw new Error(`it is larger than the limit of ${MIB_MAX} MiB`);
+    return readFileSync(file);
+  } catch (error) {
+    return refuse(`cannot read ${file}: ${messageOf(error)}`);
+  }
+}
