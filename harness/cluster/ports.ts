@@ -5,12 +5,14 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { createServer, type AddressInfo, type Server } from 'node:net';
 import { HarnessError } from '../errors.ts';
 
 /** Below the default ephemeral ranges of Linux (32768-60999) and macOS (49152-65535). */
 const LOWEST = 20_000;
 const BOUND = 32_000;
+/** Reserved ports lie from here up to LOWEST, so that `choosePort` never returns one. */
+const RESERVED_LOWEST = 12_000;
 const ATTEMPTS_MAX = 100;
 const LOOPBACK = '127.0.0.1';
 
@@ -32,23 +34,54 @@ export async function choosePort(taken: ReadonlySet<number> = new Set()): Promis
     const port = randomInt(LOWEST, bound);
     if (!taken.has(port) && (await isPortFree(port))) return port;
   }
-  throw new HarnessError(
-    `No free port on ${LOOPBACK}: ${ATTEMPTS_MAX} ports tried between ${LOWEST} and ${bound}. ` +
-      'See what listens there (ss -ltn).',
+  throw noFreePort(LOWEST, bound);
+}
+
+export interface ReservedPort {
+  readonly port: number;
+  release(): void;
+}
+
+/**
+ * A free port that no harness on this machine chooses until it is released, for a program that cannot be asked to try
+ * another. The port is even, and this process listens on the next one as a lock, which ends when the process does.
+ */
+export async function reservePort(): Promise<ReservedPort> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const port = 2 * randomInt(RESERVED_LOWEST / 2, LOWEST / 2);
+    const lock = await occupy(port + 1);
+    if (lock !== undefined && (await isPortFree(port))) return { port, release: () => void lock.close() };
+    lock?.close();
+  }
+  throw noFreePort(RESERVED_LOWEST, LOWEST);
+}
+
+export async function isPortFree(port: number): Promise<boolean> {
+  const server = await occupy(port);
+  server?.close();
+  return server !== undefined;
+}
+
+/** Listens on a free port unless one is given; returns the port. */
+export async function listenOnLoopback(server: Server, port = 0): Promise<number> {
+  await once(server.listen({ port, host: LOOPBACK, exclusive: true }), 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+/** Undefined if the port is taken. */
+function occupy(port: number): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy());
+  return listenOnLoopback(server, port).then(
+    () => server,
+    () => undefined,
   );
 }
 
-async function isPortFree(port: number): Promise<boolean> {
-  const server = createServer();
-  try {
-    server.listen({ port, host: LOOPBACK, exclusive: true });
-    await once(server, 'listening');
-    return true;
-  } catch {
-    return false;
-  } finally {
-    server.close();
-  }
+function noFreePort(lowest: number, bound: number): HarnessError {
+  return new HarnessError(
+    `No free port on ${LOOPBACK}: ${ATTEMPTS_MAX} ports tried between ${lowest} and ${bound}. ` +
+      'See what listens there (ss -ltn).',
+  );
 }
 
 /** Start of this system's ephemeral range, if it lies within the range of this file. */

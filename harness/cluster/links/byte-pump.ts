@@ -55,10 +55,7 @@ export class BytePump {
     this.#sink = sink;
     this.#condition = condition;
     source.on('data', (chunk) => this.#take(condition.shape(chunk)));
-    source.on('end', () => {
-      this.#ended = true;
-      this.#take(condition.rest());
-    });
+    source.on('end', () => this.finish());
     sink.on('drain', () => this.proceed());
     sink.on('close', () => this.proceed());
   }
@@ -66,6 +63,13 @@ export class BytePump {
   /** Adds bytes of the proxy itself behind the others. */
   add(bytes: Buffer): void {
     this.#take([{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }]);
+  }
+
+  /** The source has ended or broken. The condition is told when all earlier bytes have left. */
+  finish(): void {
+    this.#ended = true;
+    this.#told = false;
+    this.#take(this.#condition.rest());
   }
 
   /** Checks the link's state again, and moves everything that may move. */

@@ -8,16 +8,15 @@
  * would retransmit. Connections that were dialled during the cut would never have been established on a real network.
  * They are reset, so that the sender dials again at once.
  */
-import { once } from 'node:events';
-import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { performance } from 'node:perf_hooks';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Address } from '../../node/config.ts';
 import type { Random } from '../../random.ts';
 import type { LinkShape } from '../cluster.ts';
+import { listenOnLoopback } from '../ports.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { BytePump, type LinkCondition } from './byte-pump.ts';
+import { Gate } from './gate.ts';
 import { MessageShaper } from './message-shaper.ts';
-import { TokenBucket } from './token-bucket.ts';
 
 export const LOOPBACK = '127.0.0.1';
 
@@ -46,9 +45,7 @@ export class LinkProxy {
   readonly #connections = new Set<Connection>();
   /** Connections that were dialled during a cut: the system accepted them, and the proxy does not answer. */
   readonly #unanswered = new Set<Socket>();
-  #cut = false;
-  #shape: LinkShape = {};
-  #bucket: TokenBucket | undefined;
+  readonly #gate: Gate;
 
   /**
    * @param receiver where the receiver listens now
@@ -57,24 +54,23 @@ export class LinkProxy {
   constructor(receiver: () => Address, random: Random) {
     this.#receiver = receiver;
     this.#random = random;
+    this.#gate = new Gate(random);
     this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket));
   }
 
   /** Starts to listen, on a free port unless one is given; returns the port. */
-  async listen(port = 0): Promise<number> {
-    this.#server.listen(port, LOOPBACK);
-    await once(this.#server, 'listening');
-    return (this.#server.address() as AddressInfo).port;
+  listen(port = 0): Promise<number> {
+    return listenOnLoopback(this.#server, port);
   }
 
   cut(): void {
-    this.#cut = true;
+    this.#gate.isCut = true;
     this.#proceed();
   }
 
   heal(): void {
-    if (!this.#cut) return;
-    this.#cut = false;
+    if (!this.#gate.isCut) return;
+    this.#gate.isCut = false;
     for (const socket of this.#unanswered) breakOff(socket);
     for (const connection of this.#connections) if (connection.broken) this.#break(connection);
     this.#proceed();
@@ -98,8 +94,7 @@ export class LinkProxy {
    * Applies a `LinkShape`, except for names, which are no property of a link. Bytes under way keep the delay they had.
    */
   shape(shape: LinkShape): void {
-    this.#shape = shape;
-    this.#bucket = shape.rate === undefined ? undefined : new TokenBucket(shape.rate, performance.now());
+    this.#gate.shape = shape;
     if (shape.closeMs === undefined) for (const { untold } of this.#connections) untold?.tell();
     this.#proceed();
   }
@@ -112,7 +107,7 @@ export class LinkProxy {
   #accept(inbound: Socket): void {
     // Every error of a socket ends in its 'close' event.
     inbound.on('error', () => undefined);
-    if (this.#cut) {
+    if (this.#gate.isCut) {
       this.#unanswered.add(inbound);
       inbound.on('close', () => this.#unanswered.delete(inbound));
       return;
@@ -136,14 +131,14 @@ export class LinkProxy {
 
   #pumps(connection: Connection): BytePump[] {
     const { inbound, outbound } = connection;
-    const isCut = (): boolean => this.#cut;
-    const shaper = new MessageShaper(() => this.#shape, this.#random);
+    const isCut = (): boolean => this.#gate.isCut;
+    const shaper = new MessageShaper(() => this.#gate.shape, this.#random);
     const acknowledgements = new Acknowledgements();
     const asIs = (bytes: Buffer): ReturnType<LinkCondition['shape']> =>
       bytes.length === 0 ? [] : [{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }];
     const forth: LinkCondition = {
       isCut,
-      bucket: () => this.#bucket,
+      bucket: () => this.#gate.bucket,
       shape: (bytes) => shaper.shape(bytes),
       rest: () => shaper.rest(),
       left(bytes, sent) {
@@ -173,7 +168,7 @@ export class LinkProxy {
     if (inbound.destroyed && outbound.destroyed) {
       clearTimeout(untold?.timer);
       this.#connections.delete(connection);
-    } else if (failed && outbound.destroyed && !reached && !this.#cut) {
+    } else if (failed && outbound.destroyed && !reached && !this.#gate.isCut) {
       // The receiver refused the connection: it was never open, so there is no slow close.
       this.#break(connection);
     } else if (failed && !forgotten) {
@@ -186,10 +181,10 @@ export class LinkProxy {
     const tell = (): void => {
       clearTimeout(connection.untold?.timer);
       connection.untold = undefined;
-      if (this.#cut) connection.broken = true;
+      if (this.#gate.isCut) connection.broken = true;
       else act();
     };
-    const { closeMs } = this.#shape;
+    const { closeMs } = this.#gate.shape;
     // The other side knows already, or is about to.
     if (closeMs === undefined) tell();
     else connection.untold ??= { tell, timer: setTimeout(tell, closeMs) };
@@ -209,7 +204,7 @@ export class LinkProxy {
  * Ends a connection by RST. A connection whose orderly end is under way cannot be reset: libuv refuses, and Node 24
  * then leaks the descriptor, never emits 'close', and spins for ever when the process exits.
  */
-function breakOff(socket: Socket): void {
+export function breakOff(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();
 }

@@ -78,13 +78,16 @@ export class MessageShaper {
   }
 
   #delayMs(): number {
-    const { delayMs = 0, jitterMs = 0 } = this.#shape();
-    return jitterMs === 0 ? delayMs : delayMs + jitterMs * this.#random.next();
+    return drawDelayMs(this.#shape(), this.#random);
   }
 
   #happens(probability: number): boolean {
     return probability > 0 && this.#random.chance(probability);
   }
+}
+
+export function drawDelayMs({ delayMs = 0, jitterMs = 0 }: LinkShape, random: Random): number {
+  return jitterMs === 0 ? delayMs : delayMs + jitterMs * random.next();
 }
 
 /** Whether messages must be looked at one by one. */

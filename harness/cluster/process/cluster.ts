@@ -17,21 +17,19 @@ import {
   type Abilities,
   type Cluster,
   type ClusterPlan,
-  type FlippedBit,
   type NodeState,
   type Parts,
   type Reply,
-  type SavedDisk,
   type Way,
 } from '../cluster.ts';
 import { RealCluster } from '../real-cluster.ts';
 import { settleAll } from '../settle.ts';
 import { NODE_ABILITIES } from '../trouble.ts';
 import { canLimitDescriptors } from './descriptors.ts';
+import { DISK_ABILITIES, diskFaults } from './disk-faults.ts';
 import { ProcessLinks } from './links.ts';
 import { RunMarks } from './marks.ts';
 import { ProcessNode } from './node.ts';
-import type { NodeDirectory } from './node-disk.ts';
 
 export const PROCESS_ABILITIES: Abilities = new Map<Ability, Way>([
   ...NODE_ABILITIES,
@@ -39,10 +37,7 @@ export const PROCESS_ABILITIES: Abilities = new Map<Ability, Way>([
   ['memory', emulated('the node takes memory up to a limit and ends itself by SIGKILL')],
   ['pause', native('SIGSTOP and SIGCONT')],
   ['clock', emulated('the wall clock that the node gives its program')],
-  ['bit-flip', native('bytes of the files are changed')],
-  ['truncate', native('the files are truncated')],
-  ['swap', native('blocks of the files are exchanged')],
-  ['rollback', native('the files are copied, and copied back')],
+  ...DISK_ABILITIES,
   ['cpu', emulated('SIGSTOP and SIGCONT in short turns')],
   ...(canLimitDescriptors() ? [['descriptors', native('prlimit --nofile')] as const] : []),
   ['upgrade', native('another bundle at the restart')],
@@ -79,26 +74,8 @@ export class ProcessCluster extends RealCluster implements Cluster {
   readonly #scripts: ReadonlyMap<string, string>;
   #starting: Promise<void> | undefined;
   #keepData = false;
-  #savedDisks = 0;
 
-  readonly disks = {
-    ...this.troubles.disks,
-    flip: this.#onDisk((disk, places: readonly number[]) => disk.flip(places)),
-    unflip: this.#onDisk((disk, bits: readonly FlippedBit[]) => disk.unflip(bits)),
-    truncate: this.#onDisk((disk, places: readonly number[]) => disk.truncate(places)),
-    swap: this.#onDisk((disk, pairs: readonly (readonly [number, number])[]) => disk.swap(pairs)),
-    save: async (node: NodeId): Promise<SavedDisk> => {
-      const member = this.#member(node);
-      const id = ++this.#savedDisks;
-      await member.withDisk((disk) => disk.copyTo(member.savedDirectory(id)));
-      return { node, id };
-    },
-    load: async ({ node, id }: SavedDisk) => {
-      const member = this.#member(node);
-      await member.withDiskAtRest((disk) => disk.replaceBy(member.savedDirectory(id)));
-    },
-    wipe: async (node: NodeId) => this.#member(node).withDiskAtRest((disk) => disk.wipe()),
-  };
+  readonly disks = { ...this.troubles.disks, ...diskFaults((node) => this.#member(node)) };
 
   readonly clocks = this.troubles.clocks;
 
@@ -216,13 +193,6 @@ export class ProcessCluster extends RealCluster implements Cluster {
     writeRunFile(directory, SCRIPT, text);
     for (const [index, script] of [...this.#scripts.values()].entries())
       writeRunFile(directory, basename(script), others[index] ?? '');
-  }
-
-  /** Turns a method of `NodeDirectory` into one of the cluster. */
-  #onDisk<Parameters extends unknown[], T>(
-    act: (disk: NodeDirectory, ...parameters: Parameters) => T,
-  ): (node: NodeId, ...parameters: Parameters) => Promise<T> {
-    return async (node, ...parameters) => this.#member(node).withDisk((disk) => act(disk, ...parameters));
   }
 
   #unknownVersion(version: string): string {

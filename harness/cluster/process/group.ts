@@ -32,9 +32,11 @@ export function newTag(): { tag: string; descriptor: number } {
 export function membersOf({ leader, tag }: Group, table = listProcesses()): ProcessEntry[] {
   const children = Map.groupBy(table, ({ parent }) => parent);
   const groups = Map.groupBy(table, ({ group }) => group);
-  const members = new Set(
-    table.filter((one) => one.mark === leader || (tag !== undefined && one.carries(tag))),
-  );
+  // Where start times are numbers, they spare the look into all processes that are older than the leader.
+  const begun = Number(leader.split('@')[1]);
+  const isTagged = (one: ProcessEntry): boolean =>
+    tag !== undefined && !(Number(one.start) < begun) && one.carries(tag);
+  const members = new Set(table.filter((one) => one.mark === leader || isTagged(one)));
   for (const { pid, group } of members) {
     for (const other of [...(children.get(pid) ?? []), ...(groups.get(group) ?? [])]) members.add(other);
     groups.delete(group);

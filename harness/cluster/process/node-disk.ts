@@ -4,106 +4,74 @@
  * doing so.
  */
 import {
+  chmodSync,
   closeSync,
-  cpSync,
   ftruncateSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readdirSync,
-  readFileSync,
+  readlinkSync,
+  readSync,
   rmSync,
-  statSync,
+  symlinkSync,
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { FlippedBit, SwappedBlocks, TruncatedFile } from '../cluster.ts';
-import {
-  flipBits,
-  swapBlocks,
-  truncateFiles,
-  unflipBits,
-  type Contents,
-  type Damage,
-  type Edit,
-} from '../damage.ts';
+import { Directory } from '../directory.ts';
 
-export class NodeDirectory {
-  readonly path: string;
-  /**
-   * The identity of the file in which each bit was flipped: a file that replaced it holds other bytes at the same
-   * place.
-   */
-  readonly #flipped = new WeakMap<FlippedBit, string>();
+const ZEROS = Buffer.alloc(65_536);
 
-  constructor(path: string) {
-    this.path = path;
-  }
-
-  flip(places: readonly number[]): readonly FlippedBit[] {
-    const bits = this.#damage(flipBits(this.#contents(), places));
-    for (const bit of bits) this.#flipped.set(bit, this.#identity(bit.file));
-    return bits;
-  }
-
-  unflip(bits: readonly FlippedBit[]): void {
-    const here = bits.filter((bit) => this.#flipped.get(bit) === this.#identity(bit.file));
-    for (const edit of unflipBits(this.#contents(), here)) this.#apply(edit);
-    for (const bit of bits) this.#flipped.delete(bit);
-  }
-
-  truncate(places: readonly number[]): readonly TruncatedFile[] {
-    return this.#damage(truncateFiles(this.#contents(), places));
-  }
-
-  swap(pairs: readonly (readonly [number, number])[]): readonly SwappedBlocks[] {
-    return this.#damage(swapBlocks(this.#contents(), pairs));
-  }
-
-  /** Copies all files to this directory, which is created. */
-  copyTo(directory: string): void {
-    cpSync(this.path, directory, { recursive: true });
+export class NodeDirectory extends Directory {
+  /** Copies all files to this directory, which is created, except those with the given absolute paths. */
+  copyTo(directory: string, except: readonly string[] = []): void {
+    rmSync(directory, { recursive: true, force: true });
+    copy(this.path, directory, except);
   }
 
   /** Replaces all files by those in this directory. */
   replaceBy(directory: string): void {
-    this.wipe();
-    cpSync(directory, this.path, { recursive: true });
+    new NodeDirectory(directory).copyTo(this.path);
   }
 
   /** Removes all files. */
   wipe(): void {
-    rmSync(this.path, { recursive: true, force: true });
-    mkdirSync(this.path, { recursive: true });
+    for (const name of readdirSync(this.path))
+      rmSync(join(this.path, name), { recursive: true, force: true });
   }
+}
 
-  /**
-   * The program's own files. Names that begin with a dot belong to the node's runner (harness/node/durable-file.ts).
-   */
-  #contents(): Contents {
-    const names = readdirSync(this.path)
-      .filter((name) => !name.startsWith('.'))
-      .sort();
-    return new Map(names.map((name) => [name, readFileSync(join(this.path, name))]));
+/** Keeps links and modes: PostgreSQL refuses a directory that others can read. Sockets and pipes are left out. */
+function copy(from: string, to: string, except: readonly string[]): void {
+  if (except.includes(from)) return;
+  const found = lstatSync(from);
+  if (found.isSymbolicLink()) {
+    symlinkSync(readlinkSync(from), to);
+  } else if (found.isDirectory()) {
+    mkdirSync(to, { recursive: true });
+    for (const name of readdirSync(from)) copy(join(from, name), join(to, name), except);
+    chmodSync(to, found.mode);
+  } else if (found.isFile()) {
+    withFile(from, 'r', (source) => withFile(to, 'w', (sink) => copySparsely(source, sink, found.size)));
+    chmodSync(to, found.mode);
   }
+}
 
-  #damage<T>({ edits, done }: Damage<T>): readonly T[] {
-    for (const edit of edits) this.#apply(edit);
-    return done;
+/** Zeros become holes. Otherwise each copy of a new etcd's disk would take 128 MB. */
+function copySparsely(source: number, sink: number, size: number): void {
+  const buffer = Buffer.allocUnsafe(ZEROS.length);
+  ftruncateSync(sink, size);
+  for (let at = 0; at < size; at += buffer.length) {
+    const count = readSync(source, buffer, 0, buffer.length, at);
+    if (buffer.compare(ZEROS, 0, count, 0, count) !== 0) writeSync(sink, buffer, 0, count, at);
   }
+}
 
-  #apply(edit: Edit): void {
-    const file = openSync(join(this.path, edit.file), 'r+');
-    try {
-      if ('length' in edit) ftruncateSync(file, edit.length);
-      else writeSync(file, edit.bytes, 0, edit.bytes.length, edit.offset);
-    } finally {
-      closeSync(file);
-    }
-  }
-
-  /** Tells a file from others of the same name. Inode numbers are reused, birth times are not. */
-  #identity(name: string): string {
-    const found = statSync(join(this.path, name), { bigint: true, throwIfNoEntry: false });
-    return found === undefined ? 'none' : `${found.ino} ${found.birthtimeNs}`;
+function withFile(path: string, flags: string, use: (descriptor: number) => void): void {
+  const descriptor = openSync(path, flags);
+  try {
+    use(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }

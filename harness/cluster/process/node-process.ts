@@ -247,3 +247,8 @@ export class NodeProcess {
     for (const pipe of this.#child.stdio) pipe?.destroy();
   }
 }
+
+/** @param does what the node is to do: "restarts" */
+export function requireDown(node: NodeId, state: NodeState, does: string): void {
+  if (state !== 'down') throw new HarnessError(`${node} is ${state}: only a node that is down ${does}`);
+}

@@ -27,7 +27,7 @@ import { limitDescriptors } from './descriptors.ts';
 import { LOOPBACK } from '../links/link-proxy.ts';
 import type { RunMarks } from './marks.ts';
 import { NodeDirectory } from './node-disk.ts';
-import { NodeProcess } from './node-process.ts';
+import { NodeProcess, requireDown } from './node-process.ts';
 import { choosePort } from '../ports.ts';
 
 /** Time that a node gets to answer after its start. */
@@ -131,7 +131,7 @@ export class ProcessNode {
    * @param script another program from now on
    */
   async restart(script = this.#script): Promise<void> {
-    this.#requireDown('restarts');
+    requireDown(this.#options.id, this.state(), 'restarts');
     this.#script = script;
     if (this.#life === 0) {
       await this.start();
@@ -177,12 +177,6 @@ export class ProcessNode {
   async withDisk<T>(act: (disk: NodeDirectory) => T): Promise<T> {
     const onDisk = (): T => act(this.#disk);
     return this.#process === undefined ? onDisk() : this.#process.whileStill(onDisk);
-  }
-
-  /** Works on the files of a node that must be down. Rejects with a HarnessError when it is not. */
-  async withDiskAtRest<T>(act: (disk: NodeDirectory) => T): Promise<T> {
-    this.#requireDown('has its disk exchanged');
-    return Promise.resolve(act(this.#disk));
   }
 
   /** Writes the file of faults that the node brings about in itself. */
@@ -292,12 +286,6 @@ export class ProcessNode {
   #running(): NodeProcess {
     if (this.#process !== undefined && this.state() !== 'down') return this.#process;
     throw new HarnessError(`${this.#options.id} is down: it cannot be paused or resumed`);
-  }
-
-  #requireDown(does: string): void {
-    const state = this.state();
-    if (state === 'down') return;
-    throw new HarnessError(`${this.#options.id} is ${state}: only a node that is down ${does}`);
   }
 
   get #troubleFile(): string {

@@ -1,0 +1,38 @@
+/** The faults in force on one directed link. All connections of the link pass its gate, and so share its rate. */
+import type { Random } from '../../random.ts';
+import type { LinkShape } from '../cluster.ts';
+import { drawDelayMs } from './message-shaper.ts';
+import { TokenBucket } from './token-bucket.ts';
+
+export class Gate {
+  isCut = false;
+  readonly #random: Random;
+  #shape: LinkShape = {};
+  #bucket: TokenBucket | undefined;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  get shape(): LinkShape {
+    return this.#shape;
+  }
+
+  set shape(shape: LinkShape) {
+    this.#shape = shape;
+    this.#bucket = shape.rate === undefined ? undefined : new TokenBucket(shape.rate, performance.now());
+  }
+
+  /** Undefined if the rate has no limit. */
+  get bucket(): TokenBucket | undefined {
+    return this.#bucket;
+  }
+
+  get hasFault(): boolean {
+    return this.isCut || Object.keys(this.#shape).length > 0;
+  }
+
+  drawDelayMs(): number {
+    return drawDelayMs(this.#shape, this.#random);
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * The nodes of a service as local processes. Each program listens on loopback. Its peers reach it through proxies
+ * (network.ts), and the harness's clients reach it directly.
+ */
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { ClusterPlan, NodeState, Reply } from '../../cluster/cluster.ts';
+import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
+import { diskFaults } from '../../cluster/process/disk-faults.ts';
+import { RunMarks } from '../../cluster/process/marks.ts';
+import { settleAll } from '../../cluster/settle.ts';
+import { HarnessError, messageOf } from '../../errors.ts';
+import type { JsonObject } from '../../json.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Addresses, NodeAddresses } from '../access.ts';
+import type { Deployment, Site } from '../deployment.ts';
+import { launchOf, portNames } from '../launch.ts';
+import type { Placement, Service } from '../system.ts';
+import { takeCensus } from './census.ts';
+import { ProxyNetwork } from './network.ts';
+import { ServiceNode, type Program } from './node.ts';
+import { Pings } from './pings.ts';
+
+const PING = z.object({ to: z.string(), nonce: z.string(), times: z.int().positive().default(1) });
+const BYTE = z.object({ file: z.string(), offset: z.int().nonnegative() });
+
+export class ProcessDeployment implements Deployment {
+  readonly runtime = 'process';
+  readonly links: ProxyNetwork;
+  readonly disks = diskFaults((node) => this.#node(node));
+  readonly #service: Service;
+  readonly #program: Program;
+  readonly #plan: ClusterPlan;
+  readonly #site: Site;
+  readonly #marks: RunMarks;
+  readonly #pings: Pings;
+  readonly #nodes = new Map<NodeId, ServiceNode>();
+  readonly #addresses = new Map<NodeId, NodeAddresses>();
+
+  constructor(service: Service, program: Program, plan: ClusterPlan, site: Site) {
+    this.#service = service;
+    this.#program = program;
+    this.#plan = plan;
+    this.#site = site;
+    this.#marks = new RunMarks(plan.runId);
+    this.links = new ProxyNetwork(plan.nodes, plan.seed, (everywhere) => takeCensus(this.#all, everywhere));
+    this.#pings = new Pings(plan.nodes, this.links);
+  }
+
+  get notes(): readonly string[] {
+    return this.links.notes;
+  }
+
+  async start(): Promise<void> {
+    this.#plan.progress(`${this.#program.command} for each node, a proxy before every port`);
+    for (const id of this.#plan.nodes) {
+      const node = new ServiceNode(id, this.#program, this.#marks, this.#site);
+      this.#nodes.set(id, node);
+      await node.reservePorts(portNames(this.#service));
+      const reach = Object.fromEntries(
+        [...node.ports].map(([name, { port }]) => [name, `${LOOPBACK}:${port}`]),
+      );
+      this.#addresses.set(id, { reach, advertised: await this.#openProxies(this.#plan.nodes, node) });
+    }
+    await this.#pings.open();
+    for (const node of this.#all) node.install(launchOf(this.#service, await this.#place(node)));
+    await settleAll(this.#all.map((node) => node.start()));
+  }
+
+  addresses(node: NodeId): NodeAddresses {
+    return this.#addresses.get(node) ?? this.#noSuch(node);
+  }
+
+  async state(node: NodeId): Promise<NodeState> {
+    return Promise.resolve(this.#node(node).state());
+  }
+
+  async isListening(node: NodeId): Promise<boolean> {
+    return this.#node(node).isListening();
+  }
+
+  async hint(node: NodeId): Promise<string | undefined> {
+    return this.#node(node).hint();
+  }
+
+  async ending(node: NodeId): Promise<string> {
+    return this.#node(node).ending();
+  }
+
+  async kill(node: NodeId): Promise<void> {
+    await this.#node(node).life.kill();
+  }
+
+  async restart(node: NodeId): Promise<void> {
+    await this.#node(node).start();
+  }
+
+  async pause(node: NodeId): Promise<void> {
+    await this.#node(node).life.pause();
+  }
+
+  async resume(node: NodeId): Promise<void> {
+    await this.#node(node).life.resume();
+  }
+
+  probe(node: NodeId, name: string, body: JsonObject): Promise<Reply> {
+    try {
+      return Promise.resolve({ kind: 'answer', body: this.#answer(this.#node(node), name, body) });
+    } catch (error) {
+      return Promise.resolve({ kind: 'refused', error: messageOf(error), details: {} });
+    }
+  }
+
+  async collect({ disks }: { readonly disks: boolean }): Promise<void> {
+    if (!disks) return;
+    for (const node of this.#all) await node.storeData(join(this.#plan.directory, 'nodes', node.id, 'data'));
+  }
+
+  async stop(): Promise<void> {
+    try {
+      await settleAll(this.#all.map((node) => node.stop()));
+      this.#marks.remove();
+    } finally {
+      this.#pings.close();
+      await this.links.close();
+    }
+  }
+
+  #answer(node: ServiceNode, name: string, body: JsonObject): JsonObject {
+    if (node.isDown) throw new Error(`${node.id} is down`);
+    switch (name) {
+      case 'ping': {
+        const { to, nonce, times } = PING.parse(body);
+        this.#pings.send({ from: node.id, to }, nonce, times);
+        return { sent: true };
+      }
+      case 'heard':
+        return this.#pings.heard(PING.shape.nonce.parse(body['nonce']));
+      case 'connections':
+        return this.#pings.connections(node.id);
+      case 'disk': {
+        const { file, offset } = BYTE.parse(body);
+        return { byte: node.disk.byte(file, offset) ?? null };
+      }
+      default:
+        throw new Error(`local processes have no probe "${name}"`);
+    }
+  }
+
+  async #place({ id, config, disk }: ServiceNode): Promise<Placement> {
+    const nodes = [];
+    for (const [index, peer] of this.#all.entries()) {
+      const isShared = this.#service.addresses !== 'per-peer' || peer.id === id;
+      const reach = isShared ? this.addresses(peer.id).advertised : await this.#openProxies([id], peer);
+      nodes.push({ id: peer.id, index, reach });
+    }
+    const own = nodes[this.#plan.nodes.indexOf(id)];
+    return { ...own, data: disk.path, config, listen: this.addresses(id).reach, nodes };
+  }
+
+  async #openProxies(diallers: readonly NodeId[], to: ServiceNode): Promise<Addresses> {
+    const addresses: Record<string, string> = {};
+    for (const [name, { port }] of to.ports) {
+      // A node that is down is not dialled: another program may listen on its port by now.
+      const proxyPort = await this.links.proxy(diallers, to.id, () => (to.isDown ? undefined : port));
+      addresses[name] = `${LOOPBACK}:${proxyPort}`;
+    }
+    return addresses;
+  }
+
+  get #all(): ServiceNode[] {
+    return [...this.#nodes.values()];
+  }
+
+  #node(node: NodeId): ServiceNode {
+    return this.#nodes.get(node) ?? this.#noSuch(node);
+  }
+
+  #noSuch(node: NodeId): never {
+    throw new HarnessError(`No node ${node} in this cluster; there are ${this.#plan.nodes.join(', ')}`);
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * The network between local processes: proxies before the nodes' ports, and a gate for each link.
+ *
+ * A connection passes the gates of all nodes that may have dialled it, until a census (census.ts) names its holder. A
+ * census takes milliseconds, so it is taken only around faults. Without a fault, all gates are alike.
+ */
+import { createServer, type Server, type Socket } from 'node:net';
+import { allLinks, linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
+import { Gate } from '../../cluster/links/gate.ts';
+import { listenOnLoopback } from '../../cluster/ports.ts';
+import { HarnessError } from '../../errors.ts';
+import type { NodeId } from '../../node/program.ts';
+import { createRandom } from '../../random.ts';
+import { connectionName, type Census } from './census.ts';
+import { Relay, type Route } from './relay.ts';
+
+export class ProxyNetwork {
+  readonly #takeCensus: (everywhere: boolean) => Promise<Census>;
+  readonly #gates: ReadonlyMap<string, Gate>;
+  readonly #servers: Server[] = [];
+  readonly #relays = new Set<Relay>();
+  /** Connections whose dialler is unknown. The whole machine is searched for each only once. */
+  readonly #unknown = new Map<Relay, { readonly name: string; readonly to: NodeId; wasSought: boolean }>();
+  /** A connection that was seen to go round the proxies, for each link on which it carries bytes. */
+  readonly #bypasses = new Map<string, Census['direct'][number]>();
+  #lastLookup = Promise.resolve();
+  #nextLookup: Promise<void> | undefined;
+  #wasDialled = false;
+  #wasStruck = false;
+
+  constructor(nodes: readonly NodeId[], seed: string, takeCensus: (everywhere: boolean) => Promise<Census>) {
+    this.#takeCensus = takeCensus;
+    const names = allLinks(nodes).map(linkName);
+    this.#gates = new Map(names.map((name) => [name, new Gate(createRandom(seed).fork(`link ${name}`))]));
+  }
+
+  /** Warnings about faults that cannot have reached the system. */
+  get notes(): string[] {
+    const remedy =
+      'Name every port in `ports`, and let the nodes advertise and dial `reach`, never `listen`; or use --runtime docker.';
+    const bypass = [...this.#bypasses.values()].at(0);
+    if (bypass !== undefined)
+      return [
+        `${bypass.from} dialled port ${bypass.port} of ${bypass.to} directly, where no fault reaches it. ${remedy}`,
+      ];
+    if (!this.#wasStruck || this.#wasDialled) return [];
+    return [
+      `No node dialled a \`reach\` address by TCP, so the faults of links struck no traffic. ${remedy}`,
+    ];
+  }
+
+  /**
+   * Opens a proxy before a port of the node `to`, and returns its own port.
+   *
+   * @param diallers the nodes that are given this address
+   * @param port where the node listens; undefined while it is down
+   */
+  proxy(diallers: readonly NodeId[], to: NodeId, port: () => number | undefined): Promise<number> {
+    return this.#listen(this.#route(diallers, to), (relay, { remotePort, localPort }) => {
+      this.#wasDialled = true;
+      this.#unknown.set(relay, { name: connectionName(remotePort, localPort), to, wasSought: false });
+      if (relay.gates.some(({ hasFault }) => hasFault)) void this.#identify().then(() => relay.open(port()));
+      else relay.open(port());
+    });
+  }
+
+  /** Opens a proxy through the gate of one link alone, so that a ping tells the two directions apart. */
+  pingProxy(link: Link, port: number): Promise<number> {
+    return this.#listen({ forth: [this.#gate(link)], back: [] }, (relay) => relay.open(port));
+  }
+
+  /** Whether bytes of this link were seen to go round the proxies. */
+  isBypassed(link: Link): boolean {
+    return this.#bypasses.has(linkName(link));
+  }
+
+  cut(links: readonly Link[]): Promise<void> {
+    return this.#change(links, { isCut: true });
+  }
+
+  heal(links: readonly Link[]): Promise<void> {
+    return this.#change(links, { isCut: false });
+  }
+
+  shape(links: readonly Link[], shape: LinkShape): Promise<void> {
+    return this.#change(links, { shape });
+  }
+
+  async reset(links: readonly Link[]): Promise<void> {
+    const gates = new Set(links.map((link) => this.#gate(link)));
+    const open = [...this.#relays];
+    this.#wasStruck ||= links.length > 0;
+    await this.#identify();
+    for (const relay of open) if (relay.gates.some((gate) => gates.has(gate))) relay.reset();
+  }
+
+  async close(): Promise<void> {
+    for (const server of this.#servers.splice(0)) server.close();
+    for (const relay of this.#relays) relay.reset();
+    await this.#lastLookup;
+  }
+
+  async #change(links: readonly Link[], change: Partial<Pick<Gate, 'isCut' | 'shape'>>): Promise<void> {
+    const gates = links.map((link) => this.#gate(link));
+    await this.#identify();
+    for (const gate of gates) Object.assign(gate, change);
+    this.#wasStruck ||= gates.some(({ hasFault }) => hasFault);
+    for (const relay of this.#relays) relay.proceed();
+    // Connections may have arrived during the census.
+    if (this.#unknown.size > 0) await this.#identify();
+  }
+
+  /** Looks up all connections that are unknown now. Callers that come during one lookup share the next. */
+  #identify(): Promise<void> {
+    this.#nextLookup ??= this.#lastLookup.then(async () => {
+      this.#nextLookup = undefined;
+      const fresh = [...this.#unknown].filter(([, { wasSought }]) => !wasSought);
+      await this.#lookUp(false);
+      if (fresh.some(([relay]) => this.#unknown.has(relay))) await this.#lookUp(true);
+      for (const [, connection] of fresh) connection.wasSought = true;
+    });
+    this.#lastLookup = this.#nextLookup;
+    return this.#nextLookup;
+  }
+
+  async #lookUp(everywhere: boolean): Promise<void> {
+    const sought = [...this.#unknown];
+    // After a census that fails, the connections stay behind all their gates.
+    const census = await this.#takeCensus(everywhere).catch(() => undefined);
+    for (const [relay, { name, to }] of sought) {
+      const holder = census?.holders.get(name);
+      if (holder === undefined) continue;
+      this.#unknown.delete(relay);
+      relay.route = this.#route(holder.node === undefined ? [] : [holder.node], to);
+      relay.proceed();
+    }
+    for (const direct of census?.direct ?? [])
+      for (const link of allLinks([direct.from, direct.to])) this.#bypasses.set(linkName(link), direct);
+  }
+
+  #listen(route: Route, accept: (relay: Relay, inbound: Socket) => void): Promise<number> {
+    const server = createServer({ noDelay: true, pauseOnConnect: true, allowHalfOpen: true }, (inbound) => {
+      const relay: Relay = new Relay(inbound, route, () => {
+        this.#relays.delete(relay);
+        this.#unknown.delete(relay);
+      });
+      this.#relays.add(relay);
+      accept(relay, inbound);
+    });
+    this.#servers.push(server);
+    return listenOnLoopback(server);
+  }
+
+  #route(diallers: readonly NodeId[], node: NodeId): Route {
+    const peers = diallers.filter((peer) => peer !== node);
+    return {
+      forth: peers.map((peer) => this.#gate({ from: peer, to: node })),
+      back: peers.map((peer) => this.#gate({ from: node, to: peer })),
+    };
+  }
+
+  #gate(link: Link): Gate {
+    const gate = this.#gates.get(linkName(link));
+    if (gate === undefined) throw new HarnessError(`No link ${linkName(link)} in this cluster`);
+    return gate;
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * One node of a service over all its lives: its ports, its directories, and the processes that run now. The directories
+ * lie outside the run's, because files may hold secrets.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { NodeState } from '../../cluster/cluster.ts';
+import { isPortFree, reservePort, type ReservedPort } from '../../cluster/ports.ts';
+import type { ProcessEntry } from '../../cluster/process-table.ts';
+import type { RunMarks } from '../../cluster/process/marks.ts';
+import { NodeDirectory } from '../../cluster/process/node-disk.ts';
+import { NodeProcess, requireDown } from '../../cluster/process/node-process.ts';
+import { HarnessError, UsageError } from '../../errors.ts';
+import type { NodeId } from '../../node/program.ts';
+import { sleep } from '../../time.ts';
+import type { Site } from '../deployment.ts';
+import type { Launch } from '../launch.ts';
+import { socketsOf } from './socket-table.ts';
+
+/** Other variables of the user's shell, such as ETCD_NAME, would configure the system behind the target's back. */
+const INHERITED = ['PATH', 'HOME', 'USER', 'LANG', 'TMPDIR', 'JAVA_HOME'];
+/** Time that a node waits for a port that another program holds. */
+const PORT_MS_MAX = 5000;
+const POLL_MS = 20;
+
+export interface Program {
+  /** An absolute path. */
+  readonly command: string;
+  readonly cwd: string;
+}
+
+export class ServiceNode {
+  readonly id: NodeId;
+  readonly config: string;
+  readonly disk: NodeDirectory;
+  /** By name, that for clients first. */
+  readonly ports = new Map<string, ReservedPort>();
+  readonly #program: Program;
+  readonly #marks: RunMarks;
+  readonly #site: Site;
+  #launch: Launch | undefined;
+  #process: NodeProcess | undefined;
+
+  constructor(id: NodeId, program: Program, marks: RunMarks, site: Site) {
+    this.id = id;
+    this.config = marks.privateDirectory(id, 'config');
+    this.disk = new NodeDirectory(marks.privateDirectory(id, 'data'));
+    this.#program = program;
+    this.#marks = marks;
+    this.#site = site;
+  }
+
+  get isDown(): boolean {
+    return this.#process?.isDown ?? true;
+  }
+
+  /** The latest life, which may have ended. */
+  get life(): NodeProcess {
+    if (this.#process === undefined) throw new HarnessError(`${this.id} has not been started`);
+    return this.#process;
+  }
+
+  state(): NodeState {
+    return this.#process?.state() ?? 'down';
+  }
+
+  pids(table?: ProcessEntry[]): number[] {
+    return this.#process?.members(table).map(({ pid }) => pid) ?? [];
+  }
+
+  async reservePorts(names: readonly string[]): Promise<void> {
+    for (const name of new Set(names)) this.ports.set(name, await reservePort());
+  }
+
+  /** Writes the files, and keeps the rest for every life. */
+  install(launch: Launch): void {
+    this.#launch = launch;
+    for (const [path, content] of Object.entries(launch.files)) {
+      const file = resolve(this.config, path);
+      if (![this.config, this.disk.path].some((directory) => file.startsWith(`${directory}/`))) {
+        throw new UsageError(
+          `system.files of ${this.id}: the absolute path ${path} works only in a container; ` +
+            'put the file below `config` or `data`, or use --runtime docker',
+        );
+      }
+      mkdirSync(dirname(file), { recursive: true });
+      const isScript = Buffer.from(content.slice(0, 2)).toString() === '#!';
+      writeFileSync(file, content, { mode: isScript ? 0o700 : 0o600 });
+    }
+  }
+
+  async start(): Promise<void> {
+    requireDown(this.id, this.state(), 'restarts');
+    await this.#process?.ended;
+    await this.#awaitPorts();
+    requireDown(this.id, this.state(), 'restarts');
+    if (this.#site.stopped.aborted)
+      throw new HarnessError(`${this.id} does not start: its cluster was stopped`);
+    const log = this.#site.log(this.id);
+    const life = new NodeProcess({
+      ...this.#program,
+      node: this.id,
+      args: this.#launch?.args ?? [],
+      env: {
+        ...Object.fromEntries(INHERITED.map((name) => [name, process.env[name]])),
+        ...this.#launch?.env,
+      },
+      stdio: ['ignore', 'pipe', 'pipe'],
+      marks: this.#marks,
+    });
+    this.#process = life;
+    log.event('info', 'started');
+    for (const pipe of [life.pipes.stdout, life.pipes.stderr]) if (pipe !== null) log.follow(pipe);
+    void life.ended.then(() => {
+      if (!life.wasKilled) log.event('error', 'ended', { ending: endingOf(life) });
+    });
+  }
+
+  async isListening(): Promise<boolean> {
+    const [first] = this.ports.values();
+    return (await this.#listeningPorts()).includes(first.port);
+  }
+
+  /** Says where the program listens, if that is not where it was told to. */
+  async hint(): Promise<string | undefined> {
+    const [[name, { port }]] = this.ports;
+    const found = await this.#listeningPorts();
+    if (found.length === 0 || found.includes(port)) return undefined;
+    return `it listens on port ${found.join(', ')}, and not on ${port}: pass it \`listen.${name}\``;
+  }
+
+  async ending(): Promise<string> {
+    const { life } = this;
+    await life.ended;
+    return endingOf(life);
+  }
+
+  async withDisk<T>(act: (disk: NodeDirectory) => T): Promise<T> {
+    return this.#process === undefined ? act(this.disk) : this.#process.whileStill(() => act(this.disk));
+  }
+
+  /** Leaves out the target's own `files`, which may hold secrets. */
+  storeData(directory: string): Promise<void> {
+    const files = Object.keys(this.#launch?.files ?? {}).map((path) => resolve(this.config, path));
+    return this.withDisk((disk) => disk.copyTo(directory, files));
+  }
+
+  savedDirectory(number: number): string {
+    return this.#marks.privateDirectory(this.id, 'saved', String(number));
+  }
+
+  async stop(): Promise<void> {
+    await this.#process?.kill();
+    for (const port of this.ports.values()) port.release();
+  }
+
+  async #listeningPorts(): Promise<number[]> {
+    const sockets = await socketsOf(this.pids());
+    return [...new Set(sockets.filter(({ peerPort }) => peerPort === undefined).map(({ port }) => port))];
+  }
+
+  async #awaitPorts(): Promise<void> {
+    const deadline = performance.now() + PORT_MS_MAX;
+    for (const [name, { port }] of this.ports) {
+      while (!(await isPortFree(port)) && !this.#site.stopped.aborted) {
+        if (performance.now() > deadline) {
+          throw new HarnessError(
+            `${this.id} cannot listen: another program has held its port ${port} (${name}) for ${PORT_MS_MAX} ms. ` +
+              `Find it with 'lsof -i :${port}', end it, and run again.`,
+          );
+        }
+        await sleep(POLL_MS);
+      }
+    }
+  }
+}
+
+function endingOf({ end, exitCode, leftOthers }: NodeProcess): string {
+  if (exitCode !== 0 || !leftOthers) return end;
+  return (
+    `${end}; it went into the background, and its processes were killed. ` +
+    'Keep it in the foreground: turn its daemon option off, or end its script with `wait`'
+  );
+}

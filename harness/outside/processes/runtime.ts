@@ -1,0 +1,77 @@
+/**
+ * The runtime `process` of a service: any program of this machine, without root or Docker. It has the faults that
+ * signals, proxies and changes to files can bring about.
+ */
+import {
+  emulated,
+  native,
+  type Ability,
+  type Availability,
+  type Runtime,
+  type Way,
+} from '../../cluster/cluster.ts';
+import { HAS_PROC } from '../../cluster/process-table.ts';
+import { findOnPath, resolveCommand } from '../../cluster/process/command.ts';
+import { DISK_ABILITIES } from '../../cluster/process/disk-faults.ts';
+import { processRuntime } from '../../cluster/process/runtime.ts';
+import { UsageError } from '../../errors.ts';
+import { OutsideCluster } from '../cluster.ts';
+import type { Service } from '../system.ts';
+import { ProcessDeployment } from './deployment.ts';
+
+const ABILITIES = new Map<Ability, Way>([
+  ['kill', native('SIGKILL to every process of the node')],
+  ['pause', native('SIGSTOP and SIGCONT to every process of the node')],
+  ['cut', emulated('the proxies move no byte of the link')],
+  ['reset', native('RST from the proxies')],
+  ['delay', emulated('the proxies hold bytes back')],
+  ['rate', emulated('a token bucket in the proxies')],
+  ...DISK_ABILITIES,
+]);
+
+const OF_CONTAINERS: readonly Ability[] = [
+  'loss',
+  'duplicate',
+  'reorder',
+  'cpu',
+  'memory',
+  'disk-full',
+  'clock',
+];
+
+/** Throws a UsageError if the service cannot run as local processes. */
+export function serviceAsProcesses(system: Service, base: string): Runtime {
+  if (system.command === undefined) throw new UsageError('system.command: local processes need a program');
+  const useDocker = `${system.image === undefined ? 'give the service an `image` and ' : ''}use --runtime docker`;
+  if (Object.keys(system.volumes ?? {}).length > 0) {
+    throw new UsageError(
+      `system.volumes: only containers have volumes; pass the paths in \`args\` or \`env\`, or ${useDocker}`,
+    );
+  }
+  const program = { command: resolveCommand(system.command, base), cwd: base };
+  return {
+    name: 'process',
+    summary: 'local processes for each node, a proxy before every port; needs neither root nor Docker',
+    abilities: ABILITIES,
+    lacks: {
+      ...Object.fromEntries(OF_CONTAINERS.map((ability) => [ability, useDocker])),
+      corrupt: 'TCP hides damaged packets from a program',
+    },
+    probe: () => availability(program.command),
+    create: (plan) =>
+      new OutsideCluster(plan, system, (site) => new ProcessDeployment(system, program, plan, site)),
+    reap: () => processRuntime.reap(),
+  };
+}
+
+async function availability(command: string): Promise<Availability> {
+  const signals = await processRuntime.probe();
+  if (!signals.available) return signals;
+  if (HAS_PROC || findOnPath('lsof') !== undefined)
+    return { available: true, detail: `processes of ${command}` };
+  return {
+    available: false,
+    detail: 'only lsof can tell here which node holds a connection',
+    remedy: 'install lsof',
+  };
+}

@@ -1,0 +1,70 @@
+/**
+ * The TCP sockets that processes hold: from /proc on Linux, and from `lsof` elsewhere. All nodes dial from the same
+ * loopback address, so only the operating system can tell whose connection has arrived at a proxy.
+ */
+import { execFile } from 'node:child_process';
+import { readdirSync, readlinkSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { HAS_PROC, orNothing } from '../../cluster/process-table.ts';
+
+export interface HeldSocket {
+  readonly pid: number;
+  readonly port: number;
+  /** The port of the other end. Undefined if the socket listens. */
+  readonly peerPort: number | undefined;
+}
+
+const LSOF_MS_MAX = 5000;
+const LISTENING = '0A';
+/** 127.x.x.x, also inside an IPv6 address, or ::1. /proc writes each four bytes backwards. */
+const LOOPBACK_IN_PROC = /^(?:(?:0{16}FFFF0000)?.{6}7F|0{24}01000000):/;
+const LOOPBACK_IN_LSOF = /^(?:127\.|\[::(?:ffff:)?127\.|\[::1\])/;
+
+/** The sockets that listen, or are connected to loopback. Never rejects: what cannot be read is left out. */
+export async function socketsOf(pids: readonly number[]): Promise<HeldSocket[]> {
+  if (pids.length === 0) return [];
+  return HAS_PROC ? socketsByProc(pids) : socketsByLsof(pids);
+}
+
+async function socketsByProc(pids: readonly number[]): Promise<HeldSocket[]> {
+  const holders = new Map(pids.flatMap((pid) => openFilesOf(pid).map((file) => [file, pid] as const)));
+  const tables = await Promise.all(
+    ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
+  );
+  const portOf = (address: string): number => Number.parseInt(address.slice(-4), 16);
+  return tables
+    .join('')
+    .split('\n')
+    .flatMap((line): HeldSocket[] => {
+      const [, local, remote, state, , , , , , inode] = line.trim().split(/ +/, 10);
+      const pid = holders.get(`socket:[${inode}]`);
+      if (pid === undefined || (state !== LISTENING && !LOOPBACK_IN_PROC.test(remote))) return [];
+      return [{ pid, port: portOf(local), peerPort: state === LISTENING ? undefined : portOf(remote) }];
+    });
+}
+
+function openFilesOf(pid: number): string[] {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).map((name) =>
+      orNothing(() => readlinkSync(`/proc/${pid}/fd/${name}`)),
+    );
+  } catch {
+    return [];
+  }
+}
+
+export async function socketsByLsof(pids: readonly number[]): Promise<HeldSocket[]> {
+  const args = ['-nP', '-w', '-a', '-iTCP', '-p', pids.join(','), '-Fpn'];
+  // `lsof` also fails if one of the processes has no socket, so only its output counts.
+  const text = await new Promise<string>((resolve) => {
+    execFile('lsof', args, { timeout: LSOF_MS_MAX, maxBuffer: Infinity }, (_, output) => resolve(output));
+  });
+  return text.split(/^p/m).flatMap((part) =>
+    [...part.matchAll(/^n\S+?:(\d+)(?:->(\S+):(\d+))?$/gm)].flatMap((match): HeldSocket[] => {
+      const host = match.at(2);
+      if (host !== undefined && !LOOPBACK_IN_LSOF.test(host)) return [];
+      const peerPort = host === undefined ? undefined : Number(match[3]);
+      return [{ pid: Number.parseInt(part, 10), port: Number(match[1]), peerPort }];
+    }),
+  );
+}
