@@ -18,6 +18,7 @@ import { linearizable } from './linearizable.ts';
 import { links } from './links.ts';
 import { logWrites } from './log-writes.ts';
 import { moves } from './moves.ts';
+import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
 import { simulator } from './simulator.ts';
@@ -31,6 +32,7 @@ const benchmarks = [
   simulator,
   exploration,
   faults,
+  pods,
   fastPaxos,
   logWrites,
   moves,

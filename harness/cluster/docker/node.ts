@@ -20,6 +20,7 @@ import { ranOutOfMemory, stateBehind } from './fate.ts';
 import { CLIENT_PORT, DATA_DIRECTORY, NETWORK_PATH } from './layout.ts';
 import type { NetworkWork } from './links.ts';
 import type { NodeNetwork, Place } from './node-network.ts';
+import { quotaOf, setLimits } from './quota.ts';
 import { isPortConflict, LOCAL, onFreePorts, type PublishedPorts } from './reach.ts';
 import type { Volume } from './volumes.ts';
 
@@ -32,9 +33,6 @@ const MADE_TIMEOUT_MS = 5000;
 const PORT_ATTEMPTS = 5;
 const PORT_RETRY_MS = 300;
 const LOG_LINES_SHOWN = 8;
-/** In microseconds: the engine's default period, and the smallest quota that the kernel accepts. */
-const CPU_PERIOD = 100_000;
-const CPU_QUOTA_MIN = 1000;
 
 export interface DockerNodeOptions {
   readonly id: NodeId;
@@ -258,13 +256,10 @@ export class DockerNode {
   /** The kernel's scheduler gives the node this share of each tenth of a second. */
   async #applyShare(): Promise<void> {
     if (!this.isMade) return;
-    const share = this.#processorShare;
-    const quota = share >= 1 ? -1 : Math.max(CPU_QUOTA_MIN, Math.round(share * CPU_PERIOD));
-    const { Warnings = [] } = (await this.#made.ask('limit the processor of', (container) =>
-      container.update({ CpuPeriod: CPU_PERIOD, CpuQuota: quota }),
-    )) as { Warnings?: readonly string[] | null };
-    // The engine reports no error when the kernel lacks this limit.
-    if (Warnings !== null && Warnings.length > 0) throw this.#error(Warnings.join('; '));
+    const quota = quotaOf(this.#processorShare);
+    await this.#made.ask('limit the processor of', (container) =>
+      setLimits(this.#options.id, container, quota),
+    );
   }
 
   async #applyDescriptors(): Promise<void> {

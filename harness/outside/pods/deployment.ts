@@ -18,7 +18,9 @@ import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { Holder, namesOf } from './holder.ts';
 import { ensureUserImage } from './image.ts';
 import { launchInOrder } from './launch-order.ts';
+import { dataVolumeOf } from './mounts.ts';
 import { Pod } from './pod.ts';
+import { Resources } from './resources/resources.ts';
 import type { PodsSpec } from './spec.ts';
 
 /** The abilities that need the detour (detour.ts). */
@@ -40,6 +42,7 @@ export class Pods implements Deployment {
   readonly #plan: ClusterPlan;
   readonly #site: Site;
   readonly #run: EngineRun;
+  readonly #resources: Resources;
   readonly #launchMs: number;
   readonly #holders = new Map<NodeId, Holder>();
   readonly #pods = new Map<NodeId, Pod>();
@@ -51,6 +54,13 @@ export class Pods implements Deployment {
     reset: (links) => this.#atEach('from', links, (holder, peers) => holder.reset(peers)),
   };
 
+  readonly disks: Parts['disks'];
+  readonly clocks: Parts['clocks'];
+  readonly processors: Parts['processors'];
+  readonly memory: Parts['memory'] = {
+    exhaust: (node) => of(this.#pods, node).program.dieOf(() => this.#resources.memory.exhaust(node)),
+  };
+
   constructor({ pods, entries }: PodsSpec, plan: ClusterPlan, site: Site, options: PodsOptions) {
     this.#specs = pods;
     this.#plan = plan;
@@ -59,6 +69,19 @@ export class Pods implements Deployment {
     this.#launchMs = options.readyTimeoutMs ?? LAUNCH_MS;
     this.bystanders = pods.map(({ id }) => id).filter((id) => !plan.nodes.includes(id));
     this.entries = entries ?? plan.nodes;
+    const { engine, id: runId } = this.#run;
+    const nodes = pods.filter(({ id }) => plan.nodes.includes(id));
+    this.#resources = new Resources({
+      engine,
+      runId,
+      needs: plan.abilities,
+      pods: new Map(nodes.map((pod) => [pod.id, { volume: dataVolumeOf(pod, runId), diskMiB: pod.diskMiB }])),
+      container: (node) => of(this.#pods, node).program.container.id,
+      state: (node) => this.state(node),
+    });
+    this.disks = this.#resources.disks;
+    this.clocks = this.#resources.clocks;
+    this.processors = this.#resources.processors;
   }
 
   async start(): Promise<void> {
@@ -70,6 +93,7 @@ export class Pods implements Deployment {
     });
     const footing = await this.#run.prepare(stopped);
     progress(`a pod for each node on network ${footing.network.prefix}.0/24`);
+    await this.#resources.start(footing.image);
     await this.#makePods(footing, images);
     const options = { timeoutMs: this.#launchMs, progress, stopped };
     await launchInOrder([...images.keys()], (id) => of(this.#pods, id), options);
@@ -112,8 +136,7 @@ export class Pods implements Deployment {
   }
 
   async probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    if (!LINK_PROBES.has(name))
-      return { kind: 'refused', error: `a pod has no probe "${name}"`, details: {} };
+    if (!LINK_PROBES.has(name)) return this.#resources.probe(node, name, body, timeoutMs);
     try {
       const answer = of(this.#holders, node).order({ ...body, name } as AgentOrder);
       return { kind: 'answer', body: await within(timeoutMs, answer) };
@@ -157,9 +180,18 @@ export class Pods implements Deployment {
         hasDetour: isNode && isShaped,
       });
       this.#holders.set(id, holder);
-      // A bystander may be a job.
-      const mayEnd = (exitCode: number): boolean => !isNode && exitCode === 0;
-      const plan = { footing, spec, inside, image: of(images, id), holder, log: log(id), mayEnd, stopped };
+      const plan = {
+        footing,
+        spec: { mounts: inside.mounts, ...spec },
+        inside,
+        holder,
+        stopped,
+        image: of(images, id),
+        log: log(id),
+        additions: this.#resources.additions(id),
+        mayComplete: !isNode,
+        causeOfExit: () => this.#resources.causeOfExit(id),
+      };
       const made = inTurn(async () => {
         signal.throwIfAborted();
         this.#pods.set(id, await Pod.make(plan, filled));

@@ -5,13 +5,14 @@ import type { Footing } from '../../cluster/docker/engine-run.ts';
 import { EngineError } from '../../cluster/docker/engine.ts';
 import { assignments } from '../../cluster/docker/exec.ts';
 import { labelsFor } from '../../cluster/docker/labels.ts';
-import { volumeMount, volumeOf, type Volume } from '../../cluster/docker/volumes.ts';
 import { UsageError } from '../../errors.ts';
 import { copyInto, isFile } from './copy.ts';
 import { copyOut, furnish } from './files.ts';
 import type { Holder } from './holder.ts';
+import { mountsOf } from './mounts.ts';
 import { Program, type ProgramOptions } from './program.ts';
-import type { ContainerSpec, Mount, PodSpec } from './spec.ts';
+import type { Resources } from './resources/resources.ts';
+import type { ContainerSpec, PodSpec } from './spec.ts';
 
 export interface PodPlan extends Omit<ProgramOptions, 'restart'> {
   readonly footing: Footing;
@@ -20,6 +21,7 @@ export interface PodPlan extends Omit<ProgramOptions, 'restart'> {
   /** The name of the user's image in the engine. */
   readonly image: string;
   readonly holder: Holder;
+  readonly additions: ReturnType<Resources['additions']>;
 }
 
 const isLoopback = (ip: string): boolean => ip.startsWith('127.') || ip === '[::1]';
@@ -33,7 +35,7 @@ export class Pod {
     const { footing, spec, inside } = plan;
     try {
       const container = await Container.make(footing.engine, `the container of ${spec.id}`, optionsOf(plan));
-      for (const mount of inside.mounts ?? []) {
+      for (const mount of spec.mounts ?? []) {
         if (mount.type !== 'copy' || filled.has(mount.name)) continue;
         if (!isFile(mount.source)) filled.add(mount.name);
         await container.askPatiently(`copy ${mount.source} into`, (made) => copyInto(made, mount));
@@ -75,9 +77,9 @@ export class Pod {
 
   /** Copies the data directory, without the files that the user has supplied: they may be secret. */
   async collectData(directory: string): Promise<void> {
-    const { data } = this.plan.spec;
+    const { data, mounts = [] } = this.plan.spec;
     if (data === undefined) return;
-    const { files = {}, mounts = [] } = this.plan.inside;
+    const { files = {} } = this.plan.inside;
     const supplied = mounts.filter((mount) => 'source' in mount && mount.target.startsWith(`${data}/`));
     const secrets = [...Object.keys(files), ...supplied.map(({ target }) => target)];
     await this.program.whileStill(() => copyOut(this.program.container, data, directory, secrets));
@@ -89,7 +91,7 @@ export class Pod {
 }
 
 function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
-  const { footing, spec, inside, image, holder } = plan;
+  const { footing, spec, inside, image, holder, additions } = plan;
   const memory = (inside.memoryMiB ?? 0) * 2 ** 20;
   return {
     name: `splitbrain-${footing.runId}-${spec.id}`,
@@ -97,7 +99,7 @@ function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
     // One empty word is the engine's way to clear the entry point of the image.
     Entrypoint: inside.entrypoint?.length === 0 ? [''] : inside.entrypoint?.slice(),
     Cmd: inside.args?.slice(),
-    Env: assignments(inside.env ?? {}),
+    Env: assignments({ ...inside.env, ...additions.env }),
     User: inside.user,
     WorkingDir: inside.workingDirectory,
     Labels: labelsFor(footing.runId, spec.id),
@@ -108,44 +110,9 @@ function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
       MemorySwap: memory,
       ...inside.hostConfig,
       NetworkMode: `container:${holder.container.id}`,
-      Mounts: mountsOf(plan),
+      Mounts: [...mountsOf(spec, footing.runId), ...additions.mounts],
     },
   };
-}
-
-function mountsOf({
-  footing: { runId },
-  spec: { id, data },
-  inside: { mounts = [] },
-}: PodPlan): Docker.MountConfig {
-  const given = mounts.flatMap((mount) => settingsOf(mount, runId) ?? []);
-  if (data === undefined || given.some(({ Target }) => Target === data)) return given;
-  return [withImageFiles(volumeMount(volumeOf(runId, id), data)), ...given];
-}
-
-function settingsOf(mount: Mount, runId: string): Docker.MountSettings | undefined {
-  const { target } = mount;
-  switch (mount.type) {
-    case 'volume':
-      return {
-        ...withImageFiles(volumeMount(sharedVolume(runId, mount.name), target)),
-        ReadOnly: mount.readOnly,
-      };
-    case 'copy':
-      return isFile(mount.source) ? undefined : volumeMount(sharedVolume(runId, mount.name), target);
-    case 'bind':
-      return { Type: 'bind', Source: mount.source, Target: target, ReadOnly: true };
-    case 'tmpfs':
-      return { Type: 'tmpfs', Source: '', Target: target };
-  }
-}
-
-function sharedVolume(runId: string, name: string): Volume {
-  return { name: `splitbrain-${runId}.shared-${name}`, labels: labelsFor(runId) };
-}
-
-function withImageFiles(mount: Docker.MountSettings): Docker.MountSettings {
-  return { ...mount, VolumeOptions: mount.VolumeOptions && { ...mount.VolumeOptions, NoCopy: false } };
 }
 
 /** The engine's words for mistakes in the description of a container, and their remedies. */

@@ -26,8 +26,10 @@ const DRAIN_MS = 10_000;
 export interface ProgramOptions {
   readonly log: OutputLog;
   readonly restart: ContainerSpec['restart'];
-  /** Whether an end that no kill has caused is in order all the same. */
-  readonly mayEnd: (exitCode: number) => boolean;
+  /** Whether the program may be a job, which ends with exit code 0. */
+  readonly mayComplete: boolean;
+  /** Called once at the end of each life. Returns the fault that explains the end, if there is one. */
+  readonly causeOfExit: () => string | undefined;
   readonly stopped: AbortSignal;
 }
 
@@ -38,6 +40,7 @@ export class Program {
   /** Resolves when the latest life has ended, and its end is in the log. */
   #life: Promise<void> = Promise.resolve();
   #isKilled = false;
+  #isDoomed = false;
   /** Whether the program has ended by itself, and is about to be started again. */
   #isDue = false;
 
@@ -70,6 +73,12 @@ export class Program {
       await this.container.kill();
       await settledWithin(this.#life, DRAIN_MS);
     });
+  }
+
+  /** Runs a fault that resolves when the program is down. Like a kill, it lasts in spite of `restart`. */
+  async dieOf(fault: () => Promise<void>): Promise<void> {
+    this.#isDoomed = true;
+    await fault().finally(() => (this.#isDoomed = false));
   }
 
   pause(): Promise<void> {
@@ -126,21 +135,25 @@ export class Program {
   }
 
   async #ended(): Promise<void> {
-    const { log, mayEnd, stopped } = this.#options;
+    const { log, mayComplete, causeOfExit, stopped } = this.#options;
+    const cause = causeOfExit();
     if (this.#isKilled || stopped.aborted) return;
     const end = this.container.ask('await the end of', (container) => container.wait());
     const { StatusCode: exitCode } = (await end) as { StatusCode: number };
     const ending = await this.ending();
-    if (!this.#comesBack(exitCode))
-      return log.event(mayEnd(exitCode) ? 'info' : 'error', 'ended', { ending });
-    log.event('warn', 'ended', { ending });
+    const comesBack = this.#comesBack(exitCode);
+    const trouble = comesBack || cause !== undefined ? 'warn' : 'error';
+    const level = mayComplete && exitCode === 0 ? 'info' : trouble;
+    log.event(level, 'ended', cause === undefined ? { ending } : { ending, cause });
+    if (!comesBack) return;
     this.#isDue = true;
     void this.#inBackground(sleep(RESTART_MS, stopped).then(() => this.#serially(() => this.#beginIfDue())));
   }
 
   #comesBack(exitCode: number): boolean {
     const { restart } = this.#options;
-    return !this.#isKilled && (restart === 'always' || (restart === 'on-failure' && exitCode !== 0));
+    if (this.#isKilled || this.#isDoomed) return false;
+    return restart === 'always' || (restart === 'on-failure' && exitCode !== 0);
   }
 
   /** No caller waits for this work, so its failure goes into the log. */

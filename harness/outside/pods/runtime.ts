@@ -5,6 +5,7 @@ import { dockerRuntime } from '../../cluster/docker/runtime.ts';
 import { OutsideCluster } from '../cluster.ts';
 import type { Protocol } from '../system.ts';
 import { Pods, SHAPES } from './deployment.ts';
+import { resourceAbilities } from './resources/resources.ts';
 import type { PodsSpec } from './spec.ts';
 
 const ABILITIES: Abilities = new Map([
@@ -17,11 +18,19 @@ const ABILITIES: Abilities = new Map([
 
 export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineOptions = {}): Runtime {
   const settings = { ...options, readyTimeoutMs: protocol.readyTimeoutMs };
+  const nodes = spec.pods.filter(({ id }) => spec.nodes?.includes(id) ?? true);
+  const { abilities, lacks } = resourceAbilities({
+    hasData: nodes.every(({ data }) => data !== undefined),
+    hasClock: protocol.clock !== undefined,
+  });
   return {
     ...dockerRuntime,
     summary: 'one pod a node: your image, unchanged, beside a container that holds its network',
-    abilities: ABILITIES,
-    lacks: { corrupt: 'the kernel drops a damaged packet before the program sees it; use packets:loss' },
+    abilities: new Map([...ABILITIES, ...abilities]),
+    lacks: {
+      ...lacks,
+      corrupt: 'the kernel drops a damaged packet before the program sees it; use packets:loss',
+    },
     create: (plan) => new OutsideCluster(plan, protocol, (site) => new Pods(spec, plan, site, settings)),
   };
 }

@@ -24,7 +24,7 @@ export function serviceInPods(service: Service, base: string, options?: EngineOp
 }
 
 function podOf(service: Service, base: string, id: NodeId, index: number): PodSpec {
-  const { image, diskMiB } = service;
+  const { image, diskMiB, volumes = {} } = service;
   assert(image !== undefined, 'only a service with an image runs in pods');
   const data = posix.resolve('/', service.data ?? DATA);
   const ports = portsOf(service);
@@ -35,6 +35,11 @@ function podOf(service: Service, base: string, id: NodeId, index: number): PodSp
     ports,
     data,
     diskMiB,
+    mounts: Object.entries(volumes).map(([target, source]) => ({
+      type: 'bind',
+      source: resolve(base, source),
+      target,
+    })),
     container(ips) {
       const nodes = [...ips].map(([peer, ip], place) => ({
         id: peer,
@@ -42,7 +47,7 @@ function podOf(service: Service, base: string, id: NodeId, index: number): PodSp
         reach: addressesAt(ip, ports),
       }));
       const listen = addressesAt('0.0.0.0', ports);
-      return containerOf(service, base, { ...nodes[index], data, config: CONFIG, listen, nodes });
+      return containerOf(service, { ...nodes[index], data, config: CONFIG, listen, nodes });
     },
   };
 }
@@ -52,8 +57,8 @@ function portsOf(service: Service): PodSpec['ports'] {
   return new Map(portNames(service).map((name, index) => [name, numbers.at(index) ?? FIRST_PORT + index]));
 }
 
-function containerOf(service: Service, base: string, placement: Placement): ContainerSpec {
-  const { command, volumes = {}, user, memoryMiB } = service;
+function containerOf(service: Service, placement: Placement): ContainerSpec {
+  const { command, user, memoryMiB } = service;
   const { args, env, files } = launchOf(service, placement);
   return {
     entrypoint: command === undefined ? undefined : [command],
@@ -62,11 +67,6 @@ function containerOf(service: Service, base: string, placement: Placement): Cont
     files: Object.fromEntries(
       Object.entries(files).map(([path, content]) => [posix.resolve(CONFIG, path), content]),
     ),
-    mounts: Object.entries(volumes).map(([target, source]) => ({
-      type: 'bind',
-      source: resolve(base, source),
-      target,
-    })),
     user,
     memoryMiB,
   };

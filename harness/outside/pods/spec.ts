@@ -42,6 +42,7 @@ export interface PodSpec {
   readonly image: Image;
   /** TCP ports inside the pod, the first port first. All are published. Several names may share a number. */
   readonly ports: ReadonlyMap<string, number>;
+  readonly mounts?: readonly Mount[] | undefined;
   /**
    * Where the node's volume is mounted: that of `mounts` with this target, or else one of its own. Disk faults strike
    * it, and a failed run keeps its files.
@@ -56,6 +57,8 @@ export interface PodSpec {
 
 export interface PodsSpec {
   readonly pods: readonly PodSpec[];
+  /** The pods that are nodes. Default: all. */
+  readonly nodes?: readonly NodeId[];
   /** As `Deployment.entries`. */
   readonly entries?: readonly NodeId[];
 }

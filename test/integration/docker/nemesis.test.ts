@@ -9,21 +9,15 @@
 import assert from 'node:assert/strict';
 import type { ClusterPlan } from '../../../harness/cluster/cluster.ts';
 import { dockerRuntime } from '../../../harness/cluster/docker/runtime.ts';
-import {
-  ableKinds,
-  type Confirmation,
-  type FaultFamily,
-  type FaultLedger,
-} from '../../../harness/cluster/fault.ts';
+import { ableKinds, type FaultFamily, type FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { moduleBeside } from '../../../harness/module-url.ts';
-import { createRandom } from '../../../harness/random.ts';
-import { confirmTwice, healTwice } from '../../../harness/run/nemesis.ts';
 import { AIMS } from '../../../nemesis/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { roster } from '../../fixtures/roster-target.ts';
 import { requireDocker } from './engine.ts';
 import { fixtureOf, type Fixture } from './fixture.ts';
+import { tryOut, type Trial } from './trial.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 /** In a ring of three nodes every node sees all others. */
@@ -67,13 +61,6 @@ const GROUPS: readonly Group[] = [
 ];
 /** After a failed operation, a node cannot use its disk until it restarts (harness/node/durable-file.ts). */
 const LAST = of('disk');
-
-/** The result of one kind. */
-interface Trial {
-  readonly description: string;
-  readonly held: Confirmation;
-  readonly healed: Confirmation;
-}
 
 /** The trials of one group. */
 class Trials {
@@ -138,20 +125,6 @@ class Trials {
       await cluster.call(node, 'write', { value }, 1000);
       await cluster.time.sleep(WRITE_EVERY_MS);
     }
-  }
-}
-
-async function tryOut(family: FaultFamily, kind: string, ledger: FaultLedger): Promise<Trial> {
-  const { nodes } = ledger.cluster;
-  const fault = await family.aim(family.plan(kind, nodes, createRandom(`${family.name}:${kind}`)), ledger);
-  if (typeof fault === 'string') throw new Error(`not aimed: ${fault}`);
-  try {
-    await fault.inject();
-    const held = await confirmTwice(fault, () => true);
-    return { description: fault.description, held, healed: await healTwice(fault) };
-  } catch (error) {
-    await fault.heal().catch(() => undefined);
-    throw error;
   }
 }
 

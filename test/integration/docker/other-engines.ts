@@ -33,11 +33,15 @@ exec /usr/bin/ss "$@"
 `;
 const PUT_SS = `printf %s '${SS_WITHOUT_KILL}' > /usr/local/bin/ss && chmod +x /usr/local/bin/ss && exec "$@"`;
 
-/** An engine whose kernel cannot end connections. */
+/** An engine whose kernel cannot end connections. Only containers that may change their network would notice. */
 export function engineWithoutKill(): DockerEngine {
   return new ChangedEngine(findEngine().address, (docker) => ({
     createContainer: (options: Docker.ContainerCreateOptions) =>
-      docker.createContainer({ ...options, Cmd: ['sh', '-c', PUT_SS, 'sh', ...(options.Cmd ?? [])] }),
+      docker.createContainer(
+        options.HostConfig?.CapAdd === undefined
+          ? options
+          : { ...options, Cmd: ['sh', '-c', PUT_SS, 'sh', ...(options.Cmd ?? [])] },
+      ),
   }));
 }
 

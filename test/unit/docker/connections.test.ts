@@ -18,6 +18,10 @@ describe('docker connections', () => {
     assert.deepEqual(connectionsIn([]), []);
   });
 
+  it('should read IPv4 addresses of a socket that also serves IPv6', () => {
+    assert.deepEqual(connectionsIn(['0 0 [::ffff:10.213.7.11]:7000 [::ffff:10.213.7.12]:51000']), [accepted]);
+  });
+
   it('should reset by the port of the end that dialled', () => {
     assert.ok(dialled !== undefined && accepted !== undefined);
     const reset = '--tcp-flags SYN,RST NONE -j REJECT --reject-with tcp-reset';
