@@ -19,6 +19,7 @@ import { readWriteLock } from './read-write-lock.ts';
 import { readWrite } from './read-write.ts';
 import { records } from './records.ts';
 import { register } from './register.ts';
+import { replicas } from './replicas.ts';
 import { sessions } from './sessions.ts';
 import { set } from './set.ts';
 import { siblings } from './siblings.ts';
@@ -29,6 +30,8 @@ import { txn } from './txn.ts';
 import { watches } from './watches.ts';
 import { znodes } from './znodes.ts';
 
+export type { LockProtocol } from '../guarded-resource/outside-holders.ts';
+export { type OutsideLock, outsideLock } from './outside-lock.ts';
 export {
   append,
   bank,
@@ -48,6 +51,7 @@ export {
   readWriteLock,
   records,
   register,
+  replicas,
   rwRegister,
   sessions,
   set,
@@ -81,6 +85,7 @@ export const workloads: readonly Workload[] = [
   tripByEvents,
   transfer,
   siblings,
+  replicas,
   cached,
   hotKeys,
   records,

@@ -17,7 +17,7 @@ import type { Random } from '../../harness/random.ts';
 /** Limits the size of a resource's value, which grows with each update and is read whole. */
 const OPERATIONS_PER_LOCK = 150;
 /** Clients that compete for the same lock. */
-const RIVALS = 3;
+export const RIVALS = 3;
 const PROCESSES_PER_LOCK = 30;
 
 /** Pause between two attempts, in milliseconds. */

@@ -1,0 +1,91 @@
+/**
+ * etcd, through its JSON gateway, so it needs no driver: registers with compare-and-set, and its lock. The gateway
+ * takes keys and values in base64, and gives numbers as texts.
+ */
+import { type Access, type Json, Refusal, defineTarget, service } from 'splitbrain';
+import { outsideLock, register } from 'splitbrain/workloads';
+
+type Entry = { value: string; create_revision: string };
+type Status = { header: { member_id: string }; leader?: string; raftTerm: string };
+
+const encode = (value: Json): string => btoa(JSON.stringify(value));
+const valueOf = (entry: Entry | undefined): unknown => (entry ? JSON.parse(atob(entry.value)) : null);
+
+async function find({ post }: Access, key: string, serializable = false): Promise<Entry | undefined> {
+  const { kvs } = await post<{ kvs?: Entry[] }>('client', '/v3/kv/range', { key, serializable });
+  return kvs?.[0];
+}
+
+const lock = outsideLock({
+  leaseMs: 1000,
+  async acquire(call) {
+    const { post } = call;
+    const { ID: lease } = await post('client', '/v3/lease/grant', { TTL: 1 });
+    const { key } = await post<{ key: string }>('client', '/v3/lock/lock', { name: btoa(call.key), lease });
+    // The token is the revision that created the holder's key, which the answer lacks.
+    const entry = await find(call, key);
+    if (entry === undefined) throw new Refusal('the lease ended during the wait');
+    return { key, revision: Number(entry.create_revision) };
+  },
+  release: ({ post }, { key }) => post('client', '/v3/lock/unlock', { key }),
+  token: ({ revision }) => revision,
+});
+
+export default defineTarget({
+  name: 'etcd',
+  system: service({
+    image: { debian: ['etcd-server'] },
+    command: 'etcd',
+    ports: ['client', 'peer'],
+    args: ({ id, data, listen, reach, nodes }) => [
+      `--name=${id}`,
+      `--data-dir=${data}/etcd`,
+      `--listen-client-urls=http://${listen.client}`,
+      `--advertise-client-urls=http://${reach.client}`,
+      `--listen-peer-urls=http://${listen.peer}`,
+      `--initial-advertise-peer-urls=http://${reach.peer}`,
+      `--initial-cluster=${nodes.map((node) => `${node.id}=http://${node.reach.peer}`).join()}`,
+      // With the default, etcd stretches a lease of one second to two.
+      '--election-timeout=600',
+    ],
+    ready: (node) => find(node, btoa('ready')),
+    async leads({ post }) {
+      const { header, leader, raftTerm } = await post<Status>('client', '/v3/maintenance/status', {});
+      return leader === header.member_id && Number(raftTerm);
+    },
+  }),
+  client: {
+    read: (call) => find(call, btoa(call.key)).then(valueOf),
+    async write({ post, key, value }) {
+      await post('client', '/v3/kv/put', { key: btoa(key), value: encode(value) });
+    },
+    async cas({ post, key, value: [expected, next] }) {
+      const { succeeded } = await post('client', '/v3/kv/txn', {
+        compare: [{ key: btoa(key), target: 'VALUE', value: encode(expected) }],
+        success: [{ request_put: { key: btoa(key), value: encode(next) } }],
+      });
+      return succeeded === true;
+    },
+    ...lock.client,
+  },
+  workloads: [register, lock.workload],
+  claims: [
+    { property: 'linearizable', checker: 'linearizable' },
+    { property: 'one holder within a lease', checker: 'mutual-exclusion' },
+    { property: 'revisions are fencing tokens', checker: 'fencing' },
+    { property: 'no update is lost', checker: 'lost-update' },
+    { property: 'a dead holder loses the lock', checker: 'eventual-release' },
+  ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip'] } })),
+  variants: {
+    serializable: {
+      mistake: 'a node answers reads from its own copy, without asking the leader',
+      caughtBy: 'linearizable',
+      client: { read: (call) => find(call, btoa(call.key), true).then(valueOf) },
+    },
+    unfenced: {
+      mistake: 'holders trust the lock alone, though their lease may end while they are paused',
+      caughtBy: 'lost-update',
+      client: lock.unfencedClient,
+    },
+  },
+});

@@ -1,0 +1,91 @@
+/**
+ * The workload `lock` for an outside system, which supplies only `acquire` and `release`. It has the checkers of
+ * lock.ts, and a generator of its own: a real lock may last as long as its holder's connection, so a holder never just
+ * walks away. It releases the lock, or it dies.
+ */
+import { eventualRelease, fencing, lostUpdate, mutualExclusion } from '../../checkers/index.ts';
+import { UsageError } from '../../harness/errors.ts';
+import {
+  concurrentKeys,
+  cycle,
+  eachThread,
+  onKey,
+  op,
+  phases,
+  sequence,
+} from '../../harness/generator/index.ts';
+import type { Operations } from '../../harness/outside/client.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { type LockProtocol, holdersOf } from '../guarded-resource/outside-holders.ts';
+import { RELEASED_WITHIN_MS, RIVALS, attempts } from './rivals.ts';
+
+/** A holder's time between its read and its write, in leases. A pause is long, because systems end leases late. */
+const THINK = { usual: 0.02, paused: 2.5 };
+const PAUSED_SHARE = 0.1;
+const DYING_SHARE = 0.05;
+/** A dead holder's lease must end well within RELEASED_WITHIN_MS. */
+const LEASE_MS_MAX = 5000;
+
+const acquire = attempts(op('acquire'));
+
+const holding = sequence(
+  acquire,
+  op('update', (random) => ({ think: random.chance(PAUSED_SHARE) ? THINK.paused : THINK.usual })),
+  op('release', (random) => ({ dies: random.chance(DYING_SHARE) })),
+);
+
+const steps: Omit<Workload, 'checkers'> = {
+  name: 'lock',
+  summary:
+    'acquire a lock, update the resource that it guards, and release it; some holders pause, and some die',
+  operations: {
+    acquire: '{ key } acquires the lock; returns { token, untilMs }',
+    update: '{ key, value: { think } } reads the resource, waits for `think` leases, and writes',
+    release: '{ key, value: { dies } } releases the lock, unless the holder dies first',
+  },
+  generator: () =>
+    concurrentKeys(
+      RIVALS,
+      (index) => index,
+      () => eachThread(cycle(holding)),
+    ),
+  // The last holders die, and each lock must become free all the same.
+  finalGenerator: ({ keys }) =>
+    phases(
+      eachThread(sequence(...keys.map((key) => onKey(key, op('release', { dies: true }))))),
+      concurrentKeys(1, keys, () =>
+        sequence(acquire, op('update', { think: 0 }), op('release', { dies: false })),
+      ),
+    ),
+};
+
+export interface OutsideLock<Connection> {
+  /** Checks `mutual-exclusion` and `eventual-release`; with tokens also `fencing` and `lost-update`. */
+  readonly workload: Workload;
+  /** The workload's operations, for the target's `client`. */
+  readonly client: Operations<Connection>;
+  /** For a variant: holders that trust the lock alone, and show the resource no token. */
+  readonly unfencedClient: Operations<Connection>;
+}
+
+/**
+ * Makes the workload and the client for a lock.
+ *
+ * @example
+ *   const lock = outsideLock({ leaseMs: 1000, acquire, release, token: (grant) => grant.revision });
+ *   export default defineTarget({ name, system, client: lock.client, workloads: [lock.workload] });
+ */
+export function outsideLock<Grant, Connection = unknown>(
+  protocol: LockProtocol<Grant, Connection>,
+): OutsideLock<Connection> {
+  const { leaseMs, token } = protocol;
+  if (!(Number.isFinite(leaseMs) && leaseMs > 0 && leaseMs <= LEASE_MS_MAX))
+    throw new UsageError(`outsideLock: leaseMs: expected a number from 1 to ${LEASE_MS_MAX}, got ${leaseMs}`);
+  // Without tokens, no lease can keep a paused holder from overwriting an update.
+  const ofResource = token === undefined ? [] : [fencing, lostUpdate];
+  return {
+    workload: { ...steps, checkers: [mutualExclusion, ...ofResource, eventualRelease(RELEASED_WITHIN_MS)] },
+    client: holdersOf(protocol, true),
+    unfencedClient: holdersOf(protocol, false),
+  };
+}

@@ -1,0 +1,39 @@
+/**
+ * Registers in a store that copies its writes to replicas later. Such a store may lose writes in a failover, and still
+ * promises that its replicas agree in the end. So the test ends with a comparison of their copies.
+ */
+import { convergence, durability, linearizable, models } from '../../checkers/index.ts';
+import { op, phases } from '../../harness/generator/index.ts';
+import type { Checker } from '../../harness/history/checker.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { readEveryKey } from './keys.ts';
+import { readsAndWrites } from './read-write.ts';
+import { attempts } from './rivals.ts';
+
+/** A register has no operation `copies`. These come last, so all other entries keep their places. */
+function beforeCopies(checker: Checker): Checker {
+  return {
+    name: checker.name,
+    check: (history, context) =>
+      checker.check(
+        history.filter(({ f }) => f !== 'copies'),
+        context,
+      ),
+  };
+}
+
+export const replicas: Workload = {
+  ...readsAndWrites,
+  name: 'replicas',
+  summary: 'read and write registers under many keys; in the end, all replicas must have the same values',
+  operations: {
+    ...readsAndWrites.operations,
+    copies: '{ key } waits until all replicas are up to date, and returns their values by node',
+  },
+  finalGenerator: ({ keys }) =>
+    phases(
+      readEveryKey(keys),
+      readEveryKey(keys, () => attempts(op('copies'))),
+    ),
+  checkers: [convergence, durability(), beforeCopies(linearizable(models.register))],
+};

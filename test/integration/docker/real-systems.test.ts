@@ -1,0 +1,51 @@
+/**
+ * Real etcd and Redis, in containers and as processes: short versions of the cases of `npm run outside`. They run side
+ * by side, because most of their time is spent waiting.
+ */
+import assert from 'node:assert/strict';
+import { temporaryDirectory } from '../../e2e/cli.ts';
+import { requirePrograms } from '../../fixtures/programs.ts';
+import { CASES, type Case, type Run, runCase, scheduleNamed, surpriseIn } from '../../outside/cases.ts';
+import { requireDocker } from './engine.ts';
+
+const SHORT = { nemesis: undefined, schedule: scheduleNamed('each-fault'), 'time-limit': '12s' };
+
+/** Changes to the options of each case. */
+const TESTED: Readonly<Record<string, Case['options']>> = {
+  'etcd-register-docker': SHORT,
+  'etcd-lock-process': SHORT,
+  'redis-lock-docker': SHORT,
+  'redis-register-process': SHORT,
+  'etcd-finding-paused-holder': { runtime: 'process' },
+  'etcd-finding-stale-read': { runtime: 'process' },
+  'redis-finding-lost-writes': { runtime: 'process' },
+};
+
+describe('real systems', function () {
+  this.timeout(300_000);
+  const stop = new AbortController();
+  const runs: Record<string, Promise<Run>> = {};
+  let ended: Promise<void> | undefined;
+
+  before(requireDocker);
+  before(function () {
+    requirePrograms(this, 'etcd', 'redis-server');
+    const store = temporaryDirectory();
+    for (const [name, changes] of Object.entries(TESTED)) {
+      const options = { ...CASES[name].options, seed: '1', rate: '30', ...changes };
+      runs[name] = runCase({ ...CASES[name], options }, store.path, stop.signal);
+    }
+    ended = Promise.allSettled(Object.values(runs)).then(() => store.remove());
+  });
+  after(async () => {
+    stop.abort();
+    await ended;
+  });
+
+  for (const [name, changes] of Object.entries(TESTED)) {
+    it(`${name} should ${changes === SHORT ? 'keep its promises under faults' : 'be found'}`, async () => {
+      const { results } = await runs[name];
+      assert.equal(surpriseIn(CASES[name], results), undefined);
+    });
+  }
+});
