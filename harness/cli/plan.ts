@@ -173,6 +173,7 @@ export async function prepare(reference: string, options: TestOptions): Promise<
   const runtime = await registry.runtimeFor(target, targetModule, options);
   const nodes = nodesOf(options.nodes, target, runtime);
   const asked = await faultsOf(options, { families: registry.faults, runtime, nodes, target });
+  const rate = options.rate === undefined ? workload.rate : wholeNumber('--rate', options.rate, 1);
   const mistake = target.variants?.[options.variant ?? '']?.mistake;
   return {
     target,
@@ -196,7 +197,7 @@ export async function prepare(reference: string, options: TestOptions): Promise<
       nodes,
       ...sparesOf(options.spares, asked.nemesis, { runtime, after: nodes.length }),
       concurrency: concurrencyOf(options.concurrency, nodes.length),
-      ...(options.rate === undefined ? {} : { rate: wholeNumber('--rate', options.rate, 1) }),
+      ...(rate === undefined ? {} : { rate }),
       timeLimitMs: duration('--time-limit', options.timeLimit),
       operationTimeoutMs: duration('--operation-timeout', options.operationTimeout),
       progressLimitMs: progressLimitOf(options, { target, workload, runtime }),

@@ -68,7 +68,7 @@ export function testCommand(): Command {
     .option('--nodes <number>', "number of nodes (default: the target's own)")
     .option('--spares <number>', 'number of nodes that can join later (default: as many as the faults need)')
     .option('--concurrency <number>', 'number of clients, or 2n for twice the number of nodes', '10')
-    .option('--rate <number>', 'operations of all clients in a second (default: no limit)')
+    .option('--rate <number>', "operations of all clients in a second (default: the workload's, or no limit)")
     .option('--time-limit <duration>', 'how long clients work', '30s')
     .option('--operation-timeout <duration>', 'how long a client waits for one operation', '3s')
     .option(

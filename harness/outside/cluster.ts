@@ -14,7 +14,6 @@ import {
   type Parts,
   type Reply,
 } from '../cluster/cluster.ts';
-import { probeClock } from '../cluster/probe.ts';
 import { settledWithin, within } from '../cluster/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../errors.ts';
 import type { Json, JsonObject } from '../json.ts';
@@ -22,6 +21,7 @@ import { isSlip, thrownWords } from '../mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, sleep } from '../time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from './access.ts';
+import { notUnderFaketime, tryClock } from './clock-trial.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { HttpClient } from './http.ts';
 import { strictly } from './launch.ts';
@@ -37,8 +37,6 @@ const PROGRESS_MS = 5000;
 /** A restarted program may listen only when other faults have ended, and these must not wait for it for long. */
 const LISTEN_MS = 5000;
 const START_SETTLE_MS = 20_000;
-/** The offset by which a clock is tried before the test: well above a resolution of one second. */
-const TRIAL_OFFSET_MS = 5000;
 
 export class OutsideCluster implements Cluster {
   readonly runtime: string;
@@ -82,25 +80,26 @@ export class OutsideCluster implements Cluster {
   }
 
   get notes(): readonly string[] {
-    return notesOn(this.#repeated);
+    return [...(this.#deployment.notes ?? []), ...notesOn(this.#repeated)];
   }
 
   async start(): Promise<void> {
     this.#starting = this.#deployment.start();
     await this.#starting;
     const flaw = await this.awaitReady();
-    if (flaw !== undefined) throw new HarnessError(flaw);
+    if (flaw !== undefined) throw this.#skewsClocks ? notUnderFaketime(flaw) : new HarnessError(flaw);
     if (this.#deployment.isBorrowed === true) {
       const begun = performance.now();
       await Promise.all(this.nodes.map((node) => this.#whyUnready(node, ANSWER_MS)));
       this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
     }
-    const { leads, setup, readyTimeoutMs = READY_MS } = this.#protocol;
+    const { leads, clock, setup, readyTimeoutMs = READY_MS } = this.#protocol;
     // Later on, an error of `leads` only means that the node does not lead.
     await this.#ask(leads, this.nodes[0], ANSWER_MS).catch((error: unknown) => {
       if (isSlip(error)) throw new UsageError(`system.leads: ${thrownWords(error)}`, { cause: error });
     });
-    if (this.#skewsClocks) await this.#requireWrongClocks();
+    for (const node of this.#skewsClocks ? this.nodes : [])
+      await tryClock(this, node, () => this.#ask(clock, node, ANSWER_MS));
     await this.#ask(setup, this.system.entries[0], readyTimeoutMs).catch((error: unknown) => {
       throw new HarnessError(`system.setup failed: ${thrownWords(error)}`, { cause: error });
     });
@@ -113,17 +112,20 @@ export class OutsideCluster implements Cluster {
     for (let told = 0; !this.#stopping.signal.aborted; await sleep(POLL_MS)) {
       const reasons = await Promise.all(waiting.map((node) => this.#whyUnready(node, ANSWER_MS)));
       waiting = waiting.filter((_, index) => reasons[index] !== undefined);
-      const reason = reasons.find((one) => one !== undefined);
-      if (reason === undefined) return undefined;
+      if (waiting.length === 0) return undefined;
       for (const node of waiting) if ((await this.state(node)) === 'down') return this.#endedWords(node);
       const waitedMs = performance.now() - begun;
-      if (waitedMs > readyTimeoutMs) {
+      if (waitedMs < Math.min(told + PROGRESS_MS, readyTimeoutMs)) continue;
+      const reason = [reasons.find(Boolean), await this.#deployment.hint?.(waiting[0])]
+        .filter(Boolean)
+        .join('; ');
+      if (waitedMs >= readyTimeoutMs) {
         const output = this.#deployment.isBorrowed === true ? '' : `. ${this.#log(waiting[0]).lastWords()}`;
         return `${waiting[0]} was not ready within ${readyTimeoutMs / 1000} s (readyTimeoutMs): ${reason}${output}`;
       }
-      if (waitedMs < told + PROGRESS_MS) continue;
       told = waitedMs;
-      this.#plan.progress(`waiting for ${waiting.join(' ')} to be ready: ${reason}`);
+      const how = this.#skewsClocks ? ' under libfaketime' : '';
+      this.#plan.progress(`waiting for ${waiting.join(' ')} to be ready${how}: ${reason}`);
     }
     return 'the cluster was stopped before it was ready';
   }
@@ -224,21 +226,6 @@ export class OutsideCluster implements Cluster {
 
   get #skewsClocks(): boolean {
     return this.#plan.abilities?.has('clock') === true;
-  }
-
-  /** Programs that bypass the C library, as Go's do, keep the true time under libfaketime. */
-  async #requireWrongClocks(): Promise<void> {
-    for (const node of this.nodes) {
-      await this.#deployment.clocks?.skew(node, { offsetMs: TRIAL_OFFSET_MS });
-      const offset = await probeClock(this, node, ANSWER_MS);
-      await this.#deployment.clocks?.skew(node, {});
-      if (offset !== undefined && Math.abs(offset - TRIAL_OFFSET_MS) < TRIAL_OFFSET_MS / 2) continue;
-      const seen = offset === undefined ? 'gave no time' : `was ${Math.round(offset)} ms ahead`;
-      throw new UsageError(
-        `the fault clock does not reach the program of ${node}: its clock was set ${TRIAL_OFFSET_MS} ms ahead, ` +
-          `and system.clock ${seen}; leave this fault out`,
-      );
-    }
   }
 
   /** Calls a function of the user, if there is one. */

@@ -22,7 +22,7 @@ export interface Site {
 export interface Deployment
   extends
     Partial<Parts>,
-    Pick<Cluster, 'runtime' | 'state' | 'kill' | 'pause' | 'resume' | 'collect' | 'stop'> {
+    Pick<Cluster, 'runtime' | 'notes' | 'state' | 'kill' | 'pause' | 'resume' | 'collect' | 'stop'> {
   /** Services that have addresses and are no nodes, so that no fault strikes them. */
   readonly bystanders?: readonly NodeId[];
   /** The nodes or bystanders that clients talk to. Default: all nodes. */
@@ -37,6 +37,8 @@ export interface Deployment
   addresses(node: NodeId): NodeAddresses;
   /** Whether the program itself, and not a proxy, listens on its first port. True if it runs and has no port. */
   isListening(node: NodeId): Promise<boolean>;
+  /** An observation that may explain why the node is not ready. */
+  hint?(node: NodeId): Promise<string | undefined>;
   /** How the program of a node that is down has ended: `exit code 1`. Its output is in its log by then. */
   ending(node: NodeId): Promise<string>;
   /**

@@ -124,6 +124,7 @@ const MAELSTROM = only({
   args: LIST.optional(),
   env: TEXTS.optional(),
   latencyMs: z.number().nonnegative().optional(),
+  readyTimeoutMs: AMOUNT.optional(),
 });
 
 export const SYSTEM = z.discriminatedUnion(

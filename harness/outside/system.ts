@@ -76,8 +76,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly args?: PerNode<readonly (string | number)[], NoInfer<Port>>;
   readonly env?: PerNode<Readonly<Record<string, string | number>>, NoInfer<Port>>;
   /**
-   * Contents by path, written once before the first start. Relative paths start at `config`; absolute paths work only
-   * in containers. The program owns the files, and may change them. They are never stored with a run.
+   * Contents by path, written once before the first start. Relative paths start at `config`; for processes, absolute
+   * ones must lie in `config` or `data`. The program may change its files. A run keeps only those in `data`.
    */
   readonly files?: PerNode<Readonly<Record<string, string | Uint8Array>>, NoInfer<Port>>;
   /** Containers: the path of the data directory. Default: `/data`. */
@@ -133,8 +133,10 @@ export interface Running<Port extends string = string> extends Omit<Protocol<Por
 export interface Maelstrom {
   readonly args?: readonly string[];
   readonly env?: Texts;
-  /** Mean delay of messages between nodes. Default: 0. */
+  /** Delay of messages between nodes, and to and from services. Default: 0. */
   readonly latencyMs?: number;
+  /** Time for a node to answer `init`. Default: 10 s. */
+  readonly readyTimeoutMs?: number;
 }
 
 export type System<Port extends string = string> =

@@ -312,7 +312,8 @@ class Drive {
   async #final(): Promise<void> {
     const { plan, workload, observer } = this.#request;
     const keys = [...this.#keys.values()];
-    const final = generatorOf(workload, 'finalGenerator', { concurrency: plan.concurrency, keys });
+    const nodes = this.#ledger.members();
+    const final = generatorOf(workload, 'finalGenerator', { concurrency: plan.concurrency, keys, nodes });
     if (final === undefined) return;
     observer.phase('final operations on the healed cluster');
     await this.#interpret(timeLimit(FINAL_LIMIT_MS, clients(final)));

@@ -13,7 +13,7 @@ import { atFunction, givenWords, thrownWords } from '../mistake.ts';
 import { NANOS_PER_MS } from '../time.ts';
 import type { Workload, WorkloadOptions } from './target.ts';
 
-type Options = WorkloadOptions & { readonly keys: readonly Json[] };
+type Options = Parameters<NonNullable<Workload['finalGenerator']>>[0];
 
 /** The generator that this function of the workload makes; undefined when the workload lacks the function. */
 export function generatorOf(workload: Workload, part: 'generator', options: WorkloadOptions): Generator;

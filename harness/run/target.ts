@@ -7,6 +7,7 @@ import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { Checker } from '../history/checker.ts';
 import type { Json, JsonObject } from '../json.ts';
+import type { NodeId } from '../node/program.ts';
 import { type Driver, type Operations, clientOf } from '../outside/client.ts';
 import type { System } from '../outside/system.ts';
 
@@ -23,13 +24,17 @@ export interface Workload {
   readonly summary: string;
   /** The functions of the operations, each with what it takes and returns. The target's client must support them. */
   readonly operations: Readonly<Record<string, string>>;
+  /** The default of `--rate`: operations of all clients in a second. Without it, there is no limit. */
+  readonly rate?: number;
   /** The clients' operations. The harness adds the rate, the time limit and the nemesis. */
   generator(options: WorkloadOptions): Generator;
   /**
-   * Operations after all faults are healed, such as a read of each of the `keys` that the test used. They may take 15
-   * s.
+   * Operations after all faults are healed, such as a read of each of the `keys` that the test used, or on each of the
+   * `nodes`. They may take 15 s.
    */
-  finalGenerator?(options: WorkloadOptions & { readonly keys: readonly Json[] }): Generator;
+  finalGenerator?(
+    options: WorkloadOptions & { readonly keys: readonly Json[]; readonly nodes?: readonly NodeId[] },
+  ): Generator;
   /**
    * Operations that prove progress. Each is retried on any client until it succeeds; when all have succeeded, the
    * majority that was left alone has made progress (harness/run/progress.ts). Begin with a change, which reads may

@@ -1,0 +1,44 @@
+/**
+ * Tries a wrong clock on each node before a test with clock faults. libfaketime replaces functions of the C library, so
+ * programs that bypass it, as those in Go do, keep the true time. Only the program's own word shows which kind it is.
+ */
+import type { Cluster } from '../cluster/cluster.ts';
+import { UsageError } from '../errors.ts';
+import { thrownWords } from '../mistake.ts';
+import type { NodeId } from '../node/program.ts';
+
+const OFFSET_MS = 5000;
+const READINGS = 3;
+
+/** Throws a UsageError unless the program believes the wrong time, and tells it exactly enough to confirm faults. */
+export async function tryClock(
+  { clocks, time }: Cluster,
+  node: NodeId,
+  read: () => Promise<number | undefined>,
+): Promise<void> {
+  await clocks?.skew(node, { offsetMs: OFFSET_MS });
+  const readings: number[] = [];
+  try {
+    while (readings.length < READINGS) readings.push(Number(await time.sleep(2).then(read)));
+  } catch (error) {
+    throw new UsageError(`system.clock failed for ${node}: ${thrownWords(error)}`, { cause: error });
+  }
+  const aheadMs = Math.round(readings[READINGS - 1] - time.wall());
+  await clocks?.skew(node, {});
+  if (!(Math.abs(aheadMs - OFFSET_MS) < OFFSET_MS / 2))
+    throw new UsageError(
+      `the fault clock does not reach the program of ${node}: its clock was set ${OFFSET_MS} ms ahead, ` +
+        `and system.clock was ${aheadMs} ms ahead; leave this fault out`,
+    );
+  if (readings.every((ms) => ms % 1000 === 0))
+    throw new UsageError(
+      'system.clock must tell milliseconds: whole seconds cannot confirm a small error of a clock',
+    );
+}
+
+export function notUnderFaketime(flaw: string): UsageError {
+  return new UsageError(
+    `${flaw}\nFor the fault clock, the program runs under libfaketime, with which some programs hang or do not start ` +
+      '(jemalloc, as in Redis; musl, as in Alpine). If it starts without this fault, leave the fault out.',
+  );
+}
