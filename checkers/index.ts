@@ -41,6 +41,8 @@ export { watches } from './watches.ts';
 export { bank } from './workloads/bank.ts';
 export { causalReverse } from './workloads/causal-reverse.ts';
 export { counter } from './workloads/counter.ts';
+export { eventualCounter, eventualSet } from './workloads/eventual.ts';
+export { kafka } from './workloads/kafka.ts';
 export { longFork } from './workloads/long-fork.ts';
 export { set } from './workloads/set.ts';
 export { setFull } from './workloads/set-full.ts';

@@ -107,7 +107,7 @@ interface WrongRead {
   readonly greatest: number;
 }
 
-function numberIn(value: Json, index: number): number {
+export function numberIn(value: Json, index: number): number {
   if (typeof value === 'number') return value;
   throw new UsageError(`operation ${index}: a counter counts in numbers, not in ${show(value)}`);
 }

@@ -55,7 +55,7 @@ interface Gap {
 type Fate = 'found' | 'stale' | 'lost' | 'unexpected' | 'unread' | 'unconfirmed';
 
 /** An element of a set, with the reads that show it. */
-class Member extends Element {
+export class Member extends Element {
   /** The read that shows it and returned first, and the one that returned last. */
   firstShown: Answered | undefined;
   #lastShown: Answered | undefined;
@@ -79,9 +79,14 @@ class Member extends Element {
     if (this.#lastShown === undefined || returnOf(read) > returnOf(this.#lastShown)) this.#lastShown = read;
   }
 
+  /** The first call to prove that the element is in the set. */
+  get proof(): Call | undefined {
+    return returnOf(this.confirmed) < returnOf(this.firstShown) ? this.confirmed : this.firstShown;
+  }
+
   /** The latest read that lacks the element. Undefined if all reads that began after its proof show it. */
   gap(latestFirst: readonly Answered[]): Gap | undefined {
-    const proof = returnOf(this.confirmed) < returnOf(this.firstShown) ? this.confirmed : this.firstShown;
+    const { proof } = this;
     const read = latestFirst.at(this.#streak);
     if (proof?.completion === undefined || read === undefined) return undefined;
     if (read.invoke.index < proof.completion.index) return undefined;
@@ -138,6 +143,16 @@ function duplicated({ value, doubled }: Member): Problem {
   };
 }
 
+/** The elements that were added or read. */
+export function membersOf(adds: readonly Call[], latestFirst: readonly Answered[]): Elements<Member> {
+  const elements = new Elements(Member);
+  for (const add of adds) elements.of(add.invoke.value).attempt(add);
+  for (const [number, read] of latestFirst.entries()) {
+    for (const value of elementsIn(read)) elements.of(value).take(read, number);
+  }
+  return elements;
+}
+
 /** Judges a set by its adds and by these reads, both in order of invocation. */
 export function judgeSet(
   adds: readonly Call[],
@@ -145,12 +160,7 @@ export function judgeSet(
   { maxStalenessNs = Infinity }: SetFullOptions = {},
 ): Verdict {
   const latestFirst = reads.toReversed();
-  const elements = new Elements(Member);
-  for (const add of adds) elements.of(add.invoke.value).attempt(add);
-  for (const [number, read] of latestFirst.entries()) {
-    for (const value of elementsIn(read)) elements.of(value).take(read, number);
-  }
-  const members = elements.all();
+  const members = membersOf(adds, latestFirst).all();
   const fates = Map.groupBy(members, (member) => member.fate(latestFirst));
   const [lost, stale, found] = [fates.get('lost') ?? [], fates.get('stale') ?? [], fates.get('found') ?? []];
   // A clock may be too coarse to tell two entries apart, so a limit of 0 goes by their order.

@@ -1,0 +1,163 @@
+/**
+ * A set and a counter that are eventually consistent. Any `read` may be stale. When all updates and faults have ended,
+ * and the nodes have had time to converge, each node gets a `final-read`, whose argument is the node's name. Every one
+ * of these must be up to date. (`set` and `set-full` are content with one good read, and so miss a node that lags.)
+ */
+import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { listWords, show } from '../../harness/history/words.ts';
+import type { Json } from '../../harness/json.ts';
+import { entriesOf } from '../holds.ts';
+import { count } from '../weaker/client-calls.ts';
+import { blame, earlierWords, labelledCalls } from './blame.ts';
+import { numberIn } from './counter.ts';
+import { answered, callsOf, elementsIn, hasAnswer, returnOf, unexpected, type Answered } from './elements.ts';
+import { finding, undecided, verdictOn } from './findings.ts';
+import { membersOf, type Member } from './set-full.ts';
+
+export const FINAL_READ = 'final-read';
+
+/** The widest range of sums in which each sum is decided by itself. In a wider one, only the bounds count. */
+const SUMS_MAX = 50_000;
+
+/** A pass needs a final read from every node that was asked for one, or that has a log. */
+function onEveryNode(
+  name: string,
+  judge: (calls: readonly Call[], finals: readonly Answered[]) => Verdict,
+): Checker {
+  return {
+    name,
+    check(history, { logs }) {
+      const calls = pairCalls(history);
+      const finals = answered(calls, FINAL_READ);
+      const verdict = judge(calls, finals);
+      const unread = new Set([
+        ...Object.keys(logs),
+        ...callsOf(calls, FINAL_READ).map(({ invoke }) => invoke.value),
+      ]);
+      for (const { invoke } of finals) unread.delete(invoke.value);
+      if (verdict.valid === false || (finals.length > 0 && unread.size === 0)) return verdict;
+      return undecided(
+        `No final read succeeded${finals.length === 0 ? '' : ` on ${listWords([...unread].map(String))}`}`,
+        'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
+      );
+    },
+  };
+}
+
+/** An element that a final read lacks, though an earlier call had proved that it is in the set. */
+interface Loss {
+  readonly value: Json;
+  readonly proof: Call;
+  readonly read: Answered;
+}
+
+function lost({ value, proof, read }: Loss): Problem {
+  const element = show(value);
+  const { f, index } = proof.invoke;
+  const [known, label] = isRead(proof)
+    ? ['read', `read with ${element}`]
+    : ['acknowledged', `${f} ${element}`];
+  return {
+    title: `Element ${element} did not reach every node`,
+    explanation:
+      `The ${f} at operation ${index} proved that it was in the set. ` +
+      `The final read at operation ${read.invoke.index} lacks it, though the nodes had time to converge.`,
+    operations: entriesOf([proof, read]),
+    ...blame('lost element', read, `missed ${element}, which had been ${known} ${earlierWords(proof, read)}`),
+    mismatch: { expected: `a set with ${element}`, got: 'one without it' },
+    figures: [labelledCalls(`Element ${element}`, [proof, label], [read, `read without ${element}`])],
+  };
+}
+
+const isRead = ({ invoke: { f } }: Call): boolean => f === 'read' || f === FINAL_READ;
+
+/** The time from the proof of an element to the last read that lacks it. */
+function stableLatency(
+  members: readonly Member[],
+  latestFirst: readonly Answered[],
+): { medianMs: number; maxMs: number } {
+  const ms = members
+    .map((member) => Math.round((member.gap(latestFirst)?.ns ?? 0) / 1e6))
+    .sort((a, b) => a - b);
+  return { medianMs: ms[ms.length >> 1], maxMs: ms[ms.length - 1] };
+}
+
+/**
+ * `eventual-set`: `add` or `broadcast` puts an element into the set. False if a final read lacks an element that was
+ * acknowledged or read before, or if any read shows one that was not added. A read may show an element twice.
+ */
+export const eventualSet: Checker = onEveryNode('eventual-set', (calls, finals) => {
+  const adds = calls.filter(({ invoke: { f } }) => f === 'add' || f === 'broadcast');
+  const latestFirst = calls.filter(isRead).filter(hasAnswer).reverse();
+  const elements = membersOf(adds, latestFirst);
+  const shown = finals.map((read) => new Set(elementsIn(read).map((value) => elements.of(value))));
+  const proved = elements.all().filter(({ proof }) => proof !== undefined);
+  const losses = proved.flatMap((member): Loss[] => {
+    const { value, proof } = member;
+    const read = finals.find(
+      ({ invoke }, place) => returnOf(proof) < invoke.index && !shown[place].has(member),
+    );
+    return proof === undefined || read === undefined ? [] : [{ value, proof, read }];
+  });
+  const strangers = elements.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
+  const verdict = verdictOn(
+    `${count(proved.length, 'element')}, ${count(finals.length, 'final read')}`,
+    [
+      finding('lost', losses, lost),
+      finding('unexpected', strangers, (member) => unexpected('Element', member)),
+    ],
+    { elements: proved.length },
+  );
+  if (verdict.valid === false) return verdict;
+  if (proved.length === 0)
+    return undecided('No element was confirmed', 'No element was acknowledged or read.');
+  const latency = stableLatency(proved, latestFirst);
+  return {
+    ...verdict,
+    summary: `${verdict.summary} Stable latency: median ${latency.medianMs} ms, maximum ${latency.maxMs} ms.`,
+    details: { ...verdict.details, stableLatency: latency },
+  };
+});
+
+/** The sums of all additions that succeeded, and of any choice of those with an unknown outcome. */
+function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum: number): boolean } {
+  let [least, greatest] = [0, 0];
+  const steps: number[] = [];
+  for (const { invoke, completion } of adds) {
+    if (completion?.type === 'fail') continue;
+    const amount = numberIn(invoke.value, invoke.index);
+    const isCertain = completion?.type === 'ok';
+    if (isCertain || amount < 0) least += amount;
+    if (isCertain || amount > 0) greatest += amount;
+    if (!isCertain && amount !== 0) steps.push(Math.abs(amount));
+  }
+  const isExact = greatest - least <= SUMS_MAX && steps.every(Number.isInteger);
+  // Bit n tells whether the sum can be n above the least one.
+  const bits = isExact ? steps.reduce((sums, step) => sums | (sums << BigInt(step)), 1n) : 0n;
+  const hasBit = (bit: number): boolean => Number.isInteger(bit) && ((bits >> BigInt(bit)) & 1n) === 1n;
+  return {
+    words: least === greatest ? String(least) : `one of certain sums from ${least} to ${greatest}`,
+    has: (sum) => sum >= least && sum <= greatest && (!isExact || hasBit(sum - least)),
+  };
+}
+
+/** `eventual-counter`: `add` adds a whole number, which may be negative. False if a final read is no possible sum. */
+export const eventualCounter: Checker = onEveryNode('eventual-counter', (calls, finals) => {
+  const adds = callsOf(calls, 'add');
+  const sums = possibleSums(adds);
+  const wrong = finals
+    .map((read) => ({ read, value: numberIn(read.completion.value, read.completion.index) }))
+    .filter(({ value }) => !sums.has(value));
+  const impossible = finding('impossible', wrong, ({ read, value }) => ({
+    title: `Final read of ${value} was impossible`,
+    explanation:
+      `The additions that succeeded, with any of those whose outcome is unknown, give ${sums.words}. ` +
+      `The final read at operation ${read.invoke.index} returned ${value}, though the nodes had time to converge.`,
+    operations: entriesOf([read]),
+    ...blame('impossible sum', read, `returned ${value}, which is not the sum of the additions`),
+    mismatch: { expected: sums.words, got: String(value) },
+  }));
+  const checked = `${count(adds.length, 'addition')}, ${count(finals.length, 'final read')}`;
+  return verdictOn(checked, [impossible], { additions: adds.length });
+});

@@ -1,0 +1,260 @@
+/**
+ * Append-only logs with offsets, as in Maelstrom's workload `kafka`. Each message is sent to its log once.
+ *
+ * - `send`, with the log as its key, takes a message and returns `[offset, message]`.
+ * - `poll` takes `{ log: offset }`, and returns `{ log: [[offset, message], …] }` from these offsets on.
+ * - `commit` takes `{ log: offset }`: the client has processed all messages up to and including that one.
+ * - `list-committed` returns `{ log: offset }`, at which a new consumer starts.
+ *
+ * Offsets may have gaps, so only an offset at which some call has shown a message can be skipped. Nothing has to be
+ * recent: a poll may end early, and a committed offset may be old. So a message counts as lost only if a poll has
+ * passed over it. A first pass collects the offsets, and a second one looks them up by bisection.
+ */
+import { UsageError } from '../../harness/errors.ts';
+import type { Checker, Problem } from '../../harness/history/checker.ts';
+import { pairCalls, type Call, type Operation, type ProcessId } from '../../harness/history/operation.ts';
+import { capitalized, show } from '../../harness/history/words.ts';
+import { isJsonObject, type Json } from '../../harness/json.ts';
+import { entriesOf } from '../holds.ts';
+import { count } from '../weaker/client-calls.ts';
+import { blame } from './blame.ts';
+import {
+  answered,
+  callsOf,
+  Element,
+  Elements,
+  hasAnswer,
+  moments,
+  returnOf,
+  type Answered,
+} from './elements.ts';
+import { finding, undecided, verdictOn } from './findings.ts';
+
+type Pair = readonly [offset: number, message: Json];
+
+const isOffset = (value: Json): value is number => Number.isSafeInteger(value);
+const isPair = (value: Json): value is Pair =>
+  Array.isArray(value) && value.length === 2 && isOffset(value[0] as Json);
+const arePairs = (value: Json): value is readonly Pair[] => Array.isArray(value) && value.every(isPair);
+
+/** The rule that each kind of violation breaks. Causes come before their usual consequences. */
+const RULES = {
+  'inconsistent offset': 'An offset has one message.',
+  'duplicated message': 'A message has one offset.',
+  'unexpected message': 'A log has only messages that were sent to it.',
+  'lost message': 'A poll passes over no message. No other poll returned this one either.',
+  'skipped message': 'A poll passes over no message. Another poll returned this one.',
+  'nonmonotonic poll': 'The offsets of a poll rise, from the requested one on.',
+  'nonmonotonic send': 'The messages of one client get rising offsets.',
+  'uncommitted offset': 'A consumer that starts at the committed offset misses no unprocessed message.',
+};
+
+interface Anomaly {
+  readonly kind: keyof typeof RULES;
+  /** The name of the log. */
+  readonly value: string;
+  readonly culprit: Call;
+  /** Completes "Poll on n1 …". */
+  readonly did: string;
+  /** The call that the culprit contradicts. */
+  readonly witness: Call | undefined;
+}
+
+/** A call has shown a message at an offset. */
+interface Sighting {
+  readonly offset: number;
+  readonly message: Message;
+  readonly call: Call;
+}
+
+class Message extends Element {
+  first: Sighting | undefined;
+  isPolled = false;
+}
+
+class Log {
+  readonly messages = new Elements(Message);
+  /** One of each kind for an offset, however many polls show it. */
+  readonly anomalies = new Map<string, Anomaly>();
+  readonly #name: string;
+  readonly #byOffset = new Map<number, Sighting>();
+  readonly #lastSent = new Map<ProcessId, { readonly offset: number; readonly call: Call }>();
+  #sorted: readonly Sighting[] | undefined;
+  #committed = -1;
+
+  constructor(name: string) {
+    this.#name = name;
+  }
+
+  send(call: Call): void {
+    const message = this.messages.of(call.invoke.value);
+    message.attempt(call);
+    if (!hasAnswer(call)) return;
+    if (!isPair(call.completion.value)) throw unreadable(call.completion);
+    const [offset] = call.completion.value;
+    this.#place({ offset, message, call });
+    const last = this.#lastSent.get(call.invoke.process);
+    this.#lastSent.set(call.invoke.process, { offset, call });
+    if (last === undefined || last.offset < offset) return;
+    const did = `got ${this.#at(offset)}, after the same client had got offset ${last.offset}`;
+    this.#report('nonmonotonic send', offset, call, did, last.call);
+  }
+
+  /** Takes a poll's messages, after all sends. */
+  poll(call: Answered, pairs: readonly Pair[]): void {
+    for (const [offset, value] of pairs) {
+      const message = this.messages.of(value);
+      message.isPolled = true;
+      this.#place({ offset, message, call });
+      const why = message.whyAbsent(returnOf(call));
+      if (why === undefined) continue;
+      const did = `returned ${show(value)} at ${this.#at(offset)}, but ${why}`;
+      this.#report('unexpected message', offset, call, did, message.failed ?? message.begun);
+    }
+  }
+
+  /** Judges the offsets that a poll returned, once all offsets are known. */
+  judgePoll(call: Call, from: number, offsets: readonly number[]): void {
+    const leastAt = (place: number): number => (place === 0 ? from : offsets[place - 1] + 1);
+    const back = offsets.findIndex((offset, place) => offset < leastAt(place));
+    if (back >= 0) {
+      const why = back === 0 ? `though it began at ${from}` : `after offset ${offsets[back - 1]}`;
+      this.#report('nonmonotonic poll', offsets[back], call, `returned ${this.#at(offsets[back])} ${why}`);
+      return;
+    }
+    for (const [place, offset] of offsets.entries()) {
+      const passed = this.#firstIn(leastAt(place), offset);
+      if (passed === undefined) continue;
+      const { isPolled, value } = passed.message;
+      const did = `passed over ${show(value)} at ${this.#at(passed.offset)}, and returned offset ${offset}`;
+      this.#report(isPolled ? 'skipped message' : 'lost message', passed.offset, call, did, passed.call);
+    }
+  }
+
+  /** A commit that may take effect has begun. */
+  commit(offset: number): void {
+    this.#committed = Math.max(this.#committed, offset);
+  }
+
+  /** Some systems list the last processed offset, and others the next one. Both are right. */
+  judgeListed(call: Call, offset: number): void {
+    const passed = this.#firstIn(this.#committed + 1, offset);
+    if (passed === undefined) return;
+    const did = `returned ${this.#at(offset)}, but no client had committed offset ${passed.offset}`;
+    this.#report('uncommitted offset', offset, call, did, passed.call);
+  }
+
+  #place(sighting: Sighting): void {
+    const { offset, message, call } = sighting;
+    const here = this.#byOffset.get(offset) ?? sighting;
+    this.#byOffset.set(offset, here);
+    const first = (message.first ??= sighting);
+    if (here.message === message && first.offset === offset) return;
+    const did = `placed ${show(message.value)} at ${this.#at(offset)}, but a`;
+    if (here.message !== message) {
+      const other = `${here.call.invoke.f} placed ${show(here.message.value)} there`;
+      this.#report('inconsistent offset', offset, call, `${did} ${other}`, here.call);
+    }
+    if (first.offset !== offset) {
+      const other = `${first.call.invoke.f} placed it at offset ${first.offset}`;
+      this.#report('duplicated message', offset, call, `${did} ${other}`, first.call);
+    }
+  }
+
+  /** The first message at `from` or later, and before `to`. */
+  #firstIn(from: number, to: number): Sighting | undefined {
+    const sorted = (this.#sorted ??= [...this.#byOffset.values()].sort((a, b) => a.offset - b.offset));
+    let [low, high] = [0, sorted.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (sorted[middle].offset < from) low = middle + 1;
+      else high = middle;
+    }
+    return low < sorted.length && sorted[low].offset < to ? sorted[low] : undefined;
+  }
+
+  #at(offset: number): string {
+    return `offset ${offset} of log ${show(this.#name)}`;
+  }
+
+  #report(kind: Anomaly['kind'], offset: number, culprit: Call, did: string, witness?: Call): void {
+    const id = `${kind} ${offset}`;
+    if (!this.anomalies.has(id)) this.anomalies.set(id, { kind, value: this.#name, culprit, did, witness });
+  }
+}
+
+function unreadable({ index, f, type, value }: Operation): UsageError {
+  const part = f === 'poll' && type === 'ok' ? '[[offset, message], …]' : 'offset';
+  const expected = f === 'send' ? '[offset, message]' : `{ log: ${part} }`;
+  return new UsageError(`operation ${index}: expected ${expected} in a ${f}, got ${show(value)}`);
+}
+
+function judgeLogs(calls: readonly Call[]): Log[] {
+  const logs = new Map<string, Log>();
+  const logOf = (key: Json = null): Log => {
+    const name = typeof key === 'string' ? key : JSON.stringify(key);
+    const log = logs.get(name) ?? new Log(name);
+    logs.set(name, log);
+    return log;
+  };
+  const byLog = <T extends Json>(entry: Operation, fits: (part: Json) => part is T): Map<Log, T> => {
+    if (!isJsonObject(entry.value) || !Object.values(entry.value).every(fits)) throw unreadable(entry);
+    return new Map(Object.entries(entry.value).map(([name, part]) => [logOf(name), part as T]));
+  };
+
+  for (const call of callsOf(calls, 'send')) logOf(call.invoke.key).send(call);
+  const polls = answered(calls, 'poll').map((call) => ({ call, polled: byLog(call.completion, arePairs) }));
+  for (const { call, polled } of polls) for (const [log, pairs] of polled) log.poll(call, pairs);
+  for (const { call, polled } of polls) {
+    const asked = byLog(call.invoke, isOffset);
+    for (const [log, pairs] of polled) {
+      const offsets = pairs.map(([offset]) => offset);
+      log.judgePoll(call, asked.get(log) ?? offsets[0], offsets);
+    }
+  }
+  for (const { call, isReturn } of moments(calls)) {
+    if (call.invoke.f === 'commit' && !isReturn && call.completion?.type !== 'fail')
+      for (const [log, offset] of byLog(call.invoke, isOffset)) log.commit(offset);
+    if (call.invoke.f === 'list-committed' && isReturn && hasAnswer(call))
+      for (const [log, offset] of byLog(call.completion, isOffset)) log.judgeListed(call, offset);
+  }
+  return [...logs.values()];
+}
+
+function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Problem {
+  return {
+    title: `${capitalized(kind)} in log ${show(value)}`,
+    explanation: `The ${culprit.invoke.f} at operation ${culprit.invoke.index} ${did}. ${RULES[kind]}`,
+    operations: entriesOf([...new Set([witness, culprit])]),
+    ...blame(kind, culprit, did),
+  };
+}
+
+/** `kafka`: false if a log breaks one of the rules. `unknown` if no poll returned a message. */
+export const kafka: Checker = {
+  name: 'kafka',
+  prefixClosed: true,
+  check(history) {
+    const logs = judgeLogs(pairCalls(history));
+    const found = Map.groupBy(
+      logs.flatMap(({ anomalies }) => [...anomalies.values()]),
+      ({ kind }): string => kind,
+    );
+    const messages = logs.flatMap((log) => log.messages.all());
+    const polled = messages.filter(({ isPolled }) => isPolled).length;
+    const unpolled = messages.filter(
+      ({ isPolled, confirmed }) => !isPolled && confirmed !== undefined,
+    ).length;
+    const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
+    const verdict = verdictOn(
+      `${count(polled, 'polled message')} in ${count(logs.length, 'log')}${rest}`,
+      Object.keys(RULES).map((kind) => finding(`${kind}s`, found.get(kind) ?? [], explain)),
+      { logs: logs.length, polled, unpolled },
+    );
+    if (verdict.valid === false || polled > 0) return verdict;
+    return undecided(
+      'No poll returned a message',
+      'The history tells nothing about the contents of the logs.',
+    );
+  },
+};

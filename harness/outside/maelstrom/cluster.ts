@@ -1,0 +1,239 @@
+/**
+ * A cluster of programs that speak Maelstrom's protocol. The harness is their network: it routes each line that a node
+ * prints to a node, a service or a client. The programs know no probes, and many end at a message of an unknown type.
+ * So pings stop just before a node's standard input, and this class answers in the node's place.
+ */
+import type { Cluster, ClusterPlan, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
+import { RunMarks } from '../../cluster/process/marks.ts';
+import { settleAll } from '../../cluster/settle.ts';
+import { HarnessError, UsageError } from '../../errors.ts';
+import { isJsonObject, type JsonObject } from '../../json.ts';
+import type { NodeId } from '../../node/program.ts';
+import { createRandom } from '../../random.ts';
+import { realTime, startTimer } from '../../time.ts';
+import { Clients } from './clients.ts';
+import { excerpt, parseMessage, type Message } from './message.ts';
+import { Network } from './network.ts';
+import { MaelstromNode, type Program } from './node.ts';
+import { createServices, type Service } from './services.ts';
+
+/** Time after which the user learns what a start is waiting for. */
+const PROGRESS_MS = 2000;
+
+interface Settings {
+  readonly program: Program;
+  readonly latencyMs: number;
+  readonly readyTimeoutMs: number;
+}
+
+export class MaelstromCluster implements Cluster {
+  readonly runtime = 'process';
+  readonly nodes: readonly NodeId[];
+  readonly spares = [];
+  readonly time = realTime();
+  readonly links: Parts['links'];
+  readonly #plan: ClusterPlan;
+  readonly #settings: Settings;
+  readonly #marks: RunMarks;
+  readonly #network: Network;
+  readonly #services: ReadonlyMap<string, Service>;
+  readonly #clients = new Clients((message) => this.#node(message.dest).write(this.#lineOf(message)));
+  readonly #members = new Map<NodeId, MaelstromNode>();
+  /** The last `topology` request to each node, which a restarted node needs again. */
+  readonly #topologies = new Map<NodeId, JsonObject>();
+  readonly #counts = { lines: 0, operations: 0, messages: 0 };
+  #isStopped = false;
+
+  constructor(plan: ClusterPlan, settings: Settings) {
+    const random = createRandom(plan.seed);
+    this.nodes = plan.nodes;
+    this.#plan = plan;
+    this.#settings = settings;
+    this.#marks = new RunMarks(plan.runId);
+    this.#services = createServices(random.fork('services'));
+    this.#network = new Network(random.fork('network'));
+    this.links = this.#network.links;
+    for (const id of plan.nodes) {
+      const node = new MaelstromNode({
+        id,
+        program: settings.program,
+        directory: plan.directory,
+        marks: this.#marks,
+        onLine: (line) => this.#accept(id, line),
+        onFailure: (why) => this.#clients.abandon(id, why),
+      });
+      this.#members.set(id, node);
+    }
+  }
+
+  get notes(): readonly string[] {
+    const { operations, messages } = this.#counts;
+    if (operations === 0) return [];
+    const dropped = [this.#network, ...this.#members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
+    return [
+      `${(messages / operations).toFixed(1)} messages per operation: ${messages} among nodes and services, ` +
+        `for ${operations} operations.${dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`}`,
+    ];
+  }
+
+  /** No fault is in force yet, so a node that does not start is a mistake in the program. */
+  async start(): Promise<void> {
+    const cancel = startTimer(PROGRESS_MS, () => {
+      this.#plan.progress(
+        `waiting for init_ok from ${this.nodes.filter((id) => !this.#node(id).isUp).join(' ')}`,
+      );
+    });
+    await Promise.all(this.nodes.map((id) => this.#launch(this.#node(id), UsageError))).finally(cancel);
+  }
+
+  endpoint(node: NodeId): string {
+    return `stdin:${node}`;
+  }
+
+  /** The path is the type of the message, or `type/session` for requests that come from the same client. */
+  async call(id: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    const node = this.#members.get(id);
+    if (node?.isUp !== true)
+      return { kind: 'refused', error: `${id} is down`, details: {}, unreachable: true };
+    const [type, name] = path.split('/');
+    if (type === '_') return this.#probe(node, name, body);
+    const request = { type, ...body };
+    if (type === 'topology') this.#topologies.set(id, request);
+    else this.#counts.operations++;
+    return this.#clients.request(id, request, timeoutMs, name);
+  }
+
+  /** A node counts as down until it has answered `init`, so that no pause strikes it before. */
+  state(id: NodeId): Promise<NodeState> {
+    const node = this.#node(id);
+    return Promise.resolve(node.isUp ? node.life.state() : 'down');
+  }
+
+  kill(id: NodeId): Promise<void> {
+    return this.#node(id).kill();
+  }
+
+  async restart(id: NodeId): Promise<void> {
+    // A life that has just ended by itself may still have output to read.
+    await this.kill(id);
+    await this.#launch(this.#node(id), HarnessError);
+  }
+
+  async pause(id: NodeId): Promise<void> {
+    const node = this.#node(id);
+    await node.life.pause();
+    if (node.isUp) node.phase = 'paused';
+  }
+
+  async resume(id: NodeId): Promise<void> {
+    const node = this.#node(id);
+    await node.life.resume();
+    if (node.isUp) node.phase = 'serving';
+  }
+
+  /** Logs and working directories are in the run's directory from the start. */
+  collect(): Promise<void> {
+    for (const { log } of this.#members.values()) log.requireWhole();
+    return Promise.resolve();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await settleAll(this.nodes.map((id) => this.kill(id))).finally(() => this.#network.clear());
+    this.#marks.remove();
+  }
+
+  async #launch(node: MaelstromNode, Failure: new (message: string) => Error): Promise<void> {
+    if (this.#isStopped) throw new HarnessError(`${node.id} cannot start: the cluster was stopped`);
+    const { id } = node;
+    const topology = this.#topologies.get(id);
+    node.spawn();
+    const flaw =
+      (await this.#greet(node, 'init', { node_id: id, node_ids: this.nodes })) ??
+      (topology && (await this.#greet(node, 'topology', topology)));
+    if (flaw === undefined) {
+      node.phase = 'serving';
+      return;
+    }
+    await node.kill();
+    throw new Failure(`${id} did not start: ${flaw}\n  Standard error: ${node.log.lastWords()}`);
+  }
+
+  /** Returns what went wrong. */
+  async #greet(node: MaelstromNode, type: string, body: JsonObject): Promise<string | undefined> {
+    const { readyTimeoutMs } = this.#settings;
+    const begun = performance.now();
+    const reply = await this.#clients.request(node.id, { type, ...body }, readyTimeoutMs);
+    if (reply.kind === 'answer') {
+      const isOk = isJsonObject(reply.body) && reply.body['type'] === `${type}_ok`;
+      return isOk ? undefined : `expected ${type}_ok, got ${excerpt(JSON.stringify(reply.body))}`;
+    }
+    const isSilent = reply.mistake === undefined && performance.now() - begun >= readyTimeoutMs;
+    return isSilent ? `${type} got ${reply.error} (readyTimeoutMs); ${node.advice}` : reply.error;
+  }
+
+  /** Takes a line that a node has printed. Returns what is wrong with it. */
+  #accept(sender: NodeId, line: string): string | undefined {
+    const message = parseMessage(line);
+    if (typeof message === 'string') return message;
+    const unknown = (['src', 'dest'] as const).find((field) =>
+      [this.#members, this.#services, this.#clients].every((names) => !names.has(message[field])),
+    );
+    if (unknown !== undefined) {
+      const known = [...this.nodes, ...this.#services.keys()].join(', ');
+      return `unknown ${unknown} "${excerpt(message[unknown])}"; expected a client or ${known}`;
+    }
+    this.#route(sender, message);
+    return undefined;
+  }
+
+  /** The link is that of the real sender: a node that passes a request on leaves the client in `src`. */
+  #route(sender: string, message: Message): void {
+    const { dest } = message;
+    if (this.#clients.has(dest)) {
+      this.#clients.receive(message);
+      return;
+    }
+    this.#counts.messages++;
+    const line = this.#lineOf(message);
+    const { latencyMs } = this.#settings;
+    const arrive = (): void => this.#deliver(sender, message, line);
+    this.#network.carry({ from: sender, to: dest }, { bytes: line.length, latencyMs, arrive });
+  }
+
+  #deliver(sender: string, { src, dest, body }: Message, line: string): void {
+    const service = this.#services.get(dest);
+    if (service === undefined) {
+      const node = this.#node(dest);
+      // Programs expect no gossip before their topology. They do need the answers to their own requests.
+      if (node.phase !== 'restarting' || sender === dest || 'in_reply_to' in body) node.write(line);
+    } else if (!this.#services.has(sender)) {
+      const answer = { ...service(src, body), in_reply_to: body['msg_id'] ?? null };
+      this.#route(dest, { src: dest, dest: src, body: answer });
+    }
+  }
+
+  /** Maelstrom numbers its messages, and some programs require that field. */
+  #lineOf(message: Message): string {
+    return JSON.stringify({ id: this.#counts.lines++, ...message });
+  }
+
+  #probe(node: MaelstromNode, name: string, { to, nonce, times = 1 }: JsonObject): Reply {
+    // Health confirms kills and pauses, so only the operating system may tell it.
+    const runs = name === 'health' ? node.life.state() === 'running' : node.phase === 'serving';
+    if (!runs) return { kind: 'lost', error: `${node.id} does not run` };
+    if (name === 'health' || name === 'status') return { kind: 'answer', body: {} };
+    if (name === 'heard' && typeof nonce === 'string')
+      return { kind: 'answer', body: this.#network.heard(nonce) };
+    if (name !== 'ping' || typeof to !== 'string' || typeof nonce !== 'string')
+      return { kind: 'refused', error: `no probe ${name}`, details: {} };
+    this.#network.ping({ from: node.id, to }, nonce, Number(times));
+    return { kind: 'answer', body: {} };
+  }
+
+  #node(id: NodeId): MaelstromNode {
+    const node = this.#members.get(id);
+    if (node === undefined) throw new HarnessError(`there is no node ${id}, only ${this.nodes.join(' ')}`);
+    return node;
+  }
+}

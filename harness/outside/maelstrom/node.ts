@@ -1,0 +1,128 @@
+/**
+ * One of Maelstrom's nodes through all its lives: a process whose standard input and output carry lines, and whose
+ * standard error is its log. A line that is no message, and an end that no fault caused, are errors in that log, and so
+ * fail the run.
+ */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { RunMarks } from '../../cluster/process/marks.ts';
+import { NodeProcess, type NodeProcessPlan } from '../../cluster/process/node-process.ts';
+import { HarnessError, messageOf } from '../../errors.ts';
+import type { NodeId } from '../../node/program.ts';
+import { OutputLog } from '../output-log.ts';
+import { excerpt } from './message.ts';
+
+/** Input that waits for a paused or slow node. Further messages are lost, as in a full buffer of a network. */
+const QUEUE_BYTES_MAX = 8 * 2 ** 20;
+const LINE_LENGTH_MAX = 16 * 2 ** 20;
+/** A program that makes a mistake usually makes it with every message. */
+const MISTAKES_LOGGED = 3;
+
+export type Program = Pick<NodeProcessPlan, 'command' | 'args' | 'env'>;
+
+interface NodePlan {
+  readonly id: NodeId;
+  readonly program: Program;
+  /** The run's directory. */
+  readonly directory: string;
+  readonly marks: RunMarks;
+  /** Takes a line of standard output. Returns what is wrong with it. */
+  readonly onLine: (line: string) => string | undefined;
+  /** The node will not answer the requests that it has. */
+  readonly onFailure: (why: string) => void;
+}
+
+export class MaelstromNode {
+  readonly id: NodeId;
+  readonly log: OutputLog;
+  /** As far as the harness knows, without a look at the processes. */
+  phase: 'down' | 'starting' | 'restarting' | 'serving' | 'paused' = 'down';
+  /** Messages that were lost to a full queue. */
+  dropped = 0;
+  readonly #plan: NodePlan;
+  #life: NodeProcess | undefined;
+  #unfinished = '';
+  #mistakes = 0;
+
+  constructor(plan: NodePlan) {
+    this.id = plan.id;
+    this.log = new OutputLog(plan.directory, plan.id);
+    this.#plan = plan;
+  }
+
+  get life(): NodeProcess {
+    if (this.#life === undefined) throw new HarnessError(`${this.id} has not been started`);
+    return this.#life;
+  }
+
+  /** Whether the node has answered `init` in this life. */
+  get isUp(): boolean {
+    return this.phase === 'serving' || this.phase === 'paused';
+  }
+
+  /** The likely remedy if the node does not answer. */
+  get advice(): string {
+    return this.#unfinished === ''
+      ? 'answer it, and flush standard output after each message'
+      : `end each message with a newline; got ${excerpt(this.#unfinished)}`;
+  }
+
+  spawn(): void {
+    const { id, program, directory, marks, onFailure } = this.#plan;
+    const cwd = join(directory, 'nodes', id, 'data');
+    mkdirSync(cwd, { recursive: true });
+    const life = new NodeProcess({ ...program, node: id, cwd, stdio: ['pipe', 'pipe', 'pipe'], marks });
+    this.phase = this.#life === undefined ? 'starting' : 'restarting';
+    this.#life = life;
+    this.#unfinished = '';
+    this.log.event('info', 'started');
+    if (life.pipes.stderr !== null) this.log.follow(life.pipes.stderr);
+    life.pipes.stdout?.setEncoding('utf8').on('data', (chunk: string) => this.#read(chunk));
+    void life.ended.then(() => {
+      this.phase = 'down';
+      if (!life.wasKilled)
+        this.log.event('error', 'ended', { message: `${life.end}\n${this.log.lastWords()}` });
+      onFailure(life.wasKilled ? 'the node was killed' : `the program ended (${life.end})`);
+    });
+  }
+
+  async kill(): Promise<void> {
+    await this.#life?.kill();
+  }
+
+  write(line: string): void {
+    const input = this.#life?.pipes.stdin;
+    if (input?.writable !== true) return;
+    if (input.writableLength > QUEUE_BYTES_MAX) this.dropped++;
+    else input.write(`${line}\n`);
+  }
+
+  #read(chunk: string): void {
+    const lines = chunk.split('\n');
+    lines[0] = this.#unfinished + lines[0];
+    this.#unfinished = lines.pop() ?? '';
+    for (const line of lines) if (line.trim() !== '') this.#take(line);
+    if (this.#unfinished.length <= LINE_LENGTH_MAX) return;
+    this.#complain(
+      `a message must end with a newline within ${LINE_LENGTH_MAX / 2 ** 20} MiB`,
+      this.#unfinished,
+    );
+    this.#unfinished = '';
+  }
+
+  #take(line: string): void {
+    try {
+      const flaw = this.#plan.onLine(line);
+      if (flaw !== undefined) this.#complain(flaw, line);
+    } catch (error) {
+      // JSON can be nested more deeply than the stack allows.
+      this.#complain(`the message cannot be delivered (${messageOf(error)})`, line);
+    }
+  }
+
+  #complain(flaw: string, line: string): void {
+    if (this.#mistakes++ < MISTAKES_LOGGED)
+      this.log.event('error', 'bad-message', { message: flaw, line: excerpt(line) });
+    if (this.phase === 'starting') this.#plan.onFailure(`${flaw}; got ${excerpt(line)}`);
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The runtime of `maelstrom(…)`: local processes whose messages pass through the harness. targets/maelstrom has the
+ * workloads and the manual.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { emulated, native, type Ability, type Runtime, type Way } from '../../cluster/cluster.ts';
+import { resolveCommand } from '../../cluster/process/command.ts';
+import { processRuntime } from '../../cluster/process/runtime.ts';
+import type { Maelstrom } from '../system.ts';
+import { MaelstromCluster } from './cluster.ts';
+
+/** As in Maelstrom. */
+const READY_MS = 10_000;
+
+const ABILITIES = new Map<Ability, Way>([
+  ['kill', native('SIGKILL; init and topology are sent again')],
+  ['pause', native('SIGSTOP and SIGCONT')],
+  ['cut', emulated('the harness drops all messages of the link')],
+  ['delay', emulated('the harness holds messages back')],
+  ['loss', emulated('the harness drops some messages')],
+  ['duplicate', emulated('the harness delivers some messages twice')],
+  ['reorder', emulated('the harness holds some messages back')],
+]);
+
+const OF_CONNECTIONS: readonly Ability[] = ['reset', 'half-open', 'slow-close', 'names', 'corrupt', 'rate'];
+
+/** Throws a UsageError if the program is missing. Relative paths start at `base`. */
+export function maelstromRuntime(system: Maelstrom & { readonly command: string }, base: string): Runtime {
+  const { args = [], env, latencyMs = 0, readyTimeoutMs = READY_MS } = system;
+  const program = {
+    command: resolveCommand(system.command, base, 'maelstrom(…)'),
+    args: args.map((argument) => anchored(argument, base)),
+    env: { ...process.env, ...env },
+  };
+  return {
+    ...processRuntime,
+    summary: "local processes that speak Maelstrom's protocol; the harness routes their messages",
+    abilities: ABILITIES,
+    lacks: Object.fromEntries(
+      OF_CONNECTIONS.map((ability) => [ability, "Maelstrom's nodes have no connections"]),
+    ),
+    firstNumber: 0,
+    // Maelstrom kills no nodes, so most programs keep their state in memory.
+    nemesis: 'partition,pause',
+    create: (plan) => new MaelstromCluster(plan, { program, latencyMs, readyTimeoutMs }),
+  };
+}
+
+/**
+ * Each node has a working directory of its own, so a path that exists at `base` becomes absolute, also after
+ * `--option=`. A directory needs a slash or a dot: a plain word such as `broadcast` is more likely a subcommand.
+ */
+function anchored(argument: string, base: string): string {
+  const option = /^-[\w.-]+=/.exec(argument)?.[0] ?? '';
+  const path = argument.slice(option.length);
+  const absolute = resolve(base, path);
+  const isPath = existsSync(absolute) && (/[./]/.test(path) || statSync(absolute).isFile());
+  return isPath ? option + absolute + (path.endsWith('/') ? '/' : '') : argument;
+}

@@ -1,0 +1,111 @@
+/**
+ * The services on which Maelstrom's programs may build: three key-value stores and a source of timestamps. Each store
+ * uses the freedom that its name gives it, so a program that expects more of it fails its test.
+ */
+import { canonical, equal, type Json, type JsonObject } from '../../json.ts';
+import type { Random } from '../../random.ts';
+import { DEFINITE_ERRORS } from './message.ts';
+
+/** Answers the body of a request. */
+export type Service = (client: string, request: JsonObject) => JsonObject;
+
+/** Changes by which a client of seq-kv can lag behind. */
+const LAG_MAX = 32;
+const REPLICAS = 3;
+/** The clocks of lww-kv tick with each request, and differ by up to this many ticks. */
+const SKEW_MAX = 8;
+
+export function createServices(random: Random): ReadonlyMap<string, Service> {
+  return new Map([
+    ['lin-kv', sequentialStore(0, random)],
+    ['seq-kv', sequentialStore(LAG_MAX, random.fork('seq-kv'))],
+    ['lww-kv', lastWriteWins(random.fork('lww-kv'))],
+    ['lin-tso', timestamps()],
+  ]);
+}
+
+function error(name: keyof typeof DEFINITE_ERRORS, text: string): JsonObject {
+  return { type: 'error', code: DEFINITE_ERRORS[name], text };
+}
+
+const keyOf = ({ key = null }: JsonObject): string => canonical(key);
+
+/** Applies a request to the value of its key. Go leaves out fields that are null. */
+function apply(request: JsonObject, held: Json | undefined): { answer: JsonObject; written?: Json } {
+  const { type, value = null, from = null, to = null, create_if_not_exists: creates } = request;
+  if (type === 'write') return { answer: { type: 'write_ok' }, written: value };
+  if (type !== 'read' && type !== 'cas')
+    return { answer: error('not-supported', 'expected read, write or cas') };
+  if (type === 'cas' && (held === undefined ? creates === true : equal(held, from)))
+    return { answer: { type: 'cas_ok' }, written: to };
+  // Programs compare this text, so it is the same as Maelstrom's.
+  if (held === undefined) return { answer: error('key-does-not-exist', 'key does not exist') };
+  if (type === 'read') return { answer: { type: 'read_ok', value: held } };
+  return { answer: error('precondition-failed', `the value is ${JSON.stringify(held)}`) };
+}
+
+/**
+ * A request takes place at a random moment between its client's previous request and now, if it changes nothing there.
+ * Otherwise it takes place now. Without any lag, this is linearizable.
+ */
+function sequentialStore(lagMax: number, random: Random): Service {
+  const values = new Map<string, Json>();
+  /** The latest changes, the oldest first. */
+  const changes: { readonly key: string; readonly before: Json | undefined }[] = [];
+  /** Moments are numbers of changes. */
+  const moments = new Map<string, number>();
+  let now = 0;
+  return (client, request) => {
+    const key = keyOf(request);
+    const lag = random.int(1 + Math.min(lagMax, now - (moments.get(client) ?? 0)));
+    const undone = changes.slice(changes.length - lag).find((change) => change.key === key);
+    const held = undone === undefined ? values.get(key) : undone.before;
+    const past = apply(request, held);
+    if (past.written === undefined || (held !== undefined && equal(held, past.written))) {
+      moments.set(client, now - lag);
+      return past.answer;
+    }
+    const { answer, written } = apply(request, values.get(key));
+    if (written !== undefined) {
+      if (changes.push({ key, before: values.get(key) }) > lagMax) changes.shift();
+      values.set(key, written);
+      now++;
+    }
+    moments.set(client, now);
+    return answer;
+  };
+}
+
+interface Version {
+  readonly value: Json;
+  readonly stamp: number;
+}
+
+/** A random replica answers. Before that, one replica passes its version of the key on to another. */
+function lastWriteWins(random: Random): Service {
+  const replicas = Array.from({ length: REPLICAS }, () => ({
+    skew: random.between(0, SKEW_MAX),
+    versions: new Map<string, Version>(),
+  }));
+  let ticks = 0;
+  return (_client, request) => {
+    const key = keyOf(request);
+    const offer = (versions: Map<string, Version>, version: Version | undefined): void => {
+      if (version !== undefined && version.stamp > (versions.get(key)?.stamp ?? 0))
+        versions.set(key, version);
+    };
+    ticks++;
+    const [from, to] = random.shuffle(replicas);
+    offer(to.versions, from.versions.get(key));
+    const { skew, versions } = random.pick(replicas);
+    const { answer, written } = apply(request, versions.get(key)?.value);
+    if (written !== undefined) offer(versions, { value: written, stamp: ticks + skew });
+    return answer;
+  };
+}
+
+function timestamps(): Service {
+  let next = 0;
+  return (_client, { type }) =>
+    type === 'ts' ? { type: 'ts_ok', ts: next++ } : error('not-supported', 'expected ts');
+}

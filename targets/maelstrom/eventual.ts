@@ -1,0 +1,131 @@
+/**
+ * The eventually consistent workloads: two sets and two counters. Clients update and read one object. After the faults,
+ * the nodes get time to converge, and then every node is read, including those that had no client.
+ */
+import { z } from 'zod';
+import { FINAL_READ, eventualCounter, eventualSet } from '../../checkers/workloads/eventual.ts';
+import {
+  type Generator,
+  fromFunction,
+  mix,
+  nothing,
+  onThreads,
+  op,
+  phases,
+  repeat,
+  reserve,
+  sequence,
+  sleep,
+  untilOk,
+} from '../../harness/generator/index.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { TOPOLOGIES, neighbours } from './topology.ts';
+import {
+  type Adjustable,
+  type Request,
+  type Requests,
+  VALUE,
+  adjustable,
+  listOf,
+  workloadOf,
+} from './workload.ts';
+
+/** Maelstrom waits 10 s. The wait and the reads together may take 15 s. */
+const OPTIONS = z.strictObject({ settleMs: z.number().min(0).max(12_000).default(10_000) });
+/** A read returns the whole set. After this many operations reads become rarer, so the history grows linearly. */
+const THINNED_AFTER = 3000;
+const DELTA_MAX = 5;
+
+function readEveryNode(settleMs: number): NonNullable<Workload['finalGenerator']> {
+  return ({ concurrency, nodes = [] }) => {
+    const reads = nodes.map((node) => untilOk(repeat(op(FINAL_READ, node))));
+    const shares = Map.groupBy(reads, (_, place) => place % concurrency);
+    return phases(
+      sleep(settleMs),
+      reserve(
+        [...shares.values()].map((own) => [1, sequence(...own)]),
+        nothing,
+      ),
+    );
+  };
+}
+
+function readsOf(...result: NonNullable<Request['result']>): Requests {
+  return {
+    read: () => ({ type: 'read', result }),
+    [FINAL_READ]: ({ value }) => ({ type: 'read', to: [value as NodeId], result }),
+  };
+}
+
+const READS = { read: 'returns what the node knows', [FINAL_READ]: '{ value: node } reads on this node' };
+
+function addAndRead(f: string): Generator {
+  return fromFunction((index, { random }) =>
+    random.chance(Math.min(1, THINNED_AFTER / index) / 2) ? { f: 'read', value: null } : { f, value: index },
+  );
+}
+
+const announceTopology = onThreads((thread) => thread === 0, untilOk(repeat(op('topology'))));
+
+export const broadcast = adjustable(
+  OPTIONS.extend({ topology: z.enum(TOPOLOGIES).default('grid') }),
+  ({ topology, settleMs }) =>
+    workloadOf({
+      name: 'broadcast',
+      summary: 'clients give messages to any node; each must reach all nodes',
+      operations: {
+        topology: 'tells all nodes their neighbours',
+        broadcast: '{ value } is a new message',
+        ...READS,
+      },
+      generator: () => phases(announceTopology, addAndRead('broadcast')),
+      finalGenerator: readEveryNode(settleMs),
+      requests: {
+        topology: (_, nodes) => ({
+          type: 'topology',
+          to: nodes,
+          body: { topology: neighbours(topology, nodes) },
+        }),
+        broadcast: ({ value }) => ({ type: 'broadcast', body: { message: value } }),
+        ...readsOf('messages', listOf(VALUE)),
+      },
+      checkers: [eventualSet],
+    }),
+);
+
+export const gSet = adjustable(OPTIONS, ({ settleMs }) =>
+  workloadOf({
+    name: 'g-set',
+    summary: 'a set that only grows; each element must reach all nodes',
+    operations: { add: '{ value } adds the element', ...READS },
+    generator: () => addAndRead('add'),
+    finalGenerator: readEveryNode(settleMs),
+    requests: {
+      add: ({ value }) => ({ type: 'add', body: { element: value } }),
+      ...readsOf('value', listOf(VALUE)),
+    },
+    checkers: [eventualSet],
+  }),
+);
+
+function counter(name: string, least: number): Adjustable<z.input<typeof OPTIONS>> {
+  const add = op('add', (random) => least + random.int(DELTA_MAX - least + 1));
+  return adjustable(OPTIONS, ({ settleMs }) =>
+    workloadOf({
+      name,
+      summary: `clients add numbers from ${least} to ${DELTA_MAX}; all nodes must arrive at the sum`,
+      operations: { add: '{ value } adds a whole number', ...READS },
+      generator: () => mix(repeat(add), repeat(op('read'))),
+      finalGenerator: readEveryNode(settleMs),
+      requests: {
+        add: ({ value }) => ({ type: 'add', body: { delta: value } }),
+        ...readsOf('value', z.int()),
+      },
+      checkers: [eventualCounter],
+    }),
+  );
+}
+
+export const gCounter = counter('g-counter', 0);
+export const pnCounter = counter('pn-counter', -DELTA_MAX);

@@ -1,0 +1,154 @@
+/**
+ * Logs as in Kafka: clients send messages, poll them, commit what they have polled, and now and then start again at the
+ * committed offsets. In the end, each log is polled from its beginning.
+ *
+ * The generator keeps the consumers' offsets, and the clients keep nothing. So each invocation names its offsets, and
+ * the checker knows them even if the answer is lost.
+ */
+import { z } from 'zod';
+import { kafka as logsAgree } from '../../checkers/index.ts';
+import {
+  type Generator,
+  type GeneratorContext,
+  type Step,
+  type Thread,
+  Wrapper,
+  concurrentKeys,
+  fromFunction,
+  isOperation,
+  nothing,
+  op,
+} from '../../harness/generator/index.ts';
+import type { Operation } from '../../harness/history/operation.ts';
+import type { Json } from '../../harness/json.ts';
+import { VALUE, listOf, workloadOf } from './workload.ts';
+
+/** Number of logs in use at a time. */
+const LOGS = 4;
+/** After this many operations a new log replaces the oldest one, so that logs stay short. */
+const OPERATIONS_PER_LOG = 100;
+const SEND_SHARE = 0.5;
+const LIST_SHARE = 0.08;
+
+type Offsets = Readonly<Record<string, number>>;
+
+/** The last offset that a poll returned, for each log of which it returned any. */
+function lastOffsets(polled: Json): Map<string, number> {
+  const logs = Object.entries(polled as Record<string, [number, Json][]>);
+  return new Map(logs.flatMap(([log, pairs]) => pairs.slice(-1).map(([offset]) => [log, offset])));
+}
+
+/** A poll names only its logs here. */
+const drafts = fromFunction((index, { random }) => {
+  const oldest = Math.floor(index / OPERATIONS_PER_LOG);
+  const logs = Array.from({ length: LOGS }, (_, place) => String(oldest + place));
+  const draw = random.next();
+  if (draw < SEND_SHARE) return { f: 'send', key: random.pick(logs), value: index };
+  return { f: draw < SEND_SHARE + LIST_SHARE ? 'list-committed' : 'poll', value: logs };
+});
+
+interface Consumer {
+  /** Where the next poll begins. Default: 0. */
+  readonly from: Partial<Offsets>;
+  /** The end of the last poll, until the consumer has tried to commit it. */
+  readonly polled?: Offsets;
+}
+
+function after(consumer: Consumer, { type, f, value }: Operation): Consumer {
+  if (f === 'commit') return { from: consumer.from };
+  if (f === 'list-committed' && type === 'ok') return { ...consumer, from: value as Offsets };
+  const last = f === 'poll' && type === 'ok' ? [...lastOffsets(value)] : [];
+  if (last.length === 0) return consumer;
+  const next = Object.fromEntries(last.map(([log, offset]) => [log, offset + 1]));
+  return { from: { ...consumer.from, ...next }, polled: Object.fromEntries(last) };
+}
+
+/** Gives each poll the offsets of its thread, or replaces it by the commit that is due. */
+class Consumers extends Wrapper {
+  readonly #consumers: ReadonlyMap<Thread, Consumer>;
+
+  constructor(inner: Generator, consumers: ReadonlyMap<Thread, Consumer>) {
+    super(inner);
+    this.#consumers = consumers;
+  }
+
+  next(context: GeneratorContext): Step {
+    const step = this.rewrap(this.inner.next(context));
+    if (!isOperation(step) || step.operation.f !== 'poll') return step;
+    const { operation, next } = step;
+    const { from, polled } = this.#of(operation.thread);
+    if (polled !== undefined) return { operation: { ...operation, f: 'commit', value: polled }, next };
+    // Some programs list -1 for a log without a commit.
+    const value = Object.fromEntries(
+      (operation.value as string[]).map((log) => [log, Math.max(0, from[log] ?? 0)]),
+    );
+    return { operation: { ...operation, value }, next };
+  }
+
+  override update(_context: GeneratorContext, event: Operation, thread: Thread): Generator {
+    return new Consumers(this.inner, new Map(this.#consumers).set(thread, after(this.#of(thread), event)));
+  }
+
+  protected around(inner: Generator): Generator {
+    return new Consumers(inner, this.#consumers);
+  }
+
+  #of(thread: Thread): Consumer {
+    return this.#consumers.get(thread) ?? { from: {} };
+  }
+}
+
+/** Polls a log on one thread, until a poll brings nothing new. */
+function drain(log: string, from: number): Generator {
+  const polling: Generator = {
+    next(context) {
+      const step = op('poll', { [log]: from }).next(context);
+      return isOperation(step) ? { ...step, next: polling } : step;
+    },
+    update(_context, { type, value }) {
+      if (type !== 'ok') return polling;
+      const last = lastOffsets(value).get(log) ?? -1;
+      return last < from ? nothing : drain(log, last + 1);
+    },
+  };
+  return polling;
+}
+
+/** Go writes an empty map as null. */
+function byLog(part: z.ZodType<Json>): z.ZodType<Json> {
+  return z
+    .record(z.string(), part)
+    .nullable()
+    .transform((parts) => parts ?? {});
+}
+
+const POLLED = byLog(listOf(z.tuple([z.int(), VALUE])));
+const COMMITTED = byLog(z.int());
+
+export const kafka = workloadOf({
+  name: 'kafka',
+  summary: 'append to and poll logs, and commit offsets; no message may be lost, moved or skipped',
+  operations: {
+    send: '{ key: log, value } returns [offset, value]',
+    poll: '{ value: { log: offset } } returns { log: [[offset, message], …] }',
+    commit: '{ value: { log: offset } } marks the messages up to these offsets as processed',
+    'list-committed': '{ value: [log, …] } returns { log: offset }',
+  },
+  generator: () => new Consumers(drafts, new Map()),
+  finalGenerator: ({ keys }) => concurrentKeys(1, keys, (log) => drain(log as string, 0)),
+  requests: {
+    send: ({ key, value }) => ({
+      type: 'send',
+      body: { key, msg: value },
+      result: ['offset', z.int().transform((offset) => [offset, value])],
+    }),
+    poll: ({ value }) => ({ type: 'poll', body: { offsets: value }, result: ['msgs', POLLED] }),
+    commit: ({ value }) => ({ type: 'commit_offsets', body: { offsets: value } }),
+    'list-committed': ({ value }) => ({
+      type: 'list_committed_offsets',
+      body: { keys: value },
+      result: ['offsets', COMMITTED],
+    }),
+  },
+  checkers: [logsAgree],
+});

@@ -1,0 +1,31 @@
+/** The two workloads whose nodes need no messages from each other. */
+import { z } from 'zod';
+import { uniqueIds as idsDiffer } from '../../checkers/index.ts';
+import { fromFunction, op, repeat } from '../../harness/generator/index.ts';
+import { VALUE, workloadOf } from './workload.ts';
+
+export const echo = workloadOf({
+  name: 'echo',
+  summary: 'nodes send a text back unchanged',
+  operations: { echo: '{ value } returns the value' },
+  generator: () => fromFunction((index) => ({ f: 'echo', value: `text ${index}` })),
+  requests: {
+    echo: ({ value }) => ({
+      type: 'echo',
+      body: { echo: value },
+      result: ['echo', z.literal(value as string)],
+    }),
+  },
+  checkers: [],
+});
+
+const ID = VALUE.refine((id) => id !== null, 'expected an id');
+
+export const uniqueIds = workloadOf({
+  name: 'unique-ids',
+  summary: 'nodes generate ids; all must differ',
+  operations: { generate: 'returns an id of any type' },
+  generator: () => repeat(op('generate')),
+  requests: { generate: () => ({ type: 'generate', result: ['id', ID] }) },
+  checkers: [idsDiffer],
+});

@@ -1,0 +1,146 @@
+/**
+ * What Maelstrom's workloads share: a pace, options, and a client that turns operations into requests. The cluster
+ * (harness/outside/maelstrom) wraps a request into a message, and tells definite errors from indefinite ones.
+ *
+ * An answer of the wrong shape leaves the operation's outcome unknown. The checker `answers` then fails the run.
+ */
+import { z } from 'zod';
+import { entriesOf } from '../../checkers/holds.ts';
+import { count } from '../../checkers/weaker/client-calls.ts';
+import { blame } from '../../checkers/workloads/blame.ts';
+import { finding, verdictOn } from '../../checkers/workloads/findings.ts';
+import {
+  type ClientContext,
+  type Completion,
+  type Invocation,
+  completionOf,
+} from '../../harness/client/client.ts';
+import { UsageError } from '../../harness/errors.ts';
+import type { Checker } from '../../harness/history/checker.ts';
+import { pairCalls } from '../../harness/history/operation.ts';
+import type { Json, JsonObject } from '../../harness/json.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+import type { Workload } from '../../harness/run/target.ts';
+
+/** Operations in a second. Programs that were written for Maelstrom log every message, and expect no more. */
+const RATE = 100;
+/** Pause after an error. Final operations have no rate, and would otherwise be repeated thousands of times. */
+const PAUSE_MS = 20;
+const MALFORMED = 'malformed answer: ';
+const SHOWN_LENGTH_MAX = 200;
+
+/** Any value, but not an absent one. */
+export const VALUE = z.custom<Json>((value) => value !== undefined, 'expected a value');
+
+/** Go writes an empty list as null, and Maelstrom accepts that. */
+export function listOf<T>(item: z.ZodType<T>): z.ZodType<T[]> {
+  return z
+    .array(item)
+    .nullable()
+    .transform((list) => list ?? []);
+}
+
+export interface Request {
+  readonly type: string;
+  readonly body?: JsonObject;
+  /** Default: the client's own node. Several nodes must all succeed. */
+  readonly to?: readonly NodeId[];
+  /** The field of the answer that gives the operation's value. Default: the operation keeps its argument. */
+  readonly result?: readonly [field: string, shape: z.ZodType<Json>];
+  /** The code of an error that stands for the result null. */
+  readonly nullOn?: number;
+}
+
+/** The request for each function of a workload. */
+export type Requests = Readonly<
+  Record<string, (operation: Required<Invocation>, nodes: readonly NodeId[]) => Request>
+>;
+
+export function workloadOf({
+  requests,
+  checkers,
+  ...rest
+}: Workload & { readonly requests: Requests }): Workload {
+  return {
+    ...rest,
+    rate: RATE,
+    checkers: [answers, ...checkers],
+    client: (context) => ({
+      async invoke({ f, value, key = null }, timeoutMs) {
+        const request = requests[f]({ f, value, key }, context.nodes);
+        const { to = [context.node] } = request;
+        const outcomes = await Promise.all(to.map((node) => ask(context, node, request, value, timeoutMs)));
+        const failure = outcomes.find(({ type }) => type !== 'ok');
+        if (failure !== undefined) await context.sleep(PAUSE_MS);
+        return failure ?? outcomes[0];
+      },
+    }),
+  };
+}
+
+async function ask(
+  context: ClientContext,
+  node: NodeId,
+  request: Request,
+  argument: Json,
+  timeoutMs: number,
+): Promise<Completion> {
+  const { type, body = {}, result, nullOn } = request;
+  // A client has one request at a time, so each node sees a client of its own.
+  const reply = await context.call(node, `${type}/${context.session}@${node}`, body, timeoutMs);
+  if (reply.kind === 'refused' && nullOn !== undefined && reply.details['code'] === nullOn)
+    return { type: 'ok', value: null, node };
+  if (reply.kind !== 'answer') return completionOf(reply, node);
+  const fields: Record<string, z.ZodType<Json>> = {
+    type: z.literal(`${type}_ok`),
+    ...(result && { [result[0]]: result[1] }),
+  };
+  const answer = z.object(fields).safeParse(reply.body);
+  if (answer.success) return { type: 'ok', value: result ? answer.data[result[0]] : argument, node };
+  const shown = JSON.stringify(reply.body).slice(0, SHOWN_LENGTH_MAX);
+  return { type: 'info', error: `${MALFORMED}${flawOf(answer.error)}, in ${shown}`, node };
+}
+
+function flawOf({ issues: [{ path, message }] }: z.ZodError): string {
+  return path.length === 0 ? message : `${path.join('.')}: ${message.replace(/^Invalid \w+: /, '')}`;
+}
+
+const answers: Checker = {
+  name: 'answers',
+  prefixClosed: true,
+  check(history) {
+    const calls = pairCalls(history);
+    const wrong = calls.flatMap((call) => {
+      const error = call.completion?.error;
+      return typeof error === 'string' && error.startsWith(MALFORMED) ? [{ call, value: error }] : [];
+    });
+    const malformed = finding('malformed', wrong, ({ call, value }) => ({
+      title: `Malformed answer to ${call.invoke.f}`,
+      explanation: `Operation ${call.invoke.index} got a ${value}. Maelstrom's doc/workloads.md describes each answer.`,
+      operations: entriesOf([call]),
+      ...blame('malformed answer', call, `got a ${value}`),
+    }));
+    return verdictOn(`Answers to ${count(calls.length, 'operation')}`, [malformed], {});
+  },
+};
+
+/** A workload with its default options. */
+export interface Adjustable<Options> extends Workload {
+  /** The same workload with other options. Throws a UsageError for a wrong one. */
+  with(options: Options): Workload;
+}
+
+export function adjustable<Options, Given>(
+  shape: z.ZodType<Options, Given>,
+  make: (options: Options) => Workload,
+): Adjustable<Given> {
+  const usual = make(shape.parse({}));
+  return {
+    ...usual,
+    with(given) {
+      const options = shape.safeParse(given);
+      if (options.success) return make(options.data);
+      throw new UsageError(`options of the workload ${usual.name}: ${flawOf(options.error)}`);
+    },
+  };
+}
