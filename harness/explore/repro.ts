@@ -109,15 +109,15 @@ export function reproText({ scenario, failure, shrunk, versions }: Repro): strin
     ...(shrunk === undefined ? [] : [`  "shrunk": ${JSON.stringify(shrunk)},`]),
     `  "versions": ${JSON.stringify(versions)},`,
     '  "scenario": {',
-    [...Object.entries(rest).map(field), ...Object.entries(lists).map(list)].join(',\n'),
+    [...Object.entries(rest).flatMap(field), ...Object.entries(lists).map(list)].join(',\n'),
     '  }',
     '}',
     '',
   ].join('\n');
 }
 
-function field([name, value]: [string, unknown]): string {
-  return `    "${name}": ${JSON.stringify(value)}`;
+function field([name, value]: [string, unknown]): string[] {
+  return value === undefined ? [] : [`    "${name}": ${JSON.stringify(value)}`];
 }
 
 function list([name, items]: [string, readonly unknown[]]): string {
