@@ -50,6 +50,8 @@ export function readFields(file: string, variables: Variables, refuseFile: Refus
       const fail = (problem: string): never => refuse(offsetOf(node), problem);
       if (node.tag?.startsWith('!') === true)
         fail('tags such as !reset are not supported; quote a text that begins with "!"');
+      if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? ''))
+        fail('a no-break space stands where YAML needs a plain one; replace it');
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
       if (!isAlias(node)) return;
       const { source: name } = node;

@@ -208,5 +208,6 @@ function entryOf(map: Field | undefined, kind: string, name: string, user: Field
 }
 
 export function notAmong(kind: string, name: string, known: readonly string[]): string {
-  return `"${name}" is not among the ${kind} of the file${didYouMean(name, known)}; there are ${known.join(', ') || 'none'}`;
+  const all = known.join(', ') || 'none';
+  return `"${name}" is not among the ${kind} of the file${didYouMean(name, known)}; there are ${all}`;
 }

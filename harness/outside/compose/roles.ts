@@ -72,7 +72,8 @@ function defaultEntries(
   return (
     [likely, inFront, published].find(areAlike) ??
     refuseAt('system.clients')(
-      `the file does not show which of ${names.join(', ')} the clients talk to; name them, as in clients: ['${names[0]}']`,
+      `the file does not show which of ${names.join(', ')} the clients talk to; ` +
+        `name them, as in clients: ['${names[0]}']`,
     )
   );
 }

@@ -9,11 +9,11 @@ import type { Compose } from '../system.ts';
 import { translate } from './translate.ts';
 
 export function composeRuntime(system: Compose & { readonly file: string }, base: string): Runtime {
-  const { nodes, warnings, ...spec } = translate(resolve(base, system.file), system);
+  const { warnings, ...spec } = translate(resolve(base, system.file), system);
   const runtime = podsRuntime(spec, system);
   return {
     ...runtime,
-    nodes,
+    nodes: spec.nodes,
     create(plan) {
       for (const warning of warnings) plan.progress(warning);
       return runtime.create(plan);

@@ -72,18 +72,21 @@ export class Volumes {
       ...this.#grants(fields, 'secrets', '/run/secrets'),
       ...this.#grants(fields, 'configs', '/'),
     ];
-    return {
-      mounts: [
-        ...volumes.filter(({ type }) => type !== 'tmpfs').map((volume) => this.#mount(id, volume)),
-        ...grants.flatMap(([, content]) => (typeof content === 'string' ? [] : content)),
-      ],
-      files: Object.fromEntries(
-        grants.flatMap(([path, content]) => (typeof content === 'string' ? [[path, content]] : [])),
-      ),
-      tmpfs: Object.fromEntries(
-        volumes.flatMap(({ type, target, options = '' }) => (type === 'tmpfs' ? [[target, options]] : [])),
-      ),
-    };
+    const mounts = volumes.filter(({ type }) => type !== 'tmpfs').map((volume) => this.#mount(id, volume));
+    const tmpfs = volumes
+      .filter(({ type }) => type === 'tmpfs')
+      .map(({ target, options = '' }) => [target, options] as const);
+    const files: Record<string, string> = {};
+    for (const [path, content] of grants)
+      if (typeof content === 'string') files[path] = content;
+      else mounts.push(content);
+    const copied =
+      mounts.find((mount) => mount.type === 'copy' && existsSync(mount.source))?.target ??
+      Object.keys(files).at(0);
+    const readOnly = fields.get('read_only');
+    if (copied !== undefined && readOnly?.flag() === true)
+      readOnly.refuse(`the engine cannot copy ${copied} into a read-only container; remove this field`);
+    return { mounts, files, tmpfs: Object.fromEntries(tmpfs) };
   }
 
   #mount(id: NodeId, { item, type, source, target, readOnly }: Volume): Mount {

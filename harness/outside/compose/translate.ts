@@ -9,7 +9,7 @@ import { Project, type Service } from './project.ts';
 import { portsOf, rolesOf } from './roles.ts';
 import { Volumes, containerPath } from './storage.ts';
 
-export interface Translation extends PodsSpec {
+interface Translation extends PodsSpec {
   readonly nodes: readonly NodeId[];
   readonly warnings: readonly string[];
 }
@@ -31,11 +31,12 @@ export function translate(file: string, options: Compose): Translation {
       ...hostNamesOf(id, service, project),
       image: imageOf(service, project),
       ports: portsOf(service, entries.includes(id), options.ports),
+      mounts,
       data: nodes.includes(id) ? dataOf(service, mounts, inUse) : undefined,
       after: Object.fromEntries(
         service.needs.flatMap((need) => need.service.ids.map((other) => [other, need.until])),
       ),
-      container: () => ({ ...container, mounts, files, hostConfig }),
+      container: () => ({ ...container, files, hostConfig }),
     };
   });
   return { pods, nodes, entries, warnings: [...project.warnings] };

@@ -80,7 +80,8 @@ export function readVariables(file: string, outer: Variables, refuseFile: Refuse
     const found =
       entry.exec(text) ?? refuse('expected NAME=value; a value that begins with a quote ends with one');
     line += found[0].split('\n').length - 1;
-    const { name, double, single, plain }: Partial<Record<string, string>> = found.groups ?? {};
+    const groups: Partial<Record<string, string>> = found.groups ?? {};
+    const { name, double, single, plain } = groups;
     if (name === undefined) continue;
     const template =
       double?.replaceAll(/\\./gs, (escape) => ESCAPES[escape[1]] ?? escape) ??

@@ -117,10 +117,12 @@ ulimits: { memlock: -1, nofile: { soft: 1, hard: 2 } }
 tmpfs: /run:size=1m
 restart: on-failure:3
 privileged: false
+read_only: true
 healthcheck: { test: a || b, interval: 1s }`);
     assert.deepEqual([a.memoryMiB, a.restart, a.healthcheck], [1536, 'on-failure', ['CMD-SHELL', 'a || b']]);
     assert.deepEqual(a.hostConfig, {
       ShmSize: 1024,
+      ReadonlyRootfs: true,
       Ulimits: [
         { Name: 'memlock', Soft: -1, Hard: -1 },
         { Name: 'nofile', Soft: 1, Hard: 2 },
@@ -215,11 +217,13 @@ services:
 
   for (const [fields, message, rest] of [
     ['network_mode: host', /compose.yml:5: services.a.network_mode: is not supported; remove it/],
+    ['read_only: true\nvolumes: [.:/v]', /:5: .*cannot copy \/v/],
     ['privileged: true', /:5: .*cap_add/],
     ['enviroment: []', /:5: .*did you mean environment/],
     ['healthcheck: { tets: x }', /healthcheck.tets: .*did you mean test/],
     ['image: y', /:5: .*given twice/],
     ['user: a: b', /:5: invalid YAML/],
+    ['user: \u00a0a', /:5: a no-break space/],
     ['user: *none', /:5: there is no anchor/],
     ['labels: &l { <<: *l }', /:5: .*inside its own anchor/],
     ['ports: !reset []', /:5: tags/],
@@ -239,5 +243,5 @@ services:
     ['volumes: [./none:/v:ro]', /:5: .*no file or directory/],
     ['networks: { default: { ipv4_address: 192.0.2.1 } }', /:5: .*use host names/],
   ])
-    it(`should refuse ${fields}`, () => refused(() => read(fileWith(fields, rest)), message));
+    it(`should refuse ${JSON.stringify(fields)}`, () => refused(() => read(fileWith(fields, rest)), message));
 });
