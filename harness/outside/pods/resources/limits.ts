@@ -7,7 +7,7 @@
  * container the first victims of the kernel.
  */
 import type Docker from 'dockerode';
-import { Container } from '../../../cluster/docker/container.ts';
+import type { Container } from '../../../cluster/docker/container.ts';
 import type { DockerEngine } from '../../../cluster/docker/engine.ts';
 import { ranOutOfMemory, stateBehind } from '../../../cluster/docker/fate.ts';
 import { quotaOf, setLimits } from '../../../cluster/docker/quota.ts';
@@ -33,13 +33,18 @@ used() { read -ra stat < /proc/self/stat; ticks=$((stat[13] + stat[14])); now=\$
 used; goal=$((ticks + $1)) deadline=$((now + 2000000)) TIMEFORMAT='took %3R %3U %3S'
 time while ((ticks <= goal && now < deadline)); do used; done`;
 
-/** Takes $1 MiB at most, so that the machine is safe even if the limit has no effect. */
+/**
+ * Takes at most twice the limit of $1 MiB, so that the machine is safe even if the limit has no effect. It does so in
+ * eight processes, because the kernel would prefer a single big one to a tiny program. Each keeps its part while it is
+ * blocked on a full pipe.
+ */
 const DEVOUR = `
 for process in /proc/[0-9]*; do
   [[ $process == /proc/$$ ]] || echo 1000 > $process/oom_score_adj
 done
 printf -v mebibyte %${MIB}s
-for ((taken = 0; taken < $1; taken++)); do kept[taken]=$mebibyte; done`;
+take() { for ((i = 0; i < $1; i++)); do kept[i]=$mebibyte; done; echo; echo "$mebibyte$mebibyte"; }
+for part in {1..8}; do exec {pipe}< <(take $(($1 / 4))); read -u $pipe; done`;
 
 export class Limits {
   readonly #engine: DockerEngine;
@@ -48,10 +53,10 @@ export class Limits {
   /** The settings before the first fault. */
   #own: Docker.HostConfig | undefined;
 
-  constructor(engine: DockerEngine, node: NodeId, container: string) {
+  constructor(engine: DockerEngine, node: NodeId, container: Container) {
     this.#engine = engine;
     this.#node = node;
-    this.#container = new Container(engine, container, `node ${node}`);
+    this.#container = container;
   }
 
   /** 1 gives the container its own limit back. A fault never raises that limit. */
@@ -81,16 +86,16 @@ export class Limits {
     const tight = Math.min(limit, usage + HEADROOM_MIB * MIB);
     try {
       await this.#set({ Memory: tight, MemorySwap: tight });
-      await this.#devour(2 * Math.ceil(tight / MIB));
+      await this.#devour(Math.ceil(tight / MIB));
     } finally {
       // The engine cannot take a limit away. A container that had none gets all memory of the machine.
       await this.#set(Memory > 0 ? { Memory, MemorySwap } : { Memory: limit, MemorySwap: -1 });
     }
   }
 
-  async #devour(mebibytes: number): Promise<void> {
+  async #devour(limitMiB: number): Promise<void> {
     const container = this.#container;
-    const said = await runBeside(this.#engine.within(EXHAUST_MS_MAX), container.id, DEVOUR, [mebibytes]).then(
+    const said = await runBeside(this.#engine.within(EXHAUST_MS_MAX), container.id, DEVOUR, [limitMiB]).then(
       ({ exitCode, output }) => `exit code ${exitCode} ${output}`.trim(),
       messageOf,
     );

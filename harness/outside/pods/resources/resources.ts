@@ -13,6 +13,7 @@ import {
   type Way,
   native,
 } from '../../../cluster/cluster.ts';
+import type { Container } from '../../../cluster/docker/container.ts';
 import { Disks } from '../../../cluster/docker/disks.ts';
 import type { DockerEngine } from '../../../cluster/docker/engine.ts';
 import type { Volume } from '../../../cluster/docker/volumes.ts';
@@ -69,8 +70,8 @@ export interface ResourcesOptions {
     NodeId,
     { readonly volume: Volume | undefined; readonly diskMiB: number | undefined }
   >;
-  /** The id or name of the user's container, which is the same in all lives of the node. */
-  readonly container: (node: NodeId) => string;
+  /** The user's container, which is the same in all lives of the node. */
+  readonly container: (node: NodeId) => Container;
   readonly state: (node: NodeId) => Promise<NodeState>;
 }
 

@@ -1,0 +1,93 @@
+/** The images of outside systems: by name, from Debian's packages, and from a Dockerfile. */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { findEngine } from '../../../harness/cluster/docker/engine.ts';
+import { runOnce } from '../../../harness/cluster/docker/exec.ts';
+import { imageName } from '../../../harness/cluster/docker/image.ts';
+import { labelsFor } from '../../../harness/cluster/docker/labels.ts';
+import { ensureUserImage } from '../../../harness/outside/pods/image.ts';
+import type { Image } from '../../../harness/outside/system.ts';
+import { requireDocker } from './engine.ts';
+
+const engine = findEngine();
+
+function ensure(image: Image, lines: string[] = []): Promise<string> {
+  const { signal } = new AbortController();
+  return ensureUserImage(engine, image, { progress: (line) => lines.push(line), signal });
+}
+
+function refuses(image: Image, message: RegExp): Promise<void> {
+  return assert.rejects(ensure(image), { name: 'UsageError', message });
+}
+
+/** Runs a script in the image, and then removes the image. */
+async function useUp(image: string, script: string): Promise<string> {
+  const shot = { image, command: ['sh', '-c', script], network: 'none', labels: labelsFor('image-test') };
+  try {
+    return (await runOnce(engine, shot)).output;
+  } finally {
+    await engine.ask('remove an image', (docker) => docker.getImage(image).remove());
+  }
+}
+
+describe('the image of an outside system', () => {
+  let base: string;
+  let build: string;
+  before(requireDocker);
+  beforeEach(async () => {
+    base = await imageName(engine);
+    build = mkdtempSync(join(tmpdir(), 'splitbrain-context-'));
+  });
+  afterEach(() => rmSync(build, { recursive: true }));
+
+  function write(files: Record<string, string>): void {
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(build, name)), { recursive: true });
+      writeFileSync(join(build, name), text);
+    }
+  }
+
+  it('should be taken by name only if the engine has it', async () => {
+    assert.equal(await ensure(base), base);
+    await refuses('splitbrain-absent:1', /docker pull splitbrain-absent:1/);
+    await refuses('my etcd', /no name of an image/);
+  });
+
+  it('should be built once from packages, though two runs ask at the same time', async () => {
+    const lines: string[] = [];
+    const [one, other] = await Promise.all([1, 2].map(() => ensure({ debian: ['hello'] }, lines)));
+    assert.equal(await useUp(one, 'hello'), 'Hello, world!\n');
+    assert.equal(other, one);
+    assert.equal(lines.filter((line) => line.startsWith('building')).length, 1);
+  });
+
+  it('should name a wrong package, and leave no container', async () => {
+    for (const name of ['a; true', '--yes', 'bash-'])
+      await refuses({ debian: [name] }, /no name of a package/);
+    await refuses({ debian: ['hello', 'hell.x'] }, /Debian has no package hell\.x;/);
+    const containers = await engine.ask('list', (docker) => docker.listContainers({ all: true }));
+    assert.ok(!containers.some(({ Command }) => Command.includes('hell.x')));
+  });
+
+  it('should be built from a Dockerfile with its arguments and target, without ignored files', async () => {
+    write({
+      'ci/Build': `FROM ${base} AS wanted\nARG TO\nCOPY . $TO\nFROM wanted\nRUN false\n`,
+      '.dockerignore': '*\n!dist/server\n!@top\n',
+      'dist/server': '',
+      'dist/secret': '',
+      '@top': '',
+    });
+    const image = await ensure({ build, dockerfile: 'ci/Build', args: { TO: '/app' }, target: 'wanted' });
+    assert.equal(await useUp(image, 'find /app -type f | sort'), '/app/@top\n/app/dist/server\n');
+  });
+
+  it('should say why a Dockerfile cannot be built', async () => {
+    await refuses({ build }, /there is no file .*Dockerfile/);
+    write({ Dockerfile: `FROM ${base}\nRUNN true\n` });
+    await refuses({ build }, /line 2.*RUNN/);
+    write({ Dockerfile: `FROM ${base}\nRUN expr 6 \\* 7 && false\n` });
+    await refuses({ build }, /\n {2}42\n/);
+  });
+});
