@@ -76,7 +76,7 @@ export class Pods implements Deployment {
       runId,
       needs: plan.abilities,
       pods: new Map(nodes.map((pod) => [pod.id, { volume: dataVolumeOf(pod, runId), diskMiB: pod.diskMiB }])),
-      container: (node) => of(this.#pods, node).program.container.id,
+      container: (node) => of(this.#pods, node).program.container,
       state: (node) => this.state(node),
     });
     this.disks = this.#resources.disks;
@@ -182,7 +182,7 @@ export class Pods implements Deployment {
       this.#holders.set(id, holder);
       const plan = {
         footing,
-        spec: { mounts: inside.mounts, ...spec },
+        spec,
         inside,
         holder,
         stopped,

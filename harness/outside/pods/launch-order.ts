@@ -51,7 +51,9 @@ async function awaitStage(pod: Pod, stage: keyof typeof OBSTACLES, options: Laun
   const { timeoutMs, progress, stopped } = options;
   const { spec, log } = pod.plan;
   const begun = performance.now();
-  for (let tellAt = PROGRESS_MS; ; await sleep(POLL_MS, stopped)) {
+  let tellAt = PROGRESS_MS;
+  for (;;) {
+    await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
     const obstacle = await OBSTACLES[stage](pod);
     if (obstacle === undefined) return;

@@ -31,8 +31,6 @@ function settingsOf(mount: Mount, runId: string): Docker.MountSettings | undefin
       return isFile(mount.source) ? undefined : volumeMount(sharedVolume(runId, mount.name), target);
     case 'bind':
       return { Type: 'bind', Source: mount.source, Target: target, ReadOnly: true };
-    case 'tmpfs':
-      return { Type: 'tmpfs', Source: '', Target: target };
   }
 }
 

@@ -8,8 +8,7 @@ export type Mount =
   /** An absolute path of this machine. A test never changes the user's files, so it is read-only. */
   | { readonly type: 'bind'; readonly source: string; readonly target: string }
   /** A copy of a path of this machine, which the program may change. A directory becomes the volume of this name. */
-  | { readonly type: 'copy'; readonly name: string; readonly source: string; readonly target: string }
-  | { readonly type: 'tmpfs'; readonly target: string };
+  | { readonly type: 'copy'; readonly name: string; readonly source: string; readonly target: string };
 
 /** The user's container. An undefined field keeps the default of the image. */
 export interface ContainerSpec {
@@ -18,7 +17,6 @@ export interface ContainerSpec {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Contents by absolute path. They are written once, and belong to the container's user. */
   readonly files?: Readonly<Record<string, string | Uint8Array>> | undefined;
-  readonly mounts?: readonly Mount[] | undefined;
   readonly user?: string | undefined;
   readonly workingDirectory?: string | undefined;
   readonly memoryMiB?: number | undefined;
