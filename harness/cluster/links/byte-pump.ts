@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Parcel } from './message-shaper.ts';
-import type { TokenBucket } from './token-bucket.ts';
+import type { Booking, TokenBucket } from './token-bucket.ts';
 
 /** The state of a link, as far as it concerns bytes. It may change at any time. */
 export interface LinkCondition {
@@ -31,6 +31,8 @@ interface Held {
   bytes: Buffer;
   sent: number;
   readonly due: number;
+  /** The turn of its next bytes on a link with a limited rate. */
+  booking?: Booking | undefined;
 }
 
 /** Moves bytes from one socket to another. Bytes that arrive after the other socket has closed are dropped. */
@@ -117,10 +119,11 @@ export class BytePump {
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       if (this.#sink.writableNeedDrain) return undefined;
       const now = performance.now();
-      const bucketMs = this.#condition.bucket()?.waitMs(next.bytes.length, now) ?? 0;
-      const waitMs = Math.max(next.due - now, bucketMs);
-      if (waitMs > 0) return waitMs;
-      this.#release(next, now);
+      if (next.due > now) return next.due - now;
+      next.booking ??= this.#condition.bucket()?.book(next.bytes.length, now);
+      const { count, due } = next.booking ?? { count: next.bytes.length, due: now };
+      if (due > now) return due - now;
+      this.#release(next, count);
     }
     return undefined;
   }
@@ -132,9 +135,8 @@ export class BytePump {
     return heldBack.due < inLine.due ? heldBack : inLine;
   }
 
-  #release(next: Held, now: number): void {
+  #release(next: Held, count: number): void {
     const { bytes } = next;
-    const count = this.#condition.bucket()?.take(bytes.length, now) ?? bytes.length;
     const isWhole = count === bytes.length;
     if (this.#leaving === undefined) {
       if (next === this.#line[0]) this.#line.shift();
@@ -144,6 +146,7 @@ export class BytePump {
     // The bytes of a lost parcel settle at once, those of a duplicate never, all others one by one.
     const settled = isWhole ? next.sent : Math.min(count, next.sent);
     next.sent -= settled;
+    next.booking = undefined;
     next.bytes = bytes.subarray(count);
     this.#heldBytes -= count;
     this.#leaving = isWhole ? undefined : next;

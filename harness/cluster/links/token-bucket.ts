@@ -8,6 +8,12 @@ const BURST_MS = 50;
 /** Smallest burst in bytes, so that a slow link still moves small messages whole. */
 const BURST_BYTES_MIN = 256;
 
+/** A number of bytes, and the time from which they may pass. */
+export interface Booking {
+  readonly count: number;
+  readonly due: number;
+}
+
 /** One token is one byte. Tokens arrive at `rate` per second, up to the size of a burst. */
 export class TokenBucket {
   readonly #rate: number;
@@ -26,19 +32,15 @@ export class TokenBucket {
     this.#filledAt = now;
   }
 
-  /** Milliseconds until a reasonable part of these bytes may pass; 0: now. */
-  waitMs(bytes: number, now: number): number {
+  /**
+   * Books a part of these bytes, ahead of their tokens if need be. So connections that share the bucket take turns, and
+   * one with many small messages cannot starve the others.
+   */
+  book(bytes: number, now: number): Booking {
     this.#fill(now);
-    const worthwhile = Math.min(bytes, this.#burst / 2);
-    return Math.max(0, ((worthwhile - this.#tokens) / this.#rate) * 1000);
-  }
-
-  /** Takes up to this number of bytes; returns how many may pass now. */
-  take(bytes: number, now: number): number {
-    this.#fill(now);
-    const taken = Math.min(bytes, Math.floor(this.#tokens));
-    this.#tokens -= taken;
-    return taken;
+    const count = Math.min(bytes, Math.floor(Math.max(this.#tokens, this.#burst / 2)));
+    this.#tokens -= count;
+    return { count, due: now + (Math.max(0, -this.#tokens) * 1000) / this.#rate };
   }
 
   #fill(now: number): void {

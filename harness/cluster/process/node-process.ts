@@ -177,11 +177,15 @@ export class NodeProcess {
       if (this.#paused || this.isDown) return act();
       this.#cycle?.end();
       this.#passing = true;
+      // A program may die of its damaged files at any moment, and then stands still as well.
+      const unlessDown = (error: unknown): void => {
+        if (!this.isDown) throw error;
+      };
       try {
-        await this.#signal('SIGSTOP', 'paused');
+        await this.#signal('SIGSTOP', 'paused').catch(unlessDown);
         return act();
       } finally {
-        if (this.#leaderState() !== 'down') await this.#goOn();
+        await this.#goOn().catch(unlessDown);
       }
     });
   }
@@ -215,7 +219,7 @@ export class NodeProcess {
   /** Sends the signal until it has its effect on all processes, including those that were started meanwhile. */
   async #signal(signal: NodeJS.Signals, wanted: NodeState): Promise<void> {
     const begun = performance.now();
-    for (let attempt = 1; !this.isDown; await sleep(POLL_MS)) {
+    for (let attempt = 1; !this.isDown;) {
       this.#signalGroup(signal);
       const members = this.members();
       const late = members.filter(({ state }) => state !== wanted);
@@ -228,10 +232,12 @@ export class NodeProcess {
           `${this.#node} is still ${state} ${SIGNAL_MS_MAX} ms after ${signal} (process ${pid})`,
         );
       }
-      if (waitedMs < attempt * STUCK_MS) continue;
-      // A parent in vfork cannot stop until its child has gone on.
-      for (const { pid } of members) send(pid, 'SIGCONT');
-      attempt++;
+      if (waitedMs > attempt * STUCK_MS) {
+        // A parent in vfork cannot stop until its child has gone on.
+        for (const { pid } of members) send(pid, 'SIGCONT');
+        attempt++;
+      }
+      await sleep(POLL_MS);
     }
     throw new HarnessError(`${this.#node} is down (${this.end}): no ${signal} reaches it`);
   }

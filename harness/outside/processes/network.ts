@@ -37,7 +37,7 @@ export class ProxyNetwork {
   /** Warnings about faults that cannot have reached the system. */
   get notes(): string[] {
     const remedy =
-      'Name every port in `ports`, and let the nodes advertise and dial `reach`, never `listen`; or use --runtime docker.';
+      'Name every port in `ports`, and advertise and dial `reach`, never `listen`; or use --runtime docker.';
     const bypass = [...this.#bypasses.values()].at(0);
     if (bypass !== undefined)
       return [

@@ -6,11 +6,16 @@ import { TokenBucket } from '../../../../harness/cluster/links/token-bucket.ts';
 describe('token bucket', () => {
   it('should let a burst through, then wait as long as the rate requires', () => {
     const bucket = new TokenBucket(10_000, 0);
-    assert.equal(bucket.waitMs(500, 0), 0);
-    assert.equal(bucket.take(500, 0), 500);
-    assert.equal(bucket.waitMs(100, 0), 10);
-    assert.equal(bucket.waitMs(100, 10), 0);
-    assert.equal(bucket.take(500, 10), 100);
+    assert.deepEqual(bucket.book(500, 0), { count: 500, due: 0 });
+    assert.deepEqual(bucket.book(100, 0), { count: 100, due: 10 });
+    assert.deepEqual(bucket.book(100, 20), { count: 100, due: 20 });
+  });
+
+  it('should not let a small message overtake a long one that waits', () => {
+    const bucket = new TokenBucket(10_000, 0);
+    bucket.book(500, 0);
+    assert.deepEqual(bucket.book(5000, 0), { count: 250, due: 25 });
+    assert.deepEqual(bucket.book(10, 5), { count: 10, due: 26 });
   });
 
   it('should never exceed the rate by more than a burst, and reach it', () => {
@@ -23,8 +28,8 @@ describe('token bucket', () => {
         let passed = 0;
         for (const size of sizes) {
           for (let rest = size; rest > 0;) {
-            now += bucket.waitMs(rest, now) + 1e-6;
-            const taken = bucket.take(rest, now);
+            const { count: taken, due } = bucket.book(rest, now);
+            now = due;
             rest -= taken;
             passed += taken;
             assert.ok(passed <= burst + (now * rate) / 1000 + 1);

@@ -1,0 +1,124 @@
+/** Connections through the proxies of local processes behave as TCP would, also when their dialler is unknown. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import { isPortFree, listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
+import { takeCensus } from '../../../harness/outside/processes/census.ts';
+import { ProxyNetwork } from '../../../harness/outside/processes/network.ts';
+import { socketsByLsof, socketsOf } from '../../../harness/outside/processes/socket-table.ts';
+import { sleep } from '../../../harness/time.ts';
+import { requirePrograms } from '../../fixtures/programs.ts';
+import { until } from '../../fixtures/until.ts';
+
+const NODES = ['a', 'b', 'c'];
+const [AB, BA, CB] = ['ab', 'ba', 'cb'].map(([from, to]) => [{ from, to }]);
+/** Time in which bytes would arrive if a cut let them pass. */
+const QUIET_MS = 50;
+
+describe('the proxies of local processes', () => {
+  const sockets: Socket[] = [];
+  let network: ProxyNetwork;
+  let server: Server;
+  let proxyPort: number;
+  let isBlind: boolean;
+
+  /** This process is the node a, and dials b. */
+  beforeEach(async () => {
+    isBlind = false;
+    network = new ProxyNetwork(NODES, '1', () =>
+      isBlind
+        ? Promise.reject(new Error('no table'))
+        : takeCensus([{ id: 'a', pids: () => [process.pid] }], false),
+    );
+    server = createServer({ allowHalfOpen: true }, keep);
+    const port = await listenOnLoopback(server);
+    proxyPort = await network.proxy(NODES, 'b', () => port);
+  });
+  afterEach(async () => {
+    for (const socket of sockets.splice(0)) socket.destroy();
+    server.close();
+    await network.close();
+  });
+
+  function keep(socket: Socket): Socket {
+    sockets.push(socket.on('error', () => undefined).resume());
+    return socket;
+  }
+  const dial = () => keep(connect({ host: '127.0.0.1', port: proxyPort, allowHalfOpen: true }));
+  const pair = async (): Promise<Socket[]> => [dial(), ...(await once(server, 'connection'))];
+
+  it('should hold back bytes and their end, and carry the answer to a half-closed connection', async () => {
+    const [a, b] = await pair();
+    await network.cut(AB);
+    a.end('question');
+    await sleep(QUIET_MS);
+    assert.deepEqual([b.bytesRead, b.readableEnded], [0, false]);
+    await network.heal(AB);
+    await until(() => b.readableEnded);
+    b.end('answer');
+    await until(() => a.readableEnded);
+    assert.deepEqual([b.bytesRead, a.bytesRead], [8, 6]);
+  });
+
+  it('should hold back a reset', async () => {
+    const [a, b] = await pair();
+    await network.cut(BA);
+    b.resetAndDestroy();
+    await sleep(QUIET_MS);
+    assert.equal(a.destroyed, false);
+    await network.heal(BA);
+    await until(() => a.destroyed);
+  });
+
+  it('should carry only a window of bytes against a one-way cut', async () => {
+    const [a, b] = await pair();
+    await network.cut(AB);
+    b.write(Buffer.alloc(1_000_000));
+    await until(() => a.bytesRead > 0);
+    await sleep(QUIET_MS);
+    assert.ok(a.bytesRead <= 128 * 1024);
+    await network.heal(AB);
+    await until(() => a.bytesRead === 1_000_000);
+  });
+
+  it('should connect a node past the cut of another', async () => {
+    await network.cut(CB);
+    assert.match(network.notes.join(), /No node dialled/);
+    const [a, b] = await pair();
+    a.write('!');
+    await until(() => b.bytesRead === 1);
+    assert.deepEqual(network.notes, []);
+  });
+
+  it('should keep an unknown dialler behind every cut', async () => {
+    isBlind = true;
+    const [a, b] = await pair();
+    await network.cut(CB);
+    a.write('!');
+    const late = dial();
+    await once(late, 'connect');
+    await sleep(QUIET_MS);
+    assert.deepEqual([b.bytesRead, sockets.length, late.destroyed], [0, 3, false]);
+    await network.heal(CB);
+    await until(() => b.bytesRead === 1 && late.destroyed);
+  });
+
+  for (const read of [socketsOf, socketsByLsof]) {
+    it(`should find listeners and connections with ${read.name}`, async function () {
+      requirePrograms(this, 'lsof');
+      const [a] = await pair();
+      const found = (await read([process.pid])).map(({ pid, port, peerPort }) =>
+        [pid, port, peerPort].join(),
+      );
+      assert.ok(found.includes(`${process.pid},${proxyPort},`));
+      assert.ok(found.includes(`${process.pid},${a.localPort},${proxyPort}`));
+    });
+  }
+
+  it('should reserve each port only once, and leave it free for its program', async () => {
+    const reserved = await Promise.all(Array.from({ length: 200 }, reservePort));
+    const isFree = await isPortFree(reserved[0].port);
+    for (const port of reserved) port.release();
+    assert.deepEqual([new Set(reserved.map(({ port }) => port)).size, isFree], [200, true]);
+  });
+});
