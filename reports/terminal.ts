@@ -198,8 +198,9 @@ function problemLines(record: RunRecord, room: number, linesMax: number): string
   const group = problemGroups(record.results).at(0);
   if (group === undefined) return [];
   const { problem, also } = groupStory(group, record);
+  const unpromised = record.results.valid === true && group.valid === false ? 'Breaks no promise: ' : '';
   const head = wrap(
-    `${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
+    `${unpromised}${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
     room,
     linesMax > 2 ? 2 : 1,
   );
