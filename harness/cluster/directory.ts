@@ -58,7 +58,7 @@ export class Directory {
 
   /** Undefined if the file is missing or too short. */
   byte(name: string, offset: number): number | undefined {
-    const file = unlessGone(() => new OpenFile(join(this.path, name)));
+    const file = ifReachable(() => new OpenFile(join(this.path, name)));
     try {
       return file !== undefined && offset < file.length ? file.subarray(offset, offset + 1)[0] : undefined;
     } finally {
@@ -75,7 +75,7 @@ export class Directory {
     const files = new Map<string, OpenFile>();
     try {
       for (const name of this.#names('').sort())
-        unlessGone(() => files.set(name, new OpenFile(join(this.path, name))));
+        ifReachable(() => files.set(name, new OpenFile(join(this.path, name))));
       const { edits, done } = plan(files);
       this.withRoom(() => {
         for (const edit of edits) {
@@ -92,7 +92,7 @@ export class Directory {
 
   /** Leaves out links, and hidden files at the top, where a node's runner keeps its own (node/durable-file.ts). */
   #names(parent: string): string[] {
-    const entries = unlessGone(() => readdirSync(join(this.path, parent), { withFileTypes: true })) ?? [];
+    const entries = ifReachable(() => readdirSync(join(this.path, parent), { withFileTypes: true })) ?? [];
     return entries.flatMap((entry) => {
       const name = join(parent, entry.name);
       if (entry.isDirectory()) return this.#names(name);
@@ -153,13 +153,13 @@ function keyOf({ file, offset, was, is }: FlippedBit): string {
   return `${offset} ${was} ${is} ${file}`;
 }
 
-/** Undefined if the program has removed the file meanwhile, or executes it, which forbids changes. */
-function unlessGone<T>(open: () => T): T | undefined {
+/** Undefined if the program has removed the file meanwhile, has made it read-only, or executes it. */
+function ifReachable<T>(open: () => T): T | undefined {
   try {
     return open();
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ETXTBSY') return undefined;
+    if (code === 'ENOENT' || code === 'EACCES' || code === 'ETXTBSY') return undefined;
     throw error;
   }
 }

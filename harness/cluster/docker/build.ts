@@ -75,7 +75,7 @@ export function contextOf(dockerfile: string): Readable {
   return Readable.from([tarOf(new Map([['/Dockerfile', dockerfile]]))]);
 }
 
-/** Builds a context, which is a tar archive. The engine sets the tag last, and removes the container of a failed step. */
+/** Builds from a tar archive. The engine sets the tag last, and removes the container of a failed step. */
 export function buildImage(
   engine: DockerEngine,
   context: Readable,

@@ -1,6 +1,6 @@
 /**
  * A keeper is a container of the base image that mounts volumes of nodes, and runs a script of ours on them. So that
- * work is the same whether a node runs, is paused or is down. A volume in memory also keeps its files for as long as its
+ * work is the same whether a node runs, is paused or is down. A volume in memory also keeps its files while its
  * keeper runs. A keeper starts on first use, carries the run's labels and is removed with the run.
  */
 import type Docker from 'dockerode';

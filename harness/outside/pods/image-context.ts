@@ -4,7 +4,7 @@
  * directory.
  */
 import { existsSync, statSync } from 'node:fs';
-import { readFile, readdir } from 'node:fs/promises';
+import { access, constants, readFile, readdir } from 'node:fs/promises';
 import { join, posix, relative, resolve, sep } from 'node:path';
 import { Readable } from 'node:stream';
 import dockerignore from '@balena/dockerignore';
@@ -49,6 +49,8 @@ async function entriesOf(directory: string, needed: readonly string[]): Promise<
     for (const entry of await readdir(join(directory, parent), { withFileTypes: true })) {
       const path = posix.join(parent, entry.name);
       const isKept = !filter.ignores(path);
+      // Later on, this error would look like a broken connection to the engine.
+      if (isKept && entry.isFile()) await access(join(directory, path), constants.R_OK);
       if (isKept && (entry.isFile() || entry.isDirectory() || entry.isSymbolicLink())) entries.add(path);
       if (entry.isDirectory() && (isKept || looksBelow)) await walk(path);
     }

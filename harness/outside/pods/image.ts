@@ -36,7 +36,8 @@ const INSTALL = [
   'mkdir -p /usr/share/man/man1 /usr/share/man/man7',
   'apt-get -q update --error-on=any -o Acquire::Languages=none',
   // Without Pattern-Only, apt takes an unknown name with a dot as a regular expression.
-  'apt-get -qy install --no-install-recommends -o APT::Cmd::Pattern-Only=true -o Dpkg::Options::=--force-unsafe-io "$@"',
+  'apt-get -qy install --no-install-recommends -o APT::Cmd::Pattern-Only=true ' +
+    '-o Dpkg::Options::=--force-unsafe-io "$@"',
   'apt-get clean',
   'rm -rf /var/lib/apt/lists/*',
 ].join(' && ');
@@ -130,7 +131,8 @@ async function fromDockerfile(
     if (!isRefused && !(error instanceof BuildError)) throw error;
     const reason = error instanceof BuildError ? error.message + endOf(error) : error.reason;
     throw new UsageError(
-      `${cannot}: ${reason}\nIf the Dockerfile needs BuildKit or a login, run \`docker build\` and give the image's name.`,
+      `${cannot}: ${reason}\n` +
+        `If the Dockerfile needs BuildKit or a login, run \`docker build\` and give the image's name.`,
     );
   }
 }

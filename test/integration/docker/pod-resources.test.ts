@@ -39,15 +39,15 @@ require('http').createServer((request, response) => {
   const [, action, text] = request.url.split('/');
   try { response.end(String(actions[action](text) ?? 'done')); } catch (error) { response.end(error.code); }
 }).listen(8000, () => {
-  if (fs.existsSync(file) && actions.read() === 'poison') setTimeout(actions.exit, 400);
+  if (fs.existsSync(file) && actions.read() === 'poison') setTimeout(actions.exit, 200);
 });`;
 
 const store: Service = {
   image: { debian: [] },
-  command: 'node',
-  args: ['-e', STORE],
+  command: 'sh',
+  // As the entry points of many images do.
+  args: ['-c', 'chown 1234 /data && exec setpriv --reuid 1234 node -e "$0"', STORE],
   ports: { client: 8000 },
-  user: '1234',
   diskMiB: 16,
   clock: async ({ request }) => Number((await request('client', '/clock')).text),
 };
@@ -86,7 +86,7 @@ describe('resources of a pod', () => {
     assert.match(few.lacks.clock ?? '', /`clock` function/);
   });
 
-  describe('with a program that is not root', () => {
+  describe('with a program that gives up root', () => {
     before(() => start(store, ['disk-full', 'clock', 'memory']));
     after(stop);
 

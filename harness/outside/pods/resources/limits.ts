@@ -59,22 +59,22 @@ export class Limits {
     this.#container = container;
   }
 
-  /** 1 gives the container its own limit back. A fault never raises that limit. */
+  /** 1 gives the container its own limit back. */
   async throttle(share: number): Promise<void> {
-    const { CpuQuota = 0, CpuPeriod = 0 } = await this.#ownSettings();
-    const keepsOwn = CpuQuota > 0 && (share >= 1 || CpuQuota < share * CpuPeriod);
-    await this.#set(keepsOwn ? { CpuQuota, CpuPeriod } : quotaOf(share));
+    const { CpuQuota = 0, CpuPeriod } = await this.#ownSettings();
+    const isOwn = share >= 1 && CpuQuota > 0;
+    await this.#set(isOwn ? { CpuQuota, CpuPeriod } : quotaOf(share * (await this.#ownSpeed())));
   }
 
-  /** Uses about `cpuMs` of the container's processor time, and measures how long that takes. */
+  /** Computes for about `cpuMs` at the container's own speed, and measures how long that takes. */
   async compute(cpuMs: number): Promise<{ cpuMs: number; ms: number }> {
-    const { output } = await runBeside(this.#engine, this.#container.id, COMPUTE, [
-      Math.ceil(cpuMs / TICK_MS),
-    ]);
+    const speed = await this.#ownSpeed();
+    const ticks = Math.ceil((cpuMs * speed) / TICK_MS);
+    const { output } = await runBeside(this.#engine, this.#container.id, COMPUTE, [ticks]);
     const times = /^took (.*)$/m.exec(output)?.[1];
     if (times === undefined) throw new HarnessError(`Node ${this.#node} could not compute: ${output.trim()}`);
     const [ms, userMs, kernelMs] = times.split(' ').map((seconds) => 1000 * Number(seconds));
-    return { cpuMs: userMs + kernelMs, ms };
+    return { cpuMs: (userMs + kernelMs) / speed, ms };
   }
 
   /** Resolves when the program is down: the kernel has ended it for lack of memory, unless it ended just before. */
@@ -104,6 +104,12 @@ export class Limits {
     );
     await stateBehind(failure, 'running', () => container.state(), ENDED_MS_MAX);
     if (!(await ranOutOfMemory(() => container.inspect()))) throw failure;
+  }
+
+  /** A container whose own limit is half a processor counts as having a whole one of half the speed. */
+  async #ownSpeed(): Promise<number> {
+    const { CpuQuota = 0, CpuPeriod = 0 } = await this.#ownSettings();
+    return CpuQuota > 0 ? Math.min(1, CpuQuota / CpuPeriod) : 1;
   }
 
   async #ownSettings(): Promise<Docker.HostConfig> {

@@ -3,7 +3,7 @@
  * libfaketime's own rates would bend timers too. So for drift and strobe, the offset is written again and again.
  */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, renameSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { ClockSkew } from '../../../cluster/cluster.ts';
 import { FAKETIME_LIBRARY, clockText } from '../../../cluster/docker/faketime.ts';
@@ -23,6 +23,7 @@ const toolbox = {
     const libraries = execFileSync(SHELL, { env, encoding: 'utf8' }).match(/\/\S+(?= \()/g) ?? [];
     for (const path of [SHELL, ...libraries])
       copyFileSync(path, join(directory, basename(path).replace(/^ld.*/, 'loader')));
+    forbidSharing(join(directory, basename(FAKETIME_LIBRARY)));
   },
 
   skew(file: string, skew: ClockSkew): void {
@@ -37,6 +38,17 @@ const toolbox = {
       tickers.set(file, setInterval(write, TICK_MS));
   },
 };
+
+/**
+ * libfaketime shares state with child processes through a semaphore that only its first user may open, and ends a
+ * process that cannot. That breaks every entry point that gives up root. Offsets need no shared state, and the library
+ * goes on without it if the semaphore cannot be made. Version 0.9.10 has no setting for this, so our copy gets an
+ * invalid name for the semaphore.
+ */
+function forbidSharing(library: string): void {
+  const code = readFileSync(library, 'latin1');
+  writeFileSync(library, code.replace('/faketime_sem_', '/faketime/sem_'), 'latin1');
+}
 
 export type Toolbox = typeof toolbox;
 
