@@ -131,7 +131,7 @@ class Log {
     }
   }
 
-  /** A commit that may take effect has begun. */
+  /** A commit has begun. Its client has processed the messages, even if the commit fails for some of its logs. */
   commit(offset: number): void {
     this.#committed = Math.max(this.#committed, offset);
   }
@@ -213,7 +213,7 @@ function judgeLogs(calls: readonly Call[]): Log[] {
     }
   }
   for (const { call, isReturn } of moments(calls)) {
-    if (call.invoke.f === 'commit' && !isReturn && call.completion?.type !== 'fail')
+    if (call.invoke.f === 'commit' && !isReturn)
       for (const [log, offset] of byLog(call.invoke, isOffset)) log.commit(offset);
     if (call.invoke.f === 'list-committed' && isReturn && hasAnswer(call))
       for (const [log, offset] of byLog(call.completion, isOffset)) log.judgeListed(call, offset);
