@@ -174,8 +174,12 @@ export async function replayElsewhere(replay: Replay): Promise<number> {
     : exitCodeOf(verdicts, harnessFailed);
 }
 
-/** Throws a UsageError if the runtime cannot do a fault of the schedule. */
+/** Throws a UsageError if the runtime lacks the run's nodes, or cannot do a fault of the schedule. */
 function requireAble({ file, scenario }: Earlier, testbed: Testbed, runtime: Runtime): void {
+  if (runtime.nodes !== undefined && runtime.nodes.join() !== scenario.nodes.join())
+    throw new UsageError(
+      `${file}: nodes: the run had ${scenario.nodes.join(' ')}, and the system now has ${runtime.nodes.join(' ')}`,
+    );
   for (const { plan } of scenario.faults) {
     const family = testbed.families.find(({ name }) => name === plan.family);
     const needs = family === undefined ? [] : needsOf(family, plan.kind);

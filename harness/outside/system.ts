@@ -77,7 +77,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly env?: PerNode<Readonly<Record<string, string | number>>, NoInfer<Port>>;
   /**
    * Contents by path, written once before the first start. Relative paths start at `config`; for processes, absolute
-   * ones must lie in `config` or `data`. The program may change its files. A run keeps only those in `data`.
+   * ones must lie in `config` or `data`. The program may change its files. They are not stored with a run.
    */
   readonly files?: PerNode<Readonly<Record<string, string | Uint8Array>>, NoInfer<Port>>;
   /** Containers: the path of the data directory. Default: `/data`. */
@@ -101,7 +101,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
 export interface Compose extends Protocol {
   /** The services that are nodes, and that faults strike. Default: all that keep running. */
   readonly strike?: readonly string[];
-  /** The services that clients talk to. Default: those in `strike` that have a port. */
+  /** The services that clients talk to. Default: those with the first of `ports`, or else with any port. */
   readonly clients?: readonly string[];
   /** Names for ports inside the containers. Ports of the file also go by their number, as `'8080'`. */
   readonly ports?: Readonly<Record<string, number>>;
