@@ -2,6 +2,7 @@
  * Runs commands in containers: in a running one, or in a container of their own. The latter can share the network of a
  * paused node, in which the engine refuses to execute anything.
  */
+import { PassThrough, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { sleep } from '../../time.ts';
 import { demultiplex } from './archive.ts';
@@ -35,6 +36,25 @@ export async function execIn(
     const output = await readAll(await exec.start({}));
     return { exitCode: await exitCodeOf(exec), output: demultiplex(output) };
   });
+}
+
+/** Splits a stream from a container into standard output and standard error. Both end when the stream closes. */
+export function outputsOf(
+  container: Docker.Container,
+  stream: NodeJS.ReadableStream,
+): readonly [Readable, Readable] {
+  const outputs = [new PassThrough(), new PassThrough()] as const;
+  (container.modem as Docker['modem']).demuxStream(stream, ...outputs);
+  stream.on('error', () => undefined);
+  // The library writes without regard to a slow reader.
+  stream.on('data', () => {
+    if (outputs.some((output) => output.writableNeedDrain)) stream.pause();
+  });
+  for (const output of outputs) {
+    output.on('drain', () => stream.resume()).on('close', () => stream.resume());
+    stream.once('close', () => output.end());
+  }
+  return outputs;
 }
 
 /** A container that lives for one command. */

@@ -1,11 +1,8 @@
-/**
- * Moves files into and out of the user's container. Everything goes through the engine's archives, because the image
- * may have no shell.
- */
-import { closeSync, ftruncateSync, mkdirSync, openSync, writeSync } from 'node:fs';
+/** Writes files into the user's container. It uses the engine's archives, because the image may have no shell. */
 import type { IncomingMessage } from 'node:http';
-import { dirname, join, posix } from 'node:path';
-import { Parser, type ReadEntry } from 'tar';
+import { posix } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { Parser } from 'tar';
 import { tarOfEntries, type TarEntry } from '../../cluster/docker/archive.ts';
 import type { Container } from '../../cluster/docker/container.ts';
 import { isRefusal } from '../../cluster/docker/engine.ts';
@@ -43,55 +40,6 @@ export async function furnish(
   );
 }
 
-/**
- * Copies the regular files under `from` to a directory of this machine. Links are left out, because they could lead
- * anywhere here.
- *
- * @param secrets files and directories in the container that are left out as well
- */
-export function copyOut(
-  container: Container,
-  from: string,
-  to: string,
-  secrets: readonly string[],
-): Promise<void> {
-  mkdirSync(to, { recursive: true });
-  return eachFile(container, `${from}/.`, (entry) => {
-    const within = posix.resolve('/', entry.path);
-    const path = posix.join(from, within, '/');
-    if (!secrets.some((secret) => path.startsWith(posix.join(secret, '/'))))
-      saveSparse(entry, join(to, within));
-  });
-}
-
-/** Databases reserve large files that are mostly zeros. As holes, these cost neither time nor space. */
-function saveSparse(entry: ReadEntry, path: string): void {
-  mkdirSync(dirname(path), { recursive: true });
-  const file = openSync(path, 'w');
-  ftruncateSync(file, entry.size);
-  let position = 0;
-  entry.on('end', () => closeSync(file));
-  entry.on('data', (chunk) => {
-    const isZeros = chunk[0] === 0 && chunk.subarray(1).equals(chunk.subarray(0, -1));
-    if (!isZeros) writeSync(file, chunk, 0, chunk.length, position);
-    position += chunk.length;
-  });
-}
-
-/** The parser calls `visit` and its listeners while it is fed, so their errors reject the result. */
-function eachFile(container: Container, path: string, visit: (entry: ReadEntry) => void): Promise<void> {
-  return container.askPatiently(`copy ${path} of`, async (made) => {
-    const parser = new Parser({
-      onReadEntry(entry) {
-        if (entry.type === 'File') visit(entry);
-        entry.resume();
-      },
-    });
-    for await (const chunk of await made.getArchive({ path })) parser.write(chunk as Buffer);
-    parser.end();
-  });
-}
-
 /** The numbers behind `user` or `user:group`. The engine itself refuses an unknown name, when the container starts. */
 async function ownerOf(container: Container, names: string): Promise<Owner> {
   const [user, group = ''] = names.split(':');
@@ -103,12 +51,17 @@ async function ownerOf(container: Container, names: string): Promise<Owner> {
 /** The fields of the user or group with this name or number. */
 async function rowOf(container: Container, table: string, key: string): Promise<string[] | undefined> {
   if (key === '') return undefined;
-  const chunks: Buffer[] = [];
-  await eachFile(container, table, (entry) => entry.on('data', (chunk) => chunks.push(chunk))).catch(
-    ifMissing,
-  );
-  const lines = Buffer.concat(chunks).toString().split('\n');
+  const lines = (await textOf(container, table).catch(ifMissing))?.split('\n') ?? [];
   return lines.map((line) => line.split(':')).find(([name, , number]) => name === key || number === key);
+}
+
+function textOf(container: Container, path: string): Promise<string> {
+  return container.askPatiently(`read ${path} in`, async (made) => {
+    const chunks: Buffer[] = [];
+    const parser = new Parser({ onReadEntry: (entry) => entry.on('data', (chunk) => chunks.push(chunk)) });
+    parser.end(await buffer(await made.getArchive({ path })));
+    return Buffer.concat(chunks).toString();
+  });
 }
 
 /** Undefined if the container has nothing at this path. */

@@ -11,16 +11,18 @@ import { connectionsIn, endConnections } from '../../cluster/docker/connections.
 import { Container } from '../../cluster/docker/container.ts';
 import type { Footing } from '../../cluster/docker/engine-run.ts';
 import { labelsFor } from '../../cluster/docker/labels.ts';
-import { AGENT_PATH, CAPABILITIES } from '../../cluster/docker/layout.ts';
+import { AGENT_PATH, CAPABILITIES, DATA_DIRECTORY } from '../../cluster/docker/layout.ts';
 import { onFreePorts } from '../../cluster/docker/reach.ts';
 import { RESTORE } from '../../cluster/docker/rules.ts';
 import { Shell } from '../../cluster/docker/shell.ts';
+import { volumeMount } from '../../cluster/docker/volumes.ts';
 import { oneAtATime } from '../../cluster/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../../errors.ts';
 import type { Json } from '../../json.ts';
 import type { NodeAddresses } from '../access.ts';
 import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH } from './detour.ts';
+import { dataVolumeOf } from './mounts.ts';
 import type { PodSpec } from './spec.ts';
 
 const CHAIN = 'SPLITBRAIN';
@@ -172,6 +174,7 @@ export class Holder {
 function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreateOptions {
   const { pod, ip, hosts, hasDetour } = plan;
   const { runId, image, network, published } = plan.footing;
+  const volume = dataVolumeOf(pod, runId);
   const byPort = <T>(value: (outer: number) => T): Record<string, T> =>
     Object.fromEntries([...bindings].map(([inner, outer]) => [`${inner}/tcp`, value(outer)]));
   return {
@@ -187,6 +190,8 @@ function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreate
     },
     HostConfig: {
       NetworkMode: network.name,
+      // The holder packs the data after the test (collect.ts).
+      Mounts: volume && [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }],
       CapAdd: CAPABILITIES,
       ExtraHosts: [...(pod.extraHosts ?? []), ...hosts],
       PortBindings: byPort((outer) => [{ HostIp: published.boundTo, HostPort: String(outer) }]),

@@ -1,4 +1,5 @@
 /** A pod: the user's container, made from its unchanged image, in the network of its holder (holder.ts). */
+import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { Container } from '../../cluster/docker/container.ts';
 import type { Footing } from '../../cluster/docker/engine-run.ts';
@@ -6,8 +7,9 @@ import { EngineError } from '../../cluster/docker/engine.ts';
 import { assignments } from '../../cluster/docker/exec.ts';
 import { labelsFor } from '../../cluster/docker/labels.ts';
 import { UsageError } from '../../errors.ts';
+import { copyData } from './collect.ts';
 import { copyInto, isFile } from './copy.ts';
-import { copyOut, furnish } from './files.ts';
+import { furnish } from './files.ts';
 import type { Holder } from './holder.ts';
 import { mountsOf } from './mounts.ts';
 import { Program, type ProgramOptions } from './program.ts';
@@ -77,12 +79,14 @@ export class Pod {
 
   /** Copies the data directory, without the files that the user has supplied: they may be secret. */
   async collectData(directory: string): Promise<void> {
-    const { data, mounts = [] } = this.plan.spec;
+    const { spec, inside, holder } = this.plan;
+    const { data, mounts = [] } = spec;
     if (data === undefined) return;
-    const { files = {} } = this.plan.inside;
-    const supplied = mounts.filter((mount) => 'source' in mount && mount.target.startsWith(`${data}/`));
-    const secrets = [...Object.keys(files), ...supplied.map(({ target }) => target)];
-    await this.program.whileStill(() => copyOut(this.program.container, data, directory, secrets));
+    const supplied = [...Object.keys(inside.files ?? {}), ...mounts.map(({ target }) => target)];
+    const secrets = supplied
+      .map((path) => posix.relative(data, path))
+      .filter((path) => path !== '' && path.split('/')[0] !== '..');
+    await this.program.whileStill(() => copyData(holder.container, directory, secrets));
   }
 
   get #firstPort(): number | undefined {

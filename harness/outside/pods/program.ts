@@ -6,11 +6,11 @@
  * race with the kills and pauses of the nemesis.
  */
 import { once } from 'node:events';
-import { PassThrough } from 'node:stream';
 import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { Container } from '../../cluster/docker/container.ts';
 import { letIdle } from '../../cluster/docker/conversation.ts';
+import { outputsOf } from '../../cluster/docker/exec.ts';
 import { stateBehind } from '../../cluster/docker/fate.ts';
 import { oneAtATime, settledWithin } from '../../cluster/settle.ts';
 import { messageOf } from '../../errors.ts';
@@ -169,12 +169,7 @@ export class Program {
 async function follow(container: Docker.Container, log: OutputLog): Promise<{ drained: Promise<unknown> }> {
   const stream = await container.attach({ hijack: true, stream: true, stdout: true, stderr: true });
   letIdle(stream);
-  const outputs = [new PassThrough(), new PassThrough()] as const;
-  (container.modem as Docker['modem']).demuxStream(stream, ...outputs);
-  stream.on('error', () => undefined);
-  for (const output of outputs) {
-    log.follow(output);
-    stream.once('close', () => output.end());
-  }
+  const outputs = outputsOf(container, stream);
+  for (const output of outputs) log.follow(output);
   return { drained: Promise.all(outputs.map((output) => once(output, 'close'))) };
 }

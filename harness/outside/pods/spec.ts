@@ -43,7 +43,7 @@ export interface PodSpec {
   readonly mounts?: readonly Mount[] | undefined;
   /**
    * Where the node's volume is mounted: that of `mounts` with this target, or else one of its own. Disk faults strike
-   * it, and a failed run keeps its files.
+   * it, and the run keeps its files.
    */
   readonly data?: string | undefined;
   readonly diskMiB?: number | undefined;

@@ -44,7 +44,11 @@ describe('the start of pods', function () {
 
     before(async () => {
       const specs = [
-        pod('a', { args: ['80', 'store'], restart: 'on-failure' }, { after: { db: 'healthy' } }),
+        pod(
+          'a',
+          { args: ['80', 'store'], restart: 'on-failure' },
+          { after: { db: 'healthy' }, data: '/seeded' },
+        ),
         pod('b', { args: ['80'], user: '77:88' }, { after: { job: 'completed' }, data: '/var/b' }),
         pod(
           'db',
@@ -66,6 +70,11 @@ describe('the start of pods', function () {
 
     it('should give the data directory to a user that the image does not know', async () => {
       assert.equal(await pods.ask('b', '/stat/var/b'), '77:88 755');
+    });
+
+    it('should keep the owner and the files of a data directory that the image has', async () => {
+      assert.equal(await pods.ask('a', '/stat/seeded'), '5:6 755');
+      assert.match(await pods.ask('a', '/read/seeded/file'), /^talker/);
     });
 
     it('should never cut a bystander off', async () => {
