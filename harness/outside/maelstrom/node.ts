@@ -80,8 +80,9 @@ export class MaelstromNode {
     life.pipes.stdout?.setEncoding('utf8').on('data', (chunk: string) => this.#read(chunk));
     void life.ended.then(() => {
       this.phase = 'down';
-      if (!life.wasKilled)
-        this.log.event('error', 'ended', { message: `${life.end}\n${this.log.lastWords()}` });
+      // A report shows only the beginning of the entry, and the last line usually names the cause.
+      const cause = this.log.lastWords().split('\n').slice(-1).join().trim();
+      if (!life.wasKilled) this.log.event('error', 'ended', { message: `${life.end}: ${cause}` });
       onFailure(life.wasKilled ? 'the node was killed' : `the program ended (${life.end})`);
     });
   }

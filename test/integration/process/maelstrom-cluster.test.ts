@@ -38,8 +38,9 @@ describe("a cluster of Maelstrom's nodes", () => {
   const send = (dest: string, body: string): Promise<Reply> =>
     call('n0', 'print', { text: `{"src":"n0","dest":"${dest}","body":${body}}\n` });
   const errors = (node: string): string[] =>
-    readNodeLogs(directory.path, [node])
-      [node].filter(({ level }) => level === 'error')
+    Object.values(readNodeLogs(directory.path, [node]))
+      .flat()
+      .filter(({ level }) => level === 'error')
       .map(({ message }) => String(message));
 
   async function heard(node: string): Promise<string[]> {

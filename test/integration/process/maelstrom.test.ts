@@ -1,4 +1,4 @@
-/** `splitbrain test` passes correct programs in three languages on all of Maelstrom's workloads, and fails broken ones. */
+/** `splitbrain test` passes correct programs in three languages on Maelstrom's workloads, and fails broken ones. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
