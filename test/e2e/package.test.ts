@@ -17,6 +17,7 @@ import {
 import { delimiter, dirname, join } from 'node:path';
 import { otherNode } from '../fixtures/other-node.ts';
 import { type CliResult, ROOT, temporaryDirectory } from './cli.ts';
+import { requirePrograms } from '../fixtures/programs.ts';
 import { FORGETFUL } from './forgetful.ts';
 
 /** Too old for splitbrain, but still in wide use. */
@@ -28,6 +29,7 @@ import { defineTarget, limit, op } from 'splitbrain';
 import { register } from 'splitbrain/workloads';
 import { mapReduceNode } from 'splitbrain/computation';
 import { faults } from 'splitbrain/nemesis';
+import 'splitbrain/maelstrom';
 import { clusterProperty } from 'splitbrain/explore';
 const f = (index) => (index < 2 ? 'write' : 'read');
 const entry = (index, type, value) => ({ index, time: index, process: 0, type, f: f(index), value });
@@ -37,6 +39,8 @@ const bad = await checkLinearizable(history(2), { model: models.register });
 const types = [defineTarget, limit, op, clusterProperty, mapReduceNode].map((value) => typeof value);
 console.log(JSON.stringify([good.valid, bad.valid, ...types, register.name, faults.length > 0]));
 `;
+
+const ETCD = /```ts\n(\/\/ etcd\.ts.*?)\n```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))[1];
 
 /** PATH without the folders that npm adds for the scripts of this checkout. */
 const PATH = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.includes('node_modules'));
@@ -112,6 +116,7 @@ describe('the package', function () {
       const archive = readdirSync(scratch.path).find((name) => name.endsWith('.tgz')) ?? '';
       nodes = await install(project, join(scratch.path, archive));
       writeFileSync(join(project, 'uses.mjs'), EXPORTS);
+      writeFileSync(join(project, 'etcd.mts'), ETCD);
     });
 
     it("should not change the project's Node", () => {
@@ -140,8 +145,18 @@ describe('the package', function () {
       const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
       const types = ['--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node', '--skipLibCheck'];
       const strict = ['--strict', '--noEmit', '--module', 'nodenext', '--target', 'es2024'];
-      await succeed(project, process.execPath, compiler, ...strict, ...types, 'released.mts');
+      await succeed(project, process.execPath, compiler, ...strict, ...types, 'released.mts', 'etcd.mts');
       await succeed(project, process.execPath, 'released.mts');
+    });
+
+    it("should test etcd by the README's thirty lines", async function () {
+      assert.ok(ETCD.split('\n').length <= 30);
+      requirePrograms(this, 'etcd');
+      const options = '--runtime process --nemesis none --time-limit 2s --rate 50'.split(' ');
+      assert.match(
+        await succeed(project, process.execPath, command, 'test', './etcd.mts', ...options),
+        /PASS/,
+      );
     });
 
     it('should list and test a target with its command', async () => {
