@@ -9,14 +9,14 @@ import { bank } from 'splitbrain/workloads';
 
 type Transfer = Call<{ from: string; to: string; amount: number }, { own: pg.Client; primary: pg.Client }>;
 
-/** A serialization failure and a deadlock: the server has rolled the transaction back. */
-const ROLLED_BACK = ['40001', '40P01'];
+const SERIALIZATION_FAILURE = '40001';
 
 const START = `
   PATH=$(echo /usr/lib/postgresql/*/bin):$PATH
   if [ -d "$PGDATA" ]; then echo 'starting on the old data'
   elif [ -z "$PRIMARY" ]; then initdb --no-sync
-  else until pg_basebackup -d "$PRIMARY" -D "$PGDATA" --write-recovery-conf --checkpoint=fast --no-sync; do sleep 1; done
+  else until pg_basebackup -d "$PRIMARY" -D "$PGDATA" --write-recovery-conf --checkpoint=fast --no-sync
+    do sleep 1; done
   fi
   exec postgres "$@"`;
 
@@ -49,6 +49,7 @@ async function transfer({ connection: { primary }, value }: Transfer, begin: str
     await primary.query(begin);
     const balances = await balancesAt(primary);
     if (balances[from] < amount) throw new Refusal('too little money');
+    // A fixed order avoids deadlocks.
     for (const name of [from, to].sort()) {
       const balance = balances[name] + (name === to ? amount : -amount);
       await primary.query('UPDATE accounts SET balance = $1 WHERE name = $2', [balance, name]);
@@ -56,7 +57,7 @@ async function transfer({ connection: { primary }, value }: Transfer, begin: str
     await primary.query('COMMIT');
   } catch (error) {
     await primary.query('ROLLBACK');
-    const isRolledBack = error instanceof pg.DatabaseError && ROLLED_BACK.includes(error.code ?? '');
+    const isRolledBack = error instanceof pg.DatabaseError && error.code === SERIALIZATION_FAILURE;
     throw isRolledBack ? new Refusal(error.message) : error;
   }
 }

@@ -10,6 +10,7 @@ import { type Access, type Call, type NodeAccess, type Placement, Refusal } from
 import { defineTarget, hostAndPort, service } from 'splitbrain';
 import { outsideLock, replicas } from 'splitbrain/workloads';
 
+/** The node ends as soon as one of its two programs does. */
 const BOTH = 'redis-server "$0/redis.conf" & redis-server "$0/sentinel.conf" --sentinel & wait -n';
 const DELETE_IF_OWN = "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end";
 
@@ -72,8 +73,12 @@ export default defineTarget({
     files,
     async ready(node) {
       await ask(node.reach.sentinel, 'sentinel', 'ckquorum', 'main');
+      const fields = await ask<string[]>(node.reach.sentinel, 'sentinel', 'master', 'main');
+      const flags = fields[fields.indexOf('flags') + 1];
+      if (flags !== 'master') throw new Error(`Sentinel sees the primary as ${flags}`);
       const info = await ask<string>((await primaryOf(node)).reach.redis, 'info', 'replication');
-      return info.includes('role:master') && info.split('state=online').length === node.nodes.length;
+      const isWhole = info.includes('role:master') && info.split('state=online').length === node.nodes.length;
+      if (!isWhole) throw new Error('not all nodes follow the primary');
     },
     // A Sentinel that was paused does nothing for 30 s (its TILT mode).
     readyTimeoutMs: 120_000,

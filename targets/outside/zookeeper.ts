@@ -73,6 +73,8 @@ export default defineTarget({
       'java',
       '-Xmx128m',
       '-XX:TieredStopAtLevel=1', // A quick start matters more than quick code.
+      // Otherwise, 3.8.0 can lose committed znodes if a follower is killed as it catches up (ZOOKEEPER-4643).
+      '-Dzookeeper.forceSnapshotSync=true',
       '--class-path=/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar',
       'org.apache.zookeeper.server.quorum.QuorumPeerMain',
       `${config}/zoo.cfg`,

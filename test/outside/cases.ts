@@ -24,9 +24,14 @@ const beside = (path: string): string => fileURLToPath(new URL(path, import.meta
 
 export const scheduleNamed = (name: string): string => beside(`schedules/${name}.json`);
 
-function promises(system: string, workloads: string[], runtimes: string[]): Record<string, Case> {
+function promises(
+  system: string,
+  workloads: string[],
+  runtimes: string[],
+  interval = '3s',
+): Record<string, Case> {
   const all = runtimes.flatMap((runtime) => workloads.map((workload) => ({ workload, runtime })));
-  const faults = { nemesis: 'partition,kill,pause', 'time-limit': '30s' };
+  const faults = { nemesis: 'partition,kill,pause', interval, 'time-limit': '30s' };
   return Object.fromEntries(
     all.map((one) => [
       `${system}-${one.workload}-${one.runtime}`,
@@ -36,9 +41,12 @@ function promises(system: string, workloads: string[], runtimes: string[]): Reco
 }
 
 export const CASES: Readonly<Record<string, Case>> = {
-  ...promises('etcd', ['register', 'lock'], ['docker', 'process']),
+  ...promises('etcd', ['register'], ['docker', 'process']),
+  // Each election extends the leases of dead holders. With more faults, few locks would be granted.
+  ...promises('etcd', ['lock'], ['docker', 'process'], '6s'),
   ...promises('redis', ['register', 'lock'], ['docker', 'process']),
-  ...promises('zookeeper', ['lock'], ['docker']),
+  // A JVM starts slowly. With more faults, the cluster would hardly ever have a quorum.
+  ...promises('zookeeper', ['lock'], ['docker'], '6s'),
   ...promises('postgres', ['bank'], ['docker']),
   // The workload pauses the holders, so this needs no fault. Many clients make many pauses.
   'etcd-finding-paused-holder': {

@@ -8,7 +8,12 @@ import { requirePrograms } from '../../fixtures/programs.ts';
 import { CASES, type Case, type Run, runCase, scheduleNamed, surpriseIn } from '../../outside/cases.ts';
 import { requireDocker } from './engine.ts';
 
-const SHORT = { nemesis: undefined, schedule: scheduleNamed('each-fault'), 'time-limit': '12s' };
+const SHORT = {
+  nemesis: undefined,
+  interval: undefined,
+  schedule: scheduleNamed('each-fault'),
+  'time-limit': '12s',
+};
 
 /** Changes to the options of each case. */
 const TESTED: Readonly<Record<string, Case['options']>> = {
