@@ -141,9 +141,11 @@ export function problemsOf(results: RunResults): FoundProblem[] {
   const ofHarness = results.harnessProblems.map((problem) => ({ foundBy: 'harness', problem }));
   const decisive = results.checks.filter((check) => check.valid !== true && isDecisive(check, results));
   const others = results.checks.filter((check) => !decisive.includes(check));
+  // An operation that never succeeded is the usual reason why other checks cannot decide.
+  const rank = ({ checker }: CheckResult): number => (checker === 'stats' ? 0 : 1);
   return [
     ...of(decisive.filter((check) => check.valid === false)),
-    ...of(decisive.filter((check) => check.valid === 'unknown')),
+    ...of(decisive.filter((check) => check.valid === 'unknown').sort((a, b) => rank(a) - rank(b))),
     ...ofHarness,
     ...of(others),
   ];

@@ -159,7 +159,7 @@ async function settingsOf({ name }: Runtime, { sim }: TestOptions): Promise<{ se
 /** Finds and checks everything that the command line names. Throws a UsageError. */
 export async function prepare(reference: string, options: TestOptions): Promise<Prepared> {
   const registry = await import('./registry.ts');
-  const { findWorkload, loadTarget, requireClaims, requireFamilies, targetModuleOf } =
+  const { findWorkload, loadTarget, requireClaims, requireFamilies, requireOperations, targetModuleOf } =
     await import('../run/load-target.ts');
   const { standardCheckers } = await import('../explore/testbed.ts');
   const targetModule = targetModuleOf(reference, registry.targets);
@@ -170,6 +170,7 @@ export async function prepare(reference: string, options: TestOptions): Promise<
     throw new UsageError('--seed: expected a number or a word; left out, one is drawn');
   requireVariant(target, options.variant);
   const workload = findWorkload(target, options.workload);
+  requireOperations(target, workload, options.variant);
   const runtime = await registry.runtimeFor(target, targetModule, options);
   const nodes = nodesOf(options.nodes, target, runtime);
   const asked = await faultsOf(options, { families: registry.faults, runtime, nodes, target });

@@ -252,7 +252,7 @@ export interface Cluster extends Partial<Parts> {
   /** Starts all nodes. Resolves when each answers on its client port. */
   start(): Promise<void>;
   /** For nodes that are healthy before they serve clients: waits until all serve, or says which one does not. */
-  awaitReady?(): Promise<string | undefined>;
+  awaitReady?(signal: AbortSignal): Promise<string | undefined>;
   /** Address of the node's client port, for people: `http://127.0.0.1:41001`. */
   endpoint(node: NodeId): string;
   /** `POST /<path>` on the node's client port. Never rejects. */

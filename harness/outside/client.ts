@@ -55,8 +55,18 @@ export interface Driver<Connection = unknown, Port extends string = string> {
   disconnect?(this: void, connection: Connection): unknown;
 }
 
+const tables = new WeakMap<ClientFactory, Operations>();
+
 export function clientOf(operations: Operations, driver: Driver): ClientFactory {
-  return (context) => new OperationsClient(operations, driver, context);
+  const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context);
+  tables.set(factory, operations);
+  return factory;
+}
+
+/** The operations that a client can perform. Undefined unless `clientOf` has made it. */
+export function operationsOf(factory: ClientFactory | undefined): string[] | undefined {
+  const table = factory && tables.get(factory);
+  return table && Object.keys(table);
 }
 
 class OperationsClient implements Client {

@@ -55,6 +55,17 @@ export class OutsideCluster implements Cluster {
   /** A shorter silence proves nothing, because `ready` can take that long on a node that works. */
   #silenceMs = 0;
   #starting: Promise<void> | undefined;
+  #hasStarted = false;
+  /** The latest note on each subject. */
+  readonly #notes = new Map<'await' | 'leads', string>();
+
+  /** Drivers and clients run in this process. Node.js would end it, with all faults in force. */
+  readonly #noteUnawaited = (error: unknown): void => {
+    this.#notes.set(
+      'await',
+      `A promise was rejected, and the target may lack an await: ${thrownWords(error)}`,
+    );
+  };
 
   constructor(plan: ClusterPlan, protocol: Protocol, deploy: (site: Site) => Deployment) {
     this.#plan = plan;
@@ -80,40 +91,34 @@ export class OutsideCluster implements Cluster {
   }
 
   get notes(): readonly string[] {
-    return [...(this.#deployment.notes ?? []), ...notesOn(this.#repeated)];
+    return [...(this.#deployment.notes ?? []), ...notesOn(this.#repeated), ...this.#notes.values()];
   }
 
   async start(): Promise<void> {
+    const { setup, readyTimeoutMs = READY_MS } = this.#protocol;
+    process.on('unhandledRejection', this.#noteUnawaited);
     this.#starting = this.#deployment.start();
     await this.#starting;
     const flaw = await this.awaitReady();
     if (flaw !== undefined) throw this.#skewsClocks ? notUnderFaketime(flaw) : new HarnessError(flaw);
-    if (this.#deployment.isBorrowed === true) {
-      const begun = performance.now();
-      await Promise.all(this.nodes.map((node) => this.#whyUnready(node, ANSWER_MS)));
-      this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
-    }
-    const { leads, clock, setup, readyTimeoutMs = READY_MS } = this.#protocol;
-    // Later on, an error of `leads` only means that the node does not lead.
-    await this.#ask(leads, this.nodes[0], ANSWER_MS).catch((error: unknown) => {
-      if (isSlip(error)) throw new UsageError(`system.leads: ${thrownWords(error)}`, { cause: error });
-    });
-    for (const node of this.#skewsClocks ? this.nodes : [])
-      await tryClock(this, node, () => this.#ask(clock, node, ANSWER_MS));
+    await this.#tryProbes();
     await this.#ask(setup, this.system.entries[0], readyTimeoutMs).catch((error: unknown) => {
       throw new HarnessError(`system.setup failed: ${thrownWords(error)}`, { cause: error });
     });
+    this.#hasStarted = true;
   }
 
-  async awaitReady(): Promise<string | undefined> {
+  async awaitReady(signal = this.#stopping.signal): Promise<string | undefined> {
     const { readyTimeoutMs = READY_MS } = this.#protocol;
     const begun = performance.now();
     let waiting = [...new Set([...this.nodes, ...this.system.entries])];
-    for (let told = 0; !this.#stopping.signal.aborted; await sleep(POLL_MS)) {
+    let told = 0;
+    while (!signal.aborted) {
       const reasons = await Promise.all(waiting.map((node) => this.#whyUnready(node, ANSWER_MS)));
       waiting = waiting.filter((_, index) => reasons[index] !== undefined);
       if (waiting.length === 0) return undefined;
       for (const node of waiting) if ((await this.state(node)) === 'down') return this.#endedWords(node);
+      await sleep(POLL_MS);
       const waitedMs = performance.now() - begun;
       if (waitedMs < Math.min(told + PROGRESS_MS, readyTimeoutMs)) continue;
       const reason = [reasons.find(Boolean), await this.#deployment.hint?.(waiting[0])]
@@ -189,7 +194,25 @@ export class OutsideCluster implements Cluster {
       await this.#deployment.stop();
     } finally {
       this.#http.close();
+      // Requests that were still under way are rejected only now.
+      await sleep(POLL_MS);
+      process.off('unhandledRejection', this.#noteUnawaited);
     }
+  }
+
+  /** Tries the user's probes while no fault is in force. Later on, a fault would explain their errors and delays. */
+  async #tryProbes(): Promise<void> {
+    const { leads, clock } = this.#protocol;
+    const asked = this.nodes.find((node) => this.system.entries.includes(node)) ?? this.nodes[0];
+    await this.#ask(leads, asked, ANSWER_MS).catch((error: unknown) => {
+      if (isSlip(error)) throw new UsageError(`system.leads: ${thrownWords(error, leads)}`, { cause: error });
+    });
+    if (this.#skewsClocks)
+      for (const node of this.nodes) await tryClock(this, node, () => this.#ask(clock, node, ANSWER_MS));
+    if (this.#deployment.isBorrowed !== true) return;
+    const begun = performance.now();
+    await Promise.all(this.nodes.map((node) => this.#whyUnready(node, ANSWER_MS)));
+    this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
   }
 
   /** A node that should be paused or down is asked all the same: an answer refutes the fault. */
@@ -204,8 +227,11 @@ export class OutsideCluster implements Cluster {
   }
 
   async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
+    if (this.#protocol.leads === undefined) {
+      this.#notes.set('leads', 'Faults at the leader were skipped, because the system has no `leads`.');
+      return {};
+    }
     const leads = await this.#ask(this.#protocol.leads, node, timeoutMs);
-    if (leads === undefined) return {};
     return typeof leads === 'number'
       ? { role: 'leader', epoch: leads }
       : { role: leads ? 'leader' : 'follower' };
@@ -220,6 +246,9 @@ export class OutsideCluster implements Cluster {
     try {
       return (await this.#ask(ready, node, timeoutMs)) === false ? '`ready` returned false' : undefined;
     } catch (error) {
+      // Other errors of the language may come from an answer that is still incomplete.
+      if (error instanceof ReferenceError && !this.#hasStarted)
+        throw new UsageError(`system.ready: ${thrownWords(error, ready)}`, { cause: error });
       return isSlip(error) ? thrownWords(error) : messageOf(error);
     }
   }
@@ -259,7 +288,7 @@ export class OutsideCluster implements Cluster {
   }
 
   #log(node: NodeId): OutputLog {
-    const log = this.#logs.get(node) ?? new OutputLog(this.#plan.directory, node);
+    const log = this.#logs.get(node) ?? new OutputLog(this.#plan.directory, node, () => this.#hasStarted);
     this.#logs.set(node, log);
     return log;
   }

@@ -61,7 +61,7 @@ export function strictly(addresses: Addresses): Addresses {
       // `await` and JSON.stringify look for these two on any object.
       if (typeof name === 'symbol' || name in known || name === 'then' || name === 'toJSON')
         return Reflect.get(known, name) as unknown;
-      throw new TypeError(
+      throw new ReferenceError(
         `there is no port "${name}"${didYouMean(name, names)}; there are ${names.join(', ') || 'none'}`,
       );
     },

@@ -10,31 +10,41 @@ import type { LogEntry } from '../history/checker.ts';
 import type { JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
 
-const LINES_SHOWN = 8;
+/** A program names a wrong argument before its usage, and other errors at the end. */
+const LINES_SHOWN = { first: 2, last: 7 };
 const SHOWN_LENGTH_MAX = 300;
 /** Longer lines become several entries. */
 const LINE_LENGTH_MAX = 10_000;
 
 export class OutputLog {
   readonly #file: string;
-  #last: readonly string[] = [];
+  readonly #hasStarted: () => boolean;
+  #shown: readonly string[] = [];
   #failure: string | undefined;
 
-  /** @param run the run's directory */
-  constructor(run: string, node: NodeId) {
+  /**
+   * @param run the run's directory
+   * @param hasStarted whether the cluster has started. A start that fails is no verdict on the system, so errors are
+   *   only warnings until then.
+   */
+  constructor(run: string, node: NodeId, hasStarted = (): boolean => true) {
+    this.#hasStarted = hasStarted;
     mkdirSync(join(run, 'nodes', node), { recursive: true });
     this.#file = join(run, 'nodes', node, 'node.log');
   }
 
   /** Records an event that the harness saw, such as `started`. The level `error` fails the run. */
   event(level: LogEntry['level'], event: string, fields: JsonObject = {}): void {
-    this.#append([{ time: Date.now(), level, event, ...fields }]);
+    const isEarly = level === 'error' && !this.#hasStarted();
+    this.#append([{ time: Date.now(), level: isEarly ? 'warn' : level, event, ...fields }]);
   }
 
   /** Records whole lines of the program's output. */
   output(text: string, time = Date.now()): void {
     const lines = text.split(/\r?\n/).filter((line) => line !== '');
-    this.#last = [...this.#last, ...lines].slice(-LINES_SHOWN);
+    const all = [...this.#shown, ...lines];
+    const { first, last } = LINES_SHOWN;
+    this.#shown = all.length > first + last ? [...all.slice(0, first), '…', ...all.slice(-last)] : all;
     this.#append(lines.map((line) => ({ time, level: 'info', event: 'output', text: line })));
   }
 
@@ -51,10 +61,10 @@ export class OutputLog {
     stream.once('close', () => this.output(rest));
   }
 
-  /** The end of the output, for the message about a node that does not start. */
+  /** Both ends of the output, for the message about a node that does not start. */
   lastWords(): string {
-    if (this.#last.length === 0) return 'It printed nothing.';
-    return ['Its last lines:', ...this.#last.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join('\n    ');
+    if (this.#shown.length === 0) return 'It printed nothing.';
+    return ['It printed:', ...this.#shown.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join('\n    ');
   }
 
   /** Throws a HarnessError if entries were lost, for example on a full disk. */

@@ -7,7 +7,7 @@ import { didYouMean } from '../errors.ts';
 import { hostAndPort } from './access.ts';
 
 /** An object with these fields and no others. */
-function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
+export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
   const names = Object.keys(fields).filter((name) => name !== 'kind');
   return z.strictObject(fields, {
     error: (issue) =>

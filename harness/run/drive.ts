@@ -272,7 +272,8 @@ class Drive {
     for (const { f, id } of this.#nemesis.healing) await this.#act(f, id, {});
     if (this.#stopped.aborted) return;
     await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
-    const unready = this.#cluster.awaitReady === undefined ? undefined : await this.#cluster.awaitReady();
+    const unready =
+      this.#cluster.awaitReady === undefined ? undefined : await this.#cluster.awaitReady(this.#stopped);
     const flaw = unready ?? (await flawOf(this.#cluster, this.#ledger.members()));
     if (flaw === undefined) this.#nemesis.sawAllGone();
     else

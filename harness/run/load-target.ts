@@ -12,7 +12,8 @@ import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../entry-points.ts';
 import { UsageError, didYouMean } from '../errors.ts';
 import type { Checker } from '../history/checker.ts';
-import { FUNCTION, SYSTEM } from '../outside/shape.ts';
+import { operationsOf } from '../outside/client.ts';
+import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
 import type { Target, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
@@ -106,7 +107,12 @@ const shape = z.object({
   ),
 });
 
-const outsideShape = shape.extend({
+const outsideShape = only({
+  ...shape.shape,
+  ...z.object({ client: FUNCTION, connect: FUNCTION, disconnect: FUNCTION, mayMiss: FUNCTION }).partial()
+    .shape,
+  nodesMin: z.int().optional(),
+  checkers: z.array(z.unknown()).optional(),
   nodeModule: z.literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })'),
   system: SYSTEM,
   variants: z.record(z.string(), z.object({ system: SYSTEM.optional() })).optional(),
@@ -117,9 +123,12 @@ function requireTarget(value: unknown, url: string): asserts value is Target {
   const isOutside = (value as Partial<Target> | null | undefined)?.system !== undefined;
   const issue = (isOutside ? outsideShape : shape).safeParse(value).error?.issues[0];
   if (issue === undefined) return;
+  if (isOutside)
+    throw new UsageError(
+      [fileURLToPath(url), issue.path.join('.'), issue.message].filter(Boolean).join(': '),
+    );
   const what =
     issue.path.length === 0 ? 'the default export is no target' : `${issue.path.join('.')}: ${issue.message}`;
-  if (isOutside) throw new UsageError(`${fileURLToPath(url)}: ${what}`);
   throw new UsageError(
     `${fileURLToPath(url)}: ${what}. A target's module exports ` +
       'defineTarget({ name, summary, nodeModule, nodes, workloads, claims }) as its default',
@@ -132,6 +141,18 @@ export function requireNodeProgram({ name, system }: Target, what: string): void
   throw new UsageError(
     `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an outside system, ` +
       'which cannot be simulated; use `splitbrain test` with --test-count',
+  );
+}
+
+/** Throws a UsageError if the client of an outside system has no function for an operation of the workload. */
+export function requireOperations(target: Target, workload: Workload, variant = ''): void {
+  const known = operationsOf(target.variants?.[variant]?.client ?? target.client);
+  if (known === undefined) return;
+  const missing = Object.entries({ ...workload.operations }).find(([f]) => !known.includes(f));
+  if (missing === undefined) return;
+  throw new UsageError(
+    `${target.name}: client: the workload ${workload.name} needs a function "${missing[0]}" (${missing[1]}); ` +
+      `there are ${known.join(', ') || 'none'}`,
   );
 }
 

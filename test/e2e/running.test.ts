@@ -10,7 +10,8 @@ import { splitbrain, temporaryDirectory } from './cli.ts';
 const targetOn = (nodes, operator, hasFaults) => `
 import { defineTarget, running } from 'splitbrain';
 import { register } from 'splitbrain/workloads';
-const tell = async (...order) => (await fetch('http://${operator}', { method: 'POST', body: JSON.stringify(order) })).json();
+const tell = async (...order) =>
+  (await fetch('http://${operator}', { method: 'POST', body: JSON.stringify(order) })).json();
 const means = (name) => ({ do: (it) => tell('add', name(it)), undo: (it) => tell('delete', name(it)) });
 const cut = ({ from, to }) => 'cut ' + from + '>' + to;
 const faults = {
@@ -19,6 +20,7 @@ const faults = {
   partition: { ...means(cut), carries: async (link) => !(await tell('has', cut(link))) },
 };
 const send = (f) => ({ post, key, value }) => post('client', '/' + f, { key, value });
+const unawaited = () => void Promise.reject(new Error('stray'));
 export default defineTarget({
   name: 'theirs',
   system: running({
@@ -29,7 +31,7 @@ export default defineTarget({
     faults: ${hasFaults ? 'faults' : 'undefined'},
   }),
   client: { read: send('read'), write: send('write'), cas: send('cas') },
-  variants: { amnesia: { client: { read: () => null }, mistake: 'reads see nothing', caughtBy: 'linearizable' } },
+  variants: { amnesia: { client: { read: unawaited }, mistake: 'reads see nothing', caughtBy: 'linearizable' } },
   workloads: [register],
 });`;
 
@@ -120,6 +122,7 @@ describe('splitbrain test on a running cluster', () => {
     await theirCluster({ hasFaults: false });
     const failed = await run(`${TEST} --time-limit 1s --variant amnesia`);
     assert.deepEqual([failed.code, failed.plan.nemesis], [1, 'none']);
+    assert.match(failed.results.notes[0], /may lack an await: stray \(at .*theirs.ts:\d+/);
     const again = await run(`replay ${failed.directory} --times 1`);
     assert.deepEqual([again.code, again.plan.runtime], [1, 'running']);
     assert.equal((await run(`${TEST} --time-limit 2s`)).code, 0);

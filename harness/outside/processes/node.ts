@@ -40,7 +40,6 @@ export class ServiceNode {
   readonly #site: Site;
   #launch: Launch | undefined;
   #process: NodeProcess | undefined;
-  #hasListened = false;
 
   constructor(id: NodeId, program: Program, marks: RunMarks, site: Site) {
     this.id = id;
@@ -113,17 +112,13 @@ export class ServiceNode {
     log.event('info', 'started');
     for (const pipe of [life.pipes.stdout, life.pipes.stderr]) if (pipe !== null) log.follow(pipe);
     void life.ended.then(() => {
-      // A program that never came up has failed to start, which is no verdict on the system.
-      if (!life.wasKilled)
-        log.event(this.#hasListened ? 'error' : 'warn', 'ended', { ending: endingOf(life) });
+      if (!life.wasKilled) log.event('error', 'ended', { ending: endingOf(life) });
     });
   }
 
   async isListening(): Promise<boolean> {
     const [first] = this.ports.values();
-    const listens = (await this.#listeningPorts()).includes(first.port);
-    this.#hasListened ||= listens;
-    return listens;
+    return (await this.#listeningPorts()).includes(first.port);
   }
 
   /** Says where the program listens, if that is not where it was told to. */

@@ -121,6 +121,12 @@ describe('the start of pods', function () {
     });
   }
 
+  it('should not blame the system for a start that fails', async () => {
+    await using pods = new Chatters(serviceInPods(await chatterService({ args: ['exit', 3] }), '.'), ['n1']);
+    await assert.rejects(pods.cluster.start());
+    assert.equal(pods.log('n1').find(({ event }) => event === 'ended')?.level, 'warn');
+  });
+
   it('should explain a job that fails', async () => {
     const pods = [
       pod('a', { args: ['80'] }, { after: { job: 'completed' } }),

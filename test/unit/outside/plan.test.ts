@@ -68,6 +68,12 @@ describe('plan for an outside system', () => {
     ["service({ ports: ['client'] })", {}, /expected an image, a command, or both/],
     ["service({ image: 'db', ports: [6379] })", {}, /system.ports: expected names/],
     ["service({ image: 'db', ports: ['client'], redy() {} })", {}, /no option "redy".*did you mean.*ready/],
+    [`${IMAGE}, claim: []`, {}, /no option "claim" \(did you mean claims/],
+    [
+      `${IMAGE}, client: { read() {}, write() {} }`,
+      {},
+      /register needs a function "cas".*there are read, write/,
+    ],
     ["{ image: 'db' }", {}, /expected the result of service/],
     [`${IMAGE}, nodeModule: import.meta.url`, {}, /either a nodeModule or a system/],
   ]) {
