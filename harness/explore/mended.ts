@@ -1,9 +1,9 @@
 /** The assertion of a generated test: the run of its `repro.json`, repeated, passes every check. */
 import { AssertionError } from 'node:assert';
 import { fileURLToPath } from 'node:url';
+import { requireNodeProgram } from '../run/load-target.ts';
 import { fromHere, quoted } from '../shell.ts';
 import { describeScenario } from './describe.ts';
-import { requireNodeProgram } from '../run/load-target.ts';
 import { evaluatorHere } from './evaluate.ts';
 import { testbedFor, readEarlier } from './replay.ts';
 

@@ -43,9 +43,9 @@ export interface Earlier {
   readonly history?: string;
   /** False when the run was interrupted, so that a repetition continues beyond the end of its history. */
   readonly complete: boolean;
-  /** Remarks for the user, one sentence each. */
   /** Where it was recorded. A repro does not say. */
   readonly runtime?: string;
+  /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];
 }
 

@@ -67,9 +67,14 @@ export class OutputLog {
     return ['It printed:', ...this.#shown.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join('\n    ');
   }
 
+  /** The harness has failed to follow the program, which is no fault of the system. */
+  fail(error: unknown): void {
+    this.#failure ??= messageOf(error);
+  }
+
   /** Throws a HarnessError if entries were lost, for example on a full disk. */
   requireWhole(): void {
-    if (this.#failure !== undefined) throw new HarnessError(`cannot write ${this.#file}: ${this.#failure}`);
+    if (this.#failure !== undefined) throw new HarnessError(`${this.#file} is incomplete: ${this.#failure}`);
   }
 
   #append(entries: readonly LogEntry[]): void {
@@ -77,7 +82,7 @@ export class OutputLog {
     try {
       appendFileSync(this.#file, entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
     } catch (error) {
-      this.#failure ??= messageOf(error);
+      this.fail(error);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Reads a compose file or a file of variables, as any editor may have saved it. */
+/** Reads a compose file or a file of variables, in the encodings in which editors save it. */
 import { readFileSync, statSync } from 'node:fs';
 import { UsageError, messageOf } from '../../errors.ts';
 import { Utf8Converter, encodingFault } from '../../history/encoding.ts';

@@ -13,7 +13,6 @@ import { letIdle } from '../../cluster/docker/conversation.ts';
 import { outputsOf } from '../../cluster/docker/exec.ts';
 import { stateBehind } from '../../cluster/docker/fate.ts';
 import { oneAtATime, settledWithin } from '../../cluster/settle.ts';
-import { messageOf } from '../../errors.ts';
 import { sleep } from '../../time.ts';
 import type { OutputLog } from '../output-log.ts';
 import type { ContainerSpec } from './spec.ts';
@@ -156,11 +155,11 @@ export class Program {
     return restart === 'always' || (restart === 'on-failure' && exitCode !== 0);
   }
 
-  /** No caller waits for this work, so its failure goes into the log. */
+  /** No caller waits for this work, so the log keeps its failure until the end of the run. */
   #inBackground(work: Promise<void>): Promise<void> {
     const { log, stopped } = this.#options;
     return work.catch((error: unknown) => {
-      if (!stopped.aborted) log.event('error', 'engine failed', { error: messageOf(error) });
+      if (!stopped.aborted) log.fail(error);
     });
   }
 }

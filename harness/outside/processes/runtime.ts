@@ -1,5 +1,5 @@
 /**
- * The runtime `process` of a service: any program of this machine, without root or Docker. It has the faults that
+ * The runtime `process` of a service: a program of this machine, without root or Docker. It has the faults that
  * signals, proxies and changes to files can bring about.
  */
 import {
