@@ -170,14 +170,16 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
     await log.attempt('The faults that happened could not be written', () =>
       writeRunFile(directory, RUN_FILES.faults, scheduleText(outcome.happened)),
     );
+    // The follower adds its last note when it is closed.
+    await follower?.close();
     return { ...outcome, history, notes: [...outcome.notes, ...(follower?.notes ?? [])] };
   } catch (error) {
+    await follower?.close();
     log.phase(`failed: ${messageOf(error)}`);
     if (!(error instanceof HarnessError)) throw error;
     const problems = [{ title: 'The run did not end', explanation: error.message }];
     return { ...log.noted, problems, history, notes: [], error };
   } finally {
-    await follower?.close();
     await log.attempt('The history could not be written to its end', () => recorder.close());
   }
 }
