@@ -148,12 +148,13 @@ class OperationsClient implements Client {
   }
 
   /**
-   * A connection that is still being opened is closed when it is there. The harness ends sockets only if `disconnect`
-   * is missing or fails, because they may belong to a pool that other clients use.
+   * A session or a lock may last as long as its socket, so the sockets of a client end with it. Only a `disconnect`
+   * that works spares them, because they may belong to a pool. It also gets a connection that comes too late.
    */
   async #close(): Promise<void> {
-    const { disconnect = (): void => this.#sockets.destroy() } = this.#driver;
-    await within(CLOSE_MS, this.#connection?.then(disconnect)).catch(() => this.#sockets.destroy());
+    const { disconnect } = this.#driver;
+    if (disconnect === undefined) this.#sockets.destroy();
+    else await within(CLOSE_MS, this.#connection?.then(disconnect)).catch(() => this.#sockets.destroy());
   }
 }
 

@@ -88,7 +88,7 @@ export default defineTarget({
         'maxClientCnxns=0',
         'tickTime=250',
         'initLimit=20',
-        'syncLimit=4',
+        'syncLimit=8',
         ...nodes.map(
           ({ index: peer, reach }) =>
             `server.${peer + 1}=${reach.quorum}:${hostAndPort(reach.election).port}`,

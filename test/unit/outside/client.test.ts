@@ -105,16 +105,24 @@ describe('client of an outside system', () => {
     assert.deepEqual(performed, ['prompt']);
   });
 
-  it('should end the sockets of a client without disconnect after an unknown outcome', async () => {
-    let socket;
-    const { perform } = await twoNodes({
-      connect: ({ reach }) => (socket = connect(hostAndPort(reach.client))),
-      client: { good: () => null, bad: () => Promise.reject(new Error('lost')) },
+  for (const [disconnect, isEnded] of [
+    [undefined, true],
+    [() => undefined, false],
+  ]) {
+    it(`should ${isEnded ? 'end its sockets' : 'leave its sockets to disconnect'} after an info`, async () => {
+      let socket;
+      const open = ({ reach }) => once((socket = connect(hostAndPort(reach.client))), 'connect');
+      const { perform } = await twoNodes({
+        disconnect,
+        client: { open, bad: () => Promise.reject(new Error('lost')) },
+      });
+      await perform('open');
+      assert.equal(socket.destroyed, false);
+      await perform('bad');
+      assert.equal(socket.destroyed, isEnded);
+      socket.destroy();
     });
-    await perform('good');
-    assert.equal(socket.destroyed, false);
-    await Promise.all([once(socket, 'close'), perform('bad')]);
-  });
+  }
 
   it('should survive a driver that emits an error', async () => {
     const client = { read: ({ connection }) => connection.emit('error', new Error('reset')) };
