@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { temporaryDirectory } from '../../e2e/cli.ts';
 import { requirePrograms } from '../../fixtures/programs.ts';
 import { CASES, type Case, type Run, runCase, scheduleNamed, surpriseIn } from '../../outside/cases.ts';
-import { requireDocker } from './engine.ts';
+import { requireDocker } from '../docker/engine.ts';
 
 const SHORT = {
   nemesis: undefined,

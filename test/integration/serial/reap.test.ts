@@ -5,8 +5,8 @@ import { findEngine } from '../../../harness/cluster/docker/engine.ts';
 import { imageName } from '../../../harness/cluster/docker/image.ts';
 import { dockerRuntime } from '../../../harness/cluster/docker/runtime.ts';
 import { markOf, ownMark } from '../../../harness/cluster/owner.ts';
-import { requireDocker } from './engine.ts';
-import { remainsOf } from './fixture.ts';
+import { requireDocker } from '../docker/engine.ts';
+import { remainsOf } from '../docker/fixture.ts';
 
 /** The mark of another process with this id: ids are reused, start times are not. */
 const DEAD = `${process.pid}@1`;
