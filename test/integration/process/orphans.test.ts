@@ -17,9 +17,13 @@ describe('nodes of a killed harness', () => {
   let harness: ChildProcess;
   let marks: Record<string, string>;
 
+  const shared = tmpdir();
+
   /** Starts a harness with the nodes n1 (running), n2 (paused) and n3 (throttled) in another process. */
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), 'splitbrain-orphans-'));
+    // The records of runs lie there. Harnesses of other tests must not find this one, and clean up after it.
+    process.env['TMPDIR'] = directory;
     harness = spawn(process.execPath, [HARNESS, directory], { stdio: ['ignore', 'pipe', 'inherit'] });
     assert.ok(harness.stdout);
     const [line] = (await once(harness.stdout, 'data')) as [Buffer];
@@ -32,6 +36,7 @@ describe('nodes of a killed harness', () => {
       await once(harness, 'exit');
     }
     await processRuntime.reap();
+    process.env['TMPDIR'] = shared;
     rmSync(directory, { recursive: true });
   });
 

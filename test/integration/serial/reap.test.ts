@@ -1,5 +1,6 @@
 /** Removes what dead runs left behind, and nothing else. */
 import assert from 'node:assert/strict';
+import { reapLeftovers } from '../../../harness/cli/cluster-steps.ts';
 import { hostname } from 'node:os';
 import { findEngine } from '../../../harness/cluster/docker/engine.ts';
 import { imageName } from '../../../harness/cluster/docker/image.ts';
@@ -40,9 +41,13 @@ describe('docker reap', () => {
 
   it('should remove everything that a dead owner left behind', async () => {
     await leave('dead', { 'splitbrain.owner': DEAD });
-    const removed = await dockerRuntime.reap();
+    const removed: string[] = [];
+    await reapLeftovers(dockerRuntime, (line) => removed.push(line));
     for (const kind of ['container', 'network', 'volume']) {
-      assert.ok(removed.includes(`${kind} ${name('dead')}`), `${kind}: ${removed.join()}`);
+      assert.ok(
+        removed.includes(`cleaned up after a dead run: ${kind} ${name('dead')}`),
+        `${kind}: ${removed.join()}`,
+      );
     }
     assert.deepEqual(await remainsOf(engine, name('dead')), []);
   });
