@@ -1,7 +1,7 @@
 /** Removes what dead runs left behind, and nothing else. */
 import assert from 'node:assert/strict';
-import { reapLeftovers } from '../../../harness/cli/cluster-steps.ts';
 import { hostname } from 'node:os';
+import { reapLeftovers } from '../../../harness/cli/cluster-steps.ts';
 import { findEngine } from '../../../harness/cluster/docker/engine.ts';
 import { imageName } from '../../../harness/cluster/docker/image.ts';
 import { dockerRuntime } from '../../../harness/cluster/docker/runtime.ts';
