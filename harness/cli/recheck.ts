@@ -87,7 +87,7 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
     workload: findWorkload(target, plan.workload).name,
     standardModule: STANDARD_CHECKERS,
     history,
-    logs: withErrorsExplained(logs, faults),
+    logs: withErrorsExplained(logs, faults, problems),
     startedMs: run.results.startedMs,
     gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
     timeoutMs,

@@ -193,14 +193,19 @@ export function unfinished(checker: string, why: string, tookMs: number): CheckR
  * The logs as checkers see them: an error that an injected fault explains counts as a warning. A program that finds no
  * free descriptor, or whose disk is full, may log an error and end itself. The node is then down, as after a kill, and
  * the fault restarts it when it heals: no promise was broken.
+ *
+ * @param problems failures of the harness. Local nodes share its disk, so they are not to blame if that was full.
  */
 export function withErrorsExplained(
   logs: CheckContext['logs'],
   faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[],
+  problems: readonly { readonly explanation: string }[] = [],
 ): CheckContext['logs'] {
+  const wasFull = problems.some(({ explanation }) => explanation.includes('ENOSPC'));
   return Object.fromEntries(
     Object.entries(logs).map(([node, log]) => {
       const texts = faults.flatMap(({ nodes, errors = [] }) => (nodes.includes(node) ? errors : []));
+      if (wasFull) texts.push('ENOSPC');
       return [node, texts.length === 0 ? log : log.map((entry) => explained(entry, texts))];
     }),
   );

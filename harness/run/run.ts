@@ -134,7 +134,8 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
 
   log.phase(`checking ${history.length} entries of history`);
   for (const note of recorded.notes) log.phase(note);
-  const checks = await check(request, { history, logs: withErrorsExplained(logs, faults), startedMs, gaps });
+  const explained = withErrorsExplained(logs, faults, recorded.problems);
+  const checks = await check(request, { history, logs: explained, startedMs, gaps });
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recorded.stopped;

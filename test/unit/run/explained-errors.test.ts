@@ -22,6 +22,14 @@ describe('errors that faults explain', () => {
     assert.deepEqual(levels(['n1'], ['']), ['info', 'warn', 'warn']);
   });
 
+  it('should include a full disk only if the harness has run out of space too', () => {
+    const logs = { n1: [entry('error', 'write: ENOSPC'), entry('error', 'no such field')] };
+    const after = (explanation) =>
+      withErrorsExplained(logs, [], [{ explanation }]).n1.map(({ level }) => level);
+    assert.deepEqual(after('the disk is full (ENOSPC)'), ['warn', 'error']);
+    assert.deepEqual(after('the generator is stuck'), ['error', 'error']);
+  });
+
   it('should stay errors on other nodes, and under faults that explain none', () => {
     const asTheyAre = LOG.map(({ level }) => level);
     assert.deepEqual(levels(['n2'], ['EMFILE']), asTheyAre);
