@@ -65,6 +65,9 @@ describe('the package', function () {
       PATH: [dirname(node), ...PATH].join(delimiter),
       XDG_CACHE_HOME: join(scratch.path, 'cache'),
       GIT_CONFIG_GLOBAL: join(scratch.path, 'gitconfig'),
+      // As on a machine without a compiler. The optional add-ons of ssh2 take most of the time of an installation.
+      CC: 'false',
+      CXX: 'false',
       ...more,
     };
     return new Promise((resolve) => {
