@@ -11,6 +11,8 @@ export * from './generator/index.ts';
 export type {
   CheckContext,
   Checker,
+  Examined,
+  LeftOut,
   LogEntry,
   OnlineCheck,
   Problem,
@@ -41,5 +43,14 @@ export type { Call, Operations, Session } from './outside/client.ts';
 export type { Compose, Image, Maelstrom, Placement, Running, Service, System } from './outside/system.ts';
 export { compose, maelstrom, running, service } from './outside/system.ts';
 export type { Random } from './random.ts';
-export type { Claim, OutsideTarget, Target, Variant, Workload, WorkloadOptions } from './run/target.ts';
+export type {
+  Claim,
+  Happenings,
+  Need,
+  OutsideTarget,
+  Target,
+  Variant,
+  Workload,
+  WorkloadOptions,
+} from './run/target.ts';
 export { defineTarget } from './run/target.ts';

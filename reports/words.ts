@@ -167,8 +167,9 @@ export interface ClaimWords {
   readonly note: string;
 }
 
-export function claimWords({ valid, claimed, untested }: ClaimResult): ClaimWords {
-  if (untested === true) return { word: 'NOT TESTED', decides: false, note: 'no client operation succeeded' };
+export function claimWords({ valid, claimed, untested, why }: ClaimResult): ClaimWords {
+  if (untested === true)
+    return { word: 'NOT TESTED', decides: false, note: why ?? 'no client operation succeeded' };
   const { word } = verdictWords(valid);
   if (claimed === 'yes') return { word, decides: true, note: '' };
   return { word, decides: false, note: 'not claimed under these faults, so it does not count' };

@@ -221,10 +221,11 @@ interface AskedFaults {
 
 async function faultsOf(
   options: TestOptions,
-  ground: Ground & { readonly runtime: Runtime },
+  ground: Ground & { readonly runtime: Runtime; readonly target: Target },
 ): Promise<AskedFaults> {
   const { parseNemesis } = await import('../run/nemesis-spec.ts');
-  const { nemesis: text = ground.runtime.nemesis ?? USUAL_NEMESIS, schedule } = options;
+  const { nemesis: text = ground.target.nemesis ?? ground.runtime.nemesis ?? USUAL_NEMESIS, schedule } =
+    options;
   if (schedule === undefined) return { nemesis: parseNemesis(text, ground), text };
   const { partsOf, readSchedule } = await import('../run/schedule-file.ts');
   const faults = readSchedule(schedule, {

@@ -92,7 +92,7 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
     gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
     timeoutMs,
   });
-  return { plan, target, history, checks: [...fatalChecks(run), ...checks], faults, stopped, problems };
+  return { plan, target, history, logs, checks: [...fatalChecks(run), ...checks], faults, stopped, problems };
 }
 
 /** A simulated node that ended the harness's process, as a failed check. No checker can find that in a history. */

@@ -148,6 +148,7 @@ export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: numb
     plan,
     target: testbed.target,
     history,
+    logs: run.logs,
     checks,
     faults,
     stopped,

@@ -44,12 +44,33 @@ export interface Problem {
   readonly secondOpinion?: { readonly algorithm: string; readonly valid: Validity };
 }
 
+/** Operations of one function that a checker did not judge. */
+export interface LeftOut {
+  readonly f: string;
+  readonly count: number;
+  /** Whether these operations could change the checker's answer. If so, there is no verdict. */
+  readonly matters: boolean;
+}
+
+/** What a checker examined. examined.ts has the rule that turns too little into `unknown`. */
+export interface Examined {
+  /** How many things the checker compared with its rule. Count only those that could have shown a violation. */
+  readonly judged: number;
+  /** What these things are, in the plural: `reads`, `log entries`. Default: `operations`. */
+  readonly what?: string;
+  readonly leftOut?: readonly LeftOut[];
+  /** What the user can do if nothing was judged, or if left-out operations matter. One or two sentences. */
+  readonly remedy?: string;
+}
+
 /** The result of a check. */
 export interface Verdict {
   readonly valid: Validity;
   /** One sentence: what was checked, and the result. */
   readonly summary: string;
   readonly problems: readonly Problem[];
+  /** The evidence for a pass. Every stock checker gives it. Without it, a verdict is taken as it is. */
+  readonly examined?: Examined;
   /** Evidence for machines. Each checker defines its own shape. */
   readonly details?: JsonObject;
 }

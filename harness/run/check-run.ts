@@ -7,6 +7,7 @@
  * on with the checkers after it. The slow one keeps all of its time, and the deadline stays as it is.
  */
 import type { CheckContext, Checker, LogEntry, Verdict } from '../history/checker.ts';
+import { weighed } from '../history/examined.ts';
 import type { History } from '../history/operation.ts';
 import { canonical, isJsonObject } from '../json.ts';
 import { thrownWords } from '../mistake.ts';
@@ -161,8 +162,9 @@ export async function runChecker(
 ): Promise<CheckResult> {
   const begun = performance.now();
   try {
-    const verdict = await checker.check(history, context);
-    requireVerdict(verdict);
+    const answer = await checker.check(history, context);
+    requireVerdict(answer);
+    const verdict = weighed(answer);
     const problems = verdict.problems.map(wellFormed);
     return { checker: checker.name, ...verdict, problems, tookMs: Math.round(performance.now() - begun) };
   } catch (error) {

@@ -74,8 +74,10 @@ export interface ClaimResult {
    * `no`: the target does not make this claim under the run's faults, so its verdict does not count towards the run's.
    */
   readonly claimed: 'yes' | 'no';
-  /** No client operation succeeded, so the check had nothing to find. `valid` is `unknown` then. */
+  /** The run tells us nothing about the claim. `valid` is `unknown` then. */
   readonly untested?: true;
+  /** Why the claim was not tested, with the remedy. If absent there: no client operation succeeded. */
+  readonly why?: string;
 }
 
 /**

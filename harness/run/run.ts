@@ -141,7 +141,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   const stopped = signal.aborted ? undefined : recorded.stopped;
   const problems = [...recorded.problems, ...log.problems];
   const results = resultsOf(
-    { plan, target, history, checks, faults, stopped, problems },
+    { plan, target, history, logs, checks, faults, stopped, problems },
     { ...recorded, gaps },
   );
   if (results.valid === true) discardDisks(directory, plan.nodes);

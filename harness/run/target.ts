@@ -5,11 +5,13 @@
 import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
-import type { Checker } from '../history/checker.ts';
+import type { CheckContext, Checker } from '../history/checker.ts';
+import type { History } from '../history/operation.ts';
 import type { Json, JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
 import { type Driver, type Operations, clientOf } from '../outside/client.ts';
 import type { System } from '../outside/system.ts';
+import type { CheckResult, FaultRecord } from './results.ts';
 
 /** Passed to a workload when its generators are made. */
 export interface WorkloadOptions {
@@ -47,6 +49,24 @@ export interface Workload {
   readonly client?: ClientFactory;
 }
 
+/** What happened in a run. */
+export interface Happenings {
+  readonly history: History;
+  readonly logs: CheckContext['logs'];
+  /** The faults that a probe confirmed. */
+  readonly faults: readonly FaultRecord[];
+  readonly checks: readonly CheckResult[];
+}
+
+/** An event without which a run tells us nothing about a claim. */
+export interface Need {
+  /** Completes "not tested, because …": `no data moved`. */
+  readonly unmet: string;
+  /** How to bring the event about: `add --nemesis membership`. */
+  readonly remedy?: string;
+  isMet(run: Happenings): boolean;
+}
+
 /** A promise that the target makes and the gate tests. */
 export interface Claim {
   /** In the field's terms: 'linearizable', 'one leader a term'. */
@@ -55,6 +75,8 @@ export interface Claim {
   readonly checker: string;
   /** Fault families under which the claim holds: a list, all, or all except some. */
   readonly under: readonly string[] | 'any' | { readonly except: readonly string[] };
+  /** What must have happened in a run. Otherwise the claim is NOT TESTED, though its checker found nothing. */
+  readonly needs?: readonly Need[];
 }
 
 /** A version of the target with a deliberate mistake. */
@@ -94,6 +116,11 @@ export interface Target {
    * only by faults, and not by the choice of a bad network.
    */
   readonly needsTimelyMessages?: boolean;
+  /**
+   * The default of `--nemesis`: faults under which the target makes its main promise, and which put it to the test.
+   * Default: partitions, kills and pauses.
+   */
+  readonly nemesis?: string;
   /** Passed to every node as `NodeContext.options`. */
   readonly options?: JsonObject;
   /** Opens a client for each process; default: `plainClient`. */
@@ -122,7 +149,7 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
   extends
     OutsideParts<Connection, Port>,
-    Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'workloads' | 'checkers'> {
+    Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers'> {
   readonly summary?: string;
   /** Default: 3. A compose file and a running cluster name their nodes themselves. */
   readonly nodes?: number;

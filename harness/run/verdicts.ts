@@ -4,7 +4,7 @@
  * doubt: a fault that no probe confirmed, no fault at all where some were asked for, no claim that was tested, or a
  * problem of the harness. The summary says all this in a sentence.
  */
-import { type Problem, type Validity, worst } from '../history/checker.ts';
+import { type CheckContext, type Problem, type Validity, worst } from '../history/checker.ts';
 import { countOutcomes, isClient, type History } from '../history/operation.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { formatDuration, NANOS_PER_MS } from '../time.ts';
@@ -31,6 +31,7 @@ export interface Evidence {
   readonly plan: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'claims'>;
   readonly target: Pick<Target, 'name' | 'claims'>;
   readonly history: History;
+  readonly logs: CheckContext['logs'];
   readonly checks: readonly CheckResult[];
   readonly faults: readonly FaultRecord[];
   /** Present if the run was stopped at a violation. */
@@ -92,7 +93,8 @@ export function resultsOf(
 /**
  * The verdict on each claim whose checker ran. Where no operation succeeded, a check that found nothing tested nothing.
  */
-function judgeClaims({ plan, target, checks, history }: Evidence): ClaimResult[] {
+function judgeClaims({ plan, target, checks, history, logs, faults }: Evidence): ClaimResult[] {
+  const run = { history, logs, checks, faults: faults.filter(({ confirmed }) => confirmed) };
   const families = familiesIn(plan.nemesis);
   const succeeded = hasSucceeded(history);
   return target.claims.flatMap((claim) => {
@@ -102,6 +104,11 @@ function judgeClaims({ plan, target, checks, history }: Evidence): ClaimResult[]
     const claimed = isClaimed(claim, families, plan.claims) ? 'yes' : 'no';
     if (check.valid === true && !succeeded)
       return [{ property, checker, valid: 'unknown', claimed, untested: true }];
+    const need = check.valid === true ? claim.needs?.find((each) => !each.isMet(run)) : undefined;
+    if (need !== undefined) {
+      const why = [need.unmet, need.remedy].filter(Boolean).join(': ');
+      return [{ property, checker, valid: 'unknown', claimed, untested: true, why }];
+    }
     return [{ property, checker, valid: check.valid, claimed }];
   });
 }

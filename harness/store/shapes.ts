@@ -123,6 +123,7 @@ const resultsShape = z.object({
       valid: validity,
       claimed: z.enum(['yes', 'no']),
       untested: z.literal(true).optional(),
+      why: z.string().optional(),
     }),
   ),
   checks: z.array(

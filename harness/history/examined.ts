@@ -1,0 +1,48 @@
+/**
+ * The rule that every verdict of a checker goes through, in runs, searches and `splitbrain check`: a verdict needs
+ * evidence. A checker that judged nothing has not passed anything. A checker that left out operations which could
+ * change its answer has neither passed nor failed the history.
+ */
+import type { Examined, LeftOut, Verdict } from './checker.ts';
+
+/** Number of left-out functions that a sentence names. */
+const NAMED_MAX = 8;
+const USUAL_REMEDY = {
+  none: 'Make sure that the operations which this checker reads succeed: run longer, or with fewer faults.',
+  leftOut: 'Give these operations names that the checker knows, or choose a checker that knows them.',
+};
+
+/** The verdict as far as its evidence supports it. Weighing a verdict twice changes nothing. */
+export function weighed(verdict: Verdict): Verdict {
+  const { valid, examined } = verdict;
+  if (examined === undefined || valid === 'unknown') return verdict;
+  const missed = examined.leftOut?.filter(({ matters }) => matters) ?? [];
+  if (missed.length > 0) {
+    const why = `Operations that could change the answer were left out: ${leftOutWords(missed)}.`;
+    return withheld(verdict, 'Operations were left out', why, examined.remedy ?? USUAL_REMEDY.leftOut);
+  }
+  if (!valid || examined.judged > 0) return verdict;
+  const why = `There were no ${examined.what ?? 'operations'} to judge.`;
+  return withheld(verdict, 'Nothing was judged', why, examined.remedy ?? USUAL_REMEDY.none);
+}
+
+function withheld(verdict: Verdict, title: string, why: string, remedy: string): Verdict {
+  const summary = `${why} ${remedy}`;
+  return {
+    ...verdict,
+    valid: 'unknown',
+    summary,
+    problems: [{ title, sentence: why, explanation: summary }],
+  };
+}
+
+/** `1,204 reads`. */
+export function judgedWords({ judged, what = 'operations' }: Examined): string {
+  return `${judged.toLocaleString('en')} ${what}`;
+}
+
+/** `incr (12), decr (3)`. */
+export function leftOutWords(leftOut: readonly LeftOut[]): string {
+  const named = leftOut.slice(0, NAMED_MAX).map(({ f, count }) => `${f} (${count.toLocaleString('en')})`);
+  return [...named, ...(leftOut.length > NAMED_MAX ? ['…'] : [])].join(', ');
+}
