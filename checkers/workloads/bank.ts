@@ -6,15 +6,16 @@
  * The model `bank` also compares the balances with the transfers. It needs the balances at first, and more time.
  */
 import { UsageError } from '../../harness/errors.ts';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type JsonObject } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
-import { answered, type Answered } from './elements.ts';
-import { finding, undecided, verdictOn } from './findings.ts';
+import { answered, readsExamined, type Answered } from './elements.ts';
+import { finding, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
 
@@ -114,7 +115,6 @@ function wrongTotal(wrong: Statement, total: number, right: readonly Statement[]
 
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
   const statements = answered(calls, 'read').map(statementOf);
-  if (statements.length === 0) return undecided('No balances were read', 'No read succeeded.');
   const whole = statements.filter(({ blank }) => blank === undefined);
   const first = whole.toSorted((a, b) => a.read.completion.index - b.read.completion.index).at(0);
   const total = given ?? first?.total ?? 0;
@@ -138,10 +138,17 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
       })),
     ],
     { reads: statements.length, total },
+    readsExamined(statements.length),
   );
 }
 
 /** `bank`: false if a read shows another total, or a negative balance. `unknown` if no read succeeded. */
-export function bank(options: BankOptions = {}): Checker {
-  return perKey({ name: 'bank', functions: ['transfer', 'read'], judge: (calls) => judge(calls, options) });
+export function bank(options: BankOptions = {}): WorkloadChecker {
+  return perKey({
+    name: 'bank',
+    functions: ['transfer', 'read'],
+    // An audit moves no money. Banks that are built on sagas have one, for the checker `saga`.
+    harmless: ['audit'],
+    judge: (calls) => judge(calls, options),
+  });
 }

@@ -10,7 +10,7 @@
  * the read must show, and these are counted. The missing ones are looked up only for the problems that are explained.
  */
 import assert from 'node:assert/strict';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
@@ -22,11 +22,13 @@ import {
   Element,
   Elements,
   elementsIn,
+  readsExamined,
   returnOf,
   unexpected,
   type Answered,
 } from './elements.ts';
-import { finding, undecided, verdictOn } from './findings.ts';
+import { finding, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
 
@@ -137,7 +139,6 @@ function reversed({ read, later, earlier }: Reversal, where: string): Problem {
 function judge(calls: readonly Call[], { unordered = false }: CausalReverseOptions): Verdict {
   const writes = callsOf(calls, 'write');
   const read = answered(calls, 'read');
-  if (read.length === 0) return undecided('No values were read', 'No read succeeded.');
   const reads = new Reads(writes);
   for (const one of read) reads.take(one, !unordered && Array.isArray(one.completion.value));
   const withoutEarlier = (lacking: (typeof reads.lacking)[number]): Problem => {
@@ -153,11 +154,12 @@ function judge(calls: readonly Call[], { unordered = false }: CausalReverseOptio
       finding('unexpected', reads.unexpected, (write) => unexpected('Value', write)),
     ],
     { writes: writes.length, reads: read.length },
+    readsExamined(read.length),
   );
 }
 
 /** `causal-reverse`: false if a read shows a write without an earlier one. `unknown` if no read succeeded. */
-export function causalReverse(options: CausalReverseOptions = {}): Checker {
+export function causalReverse(options: CausalReverseOptions = {}): WorkloadChecker {
   return perKey({
     name: 'causal-reverse',
     functions: ['write', 'read'],

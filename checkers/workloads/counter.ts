@@ -16,14 +16,15 @@
  * `counter` finds that too.
  */
 import { UsageError } from '../../harness/errors.ts';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
-import { hasAnswer, moments, type Answered } from './elements.ts';
+import { hasAnswer, moments, readsExamined, type Answered } from './elements.ts';
 import { finding, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
 
@@ -157,11 +158,16 @@ function judge(calls: readonly Call[], init: number): Verdict {
       if (sum < least || sum > greatest) wrong.push({ value: sum, read: call, least, greatest });
     }
   }
-  return verdictOn(count(reads, 'read'), [finding('impossible', wrong, outside)], { reads });
+  return verdictOn(
+    count(reads, 'read'),
+    [finding('impossible', wrong, outside)],
+    { reads },
+    readsExamined(reads),
+  );
 }
 
-/** `counter`: false if a read returned a sum that was impossible at that time. */
-export function counter({ init = 0 }: CounterOptions = {}): Checker {
+/** `counter`: false if a read returned a sum that was impossible at that time. `unknown` without a read. */
+export function counter({ init = 0 }: CounterOptions = {}): WorkloadChecker {
   return perKey({
     name: 'counter',
     functions: [...Object.keys(SIGNS), 'read'],

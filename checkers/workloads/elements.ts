@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { UsageError } from '../../harness/errors.ts';
-import type { Problem } from '../../harness/history/checker.ts';
+import type { Examined, Problem } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
@@ -121,6 +121,13 @@ export function hasAnswer(call: Call): call is Answered {
 /** The calls of this function that succeeded with a result. */
 export function answered(calls: readonly Call[], f: string): readonly Answered[] {
   return callsOf(calls, f).filter(hasAnswer);
+}
+
+/** The evidence of a checker that judges each of these reads. */
+export function readsExamined(judged: number): Examined {
+  const remedy =
+    'A read counts if it succeeded with a result. Let the test end with one, after the faults have ended.';
+  return { judged, what: 'reads', remedy };
 }
 
 /** The elements that a call returned. Throws a UsageError if its result is neither a list nor a set. */

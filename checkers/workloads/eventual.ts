@@ -3,8 +3,8 @@
  * and the nodes have had time to converge, each node gets a `final-read`, whose argument is the node's name. Every one
  * of these must be up to date. (`set` and `set-full` are content with one good read, and so miss a node that lags.)
  */
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Call } from '../../harness/history/operation.ts';
 import { listWords, show } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
@@ -13,6 +13,7 @@ import { blame, earlierWords, labelledCalls } from './blame.ts';
 import { numberIn } from './counter.ts';
 import { answered, callsOf, elementsIn, hasAnswer, returnOf, unexpected, type Answered } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
+import { workloadChecker, type Rules, type WorkloadChecker } from './known-functions.ts';
 import { membersOf, type Member } from './set-full.ts';
 
 export const FINAL_READ = 'final-read';
@@ -22,13 +23,12 @@ const SUMS_MAX = 50_000;
 
 /** A pass needs a final read from every node that was asked for one, or that has a log. */
 function onEveryNode(
-  name: string,
+  rules: Omit<Rules, 'judge'>,
   judge: (calls: readonly Call[], finals: readonly Answered[]) => Verdict,
-): Checker {
-  return {
-    name,
-    check(history, { logs }) {
-      const calls = pairCalls(history);
+): WorkloadChecker {
+  return workloadChecker({
+    ...rules,
+    judge(calls, { logs }) {
       const finals = answered(calls, FINAL_READ);
       const verdict = judge(calls, finals);
       const unread = new Set([
@@ -36,14 +36,19 @@ function onEveryNode(
         ...callsOf(calls, FINAL_READ).map(({ invoke }) => invoke.value),
       ]);
       for (const { invoke } of finals) unread.delete(invoke.value);
-      if (verdict.valid === false || (finals.length > 0 && unread.size === 0)) return verdict;
-      return undecided(
-        `No final read succeeded${finals.length === 0 ? '' : ` on ${listWords([...unread].map(String))}`}`,
-        'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
-      );
+      if (verdict.valid === false || unread.size === 0) return verdict;
+      return {
+        ...verdict,
+        ...undecided(
+          `No final read succeeded on ${listWords([...unread].map(String))}`,
+          'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
+        ),
+      };
     },
-  };
+  });
 }
+
+const END_WITH_READS = `Let the test end with a ${FINAL_READ} on every node.`;
 
 /** An element that a final read lacks, though an earlier call had proved that it is in the set. */
 interface Loss {
@@ -83,11 +88,17 @@ function stableLatency(
   return { medianMs: ms[ms.length >> 1], maxMs: ms[ms.length - 1] };
 }
 
+const SET = {
+  name: 'eventual-set',
+  functions: ['add', 'broadcast', 'read', FINAL_READ],
+  harmless: ['topology'],
+};
+
 /**
  * `eventual-set`: `add` or `broadcast` puts an element into the set. False if a final read lacks an element that was
  * acknowledged or read before, or if any read shows one that was not added. A read may show an element twice.
  */
-export const eventualSet: Checker = onEveryNode('eventual-set', (calls, finals) => {
+export const eventualSet: WorkloadChecker = onEveryNode(SET, (calls, finals) => {
   const adds = calls.filter(({ invoke: { f } }) => f === 'add' || f === 'broadcast');
   const latestFirst = calls.filter(isRead).filter(hasAnswer).reverse();
   const elements = membersOf(adds, latestFirst);
@@ -100,6 +111,7 @@ export const eventualSet: Checker = onEveryNode('eventual-set', (calls, finals) 
     );
     return proof === undefined || read === undefined ? [] : [{ value, proof, read }];
   });
+  const lastFinal = finals.at(-1)?.completion.index ?? -1;
   const strangers = elements.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   const verdict = verdictOn(
     `${count(proved.length, 'element')}, ${count(finals.length, 'final read')}`,
@@ -108,10 +120,13 @@ export const eventualSet: Checker = onEveryNode('eventual-set', (calls, finals) 
       finding('unexpected', strangers, (member) => unexpected('Element', member)),
     ],
     { elements: proved.length },
+    {
+      judged: proved.filter(({ proof }) => returnOf(proof) <= lastFinal).length,
+      what: 'elements',
+      remedy: `Let some addition succeed. ${END_WITH_READS}`,
+    },
   );
-  if (verdict.valid === false) return verdict;
-  if (proved.length === 0)
-    return undecided('No element was confirmed', 'No element was acknowledged or read.');
+  if (verdict.valid === false || proved.length === 0) return verdict;
   const latency = stableLatency(proved, latestFirst);
   return {
     ...verdict,
@@ -142,8 +157,10 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
   };
 }
 
+const COUNTER = { name: 'eventual-counter', functions: ['add', FINAL_READ], harmless: ['read'] };
+
 /** `eventual-counter`: `add` adds a whole number, which may be negative. False if a final read is no possible sum. */
-export const eventualCounter: Checker = onEveryNode('eventual-counter', (calls, finals) => {
+export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, finals) => {
   const adds = callsOf(calls, 'add');
   const sums = possibleSums(adds);
   const wrong = finals
@@ -159,5 +176,10 @@ export const eventualCounter: Checker = onEveryNode('eventual-counter', (calls, 
     mismatch: { expected: sums.words, got: String(value) },
   }));
   const checked = `${count(adds.length, 'addition')}, ${count(finals.length, 'final read')}`;
-  return verdictOn(checked, [impossible], { additions: adds.length });
+  return verdictOn(
+    checked,
+    [impossible],
+    { additions: adds.length },
+    { judged: finals.length, what: 'final reads', remedy: END_WITH_READS },
+  );
 });

@@ -2,7 +2,7 @@
  * Turns what a checker for a workload found into a verdict. A history may have millions of wrong elements, so all are
  * counted, and only the first of each kind are explained.
  */
-import type { Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Examined, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../harness/json.ts';
 
 /** Number of problems that are explained, of each kind. */
@@ -35,13 +35,19 @@ export function finding<Item extends { readonly value: Json }>(
 }
 
 /** The verdict on what was checked, such as `12 reads`. It is false if there is any finding. */
-export function verdictOn(checked: string, findings: readonly Finding[], counts: JsonObject): Verdict {
+export function verdictOn(
+  checked: string,
+  findings: readonly Finding[],
+  counts: JsonObject,
+  examined?: Examined,
+): Verdict {
   const found = findings.filter(({ count }) => count > 0);
   const outcome = found.map(({ kind, count }) => `${count.toLocaleString('en')} ${kind}`).join(', ');
   return {
     valid: found.length === 0,
     summary: `${checked}: ${outcome === '' ? 'nothing is wrong' : outcome}.`,
     problems: found.flatMap(({ problems }) => problems),
+    ...(examined !== undefined && { examined }),
     details: {
       ...counts,
       ...Object.fromEntries(findings.map(({ kind, count }) => [fieldFor(kind), count])),

@@ -11,8 +11,8 @@
  * passed over it. A first pass collects the offsets, and a second one looks them up by bisection.
  */
 import { UsageError } from '../../harness/errors.ts';
-import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { pairCalls, type Call, type Operation, type ProcessId } from '../../harness/history/operation.ts';
+import type { Problem } from '../../harness/history/checker.ts';
+import type { Call, Operation, ProcessId } from '../../harness/history/operation.ts';
 import { capitalized, show } from '../../harness/history/words.ts';
 import { isJsonObject, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
@@ -28,7 +28,8 @@ import {
   returnOf,
   type Answered,
 } from './elements.ts';
-import { finding, undecided, verdictOn } from './findings.ts';
+import { finding, verdictOn } from './findings.ts';
+import { workloadChecker, type WorkloadChecker } from './known-functions.ts';
 
 type Pair = readonly [offset: number, message: Json];
 
@@ -231,11 +232,12 @@ function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Pro
 }
 
 /** `kafka`: false if a log breaks one of the rules. `unknown` if no poll returned a message. */
-export const kafka: Checker = {
+export const kafka: WorkloadChecker = workloadChecker({
   name: 'kafka',
   prefixClosed: true,
-  check(history) {
-    const logs = judgeLogs(pairCalls(history));
+  functions: ['send', 'poll', 'commit', 'list-committed'],
+  judge(calls) {
+    const logs = judgeLogs(calls);
     const found = Map.groupBy(
       logs.flatMap(({ anomalies }) => [...anomalies.values()]),
       ({ kind }): string => kind,
@@ -246,15 +248,15 @@ export const kafka: Checker = {
       ({ isPolled, confirmed }) => !isPolled && confirmed !== undefined,
     ).length;
     const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
-    const verdict = verdictOn(
+    return verdictOn(
       `${count(polled, 'polled message')} in ${count(logs.length, 'log')}${rest}`,
       Object.keys(RULES).map((kind) => finding(`${kind}s`, found.get(kind) ?? [], explain)),
       { logs: logs.length, polled, unpolled },
-    );
-    if (verdict.valid === false || polled > 0) return verdict;
-    return undecided(
-      'No poll returned a message',
-      'The history tells nothing about the contents of the logs.',
+      {
+        judged: polled,
+        what: 'polled messages',
+        remedy: 'Let the test end with polls of each log from its beginning.',
+      },
     );
   },
-};
+});

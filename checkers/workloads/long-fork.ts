@@ -9,7 +9,7 @@
  * also finds forks that only three or more reads show together. It takes linear time.
  */
 import { UsageError } from '../../harness/errors.ts';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import { isTransaction } from '../../harness/history/entry-fields.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
@@ -20,6 +20,7 @@ import { count } from '../weaker/client-calls.ts';
 import { ConstraintGraph } from '../weaker/constraint-graph.ts';
 import { Element, hasAnswer, unexpected, type Answered } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 
 export interface LongForkOptions {
@@ -188,12 +189,16 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
     .filter(hasAnswer)
     .filter(({ completion }) => microOperations(completion).every(([f]) => f === 'r'));
   const snapshots = reads.map((read) => snapshotOf(read, keys));
-  if (snapshots.length === 0)
-    return undecided('No keys were read', 'No transaction that only reads succeeded.');
+  const examined = {
+    judged: snapshots.filter((snapshot) => sizeOf(snapshot) > 0).length,
+    what: 'reads',
+    remedy:
+      'A read is a transaction that succeeds and only reads. Let clients read several keys in one transaction.',
+  };
   const odd = snapshots.find((snapshot) => sizeOf(snapshot) !== (group ?? sizeOf(snapshot)));
   if (odd !== undefined) {
     const why = `The read at operation ${odd.read.invoke.index} has ${sizeOf(odd)} keys instead of ${group ?? ''}.`;
-    return undecided('Reads take other groups', why);
+    return { ...undecided('Reads take other groups', why), examined };
   }
   const fork = forkIn(snapshots, keys);
   return verdictOn(
@@ -209,10 +214,11 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
       ),
     ],
     { reads: snapshots.length },
+    examined,
   );
 }
 
 /** `long-fork`: false if reads disagree on the order of writes. `unknown` if no read succeeded. */
-export function longFork(options: LongForkOptions = {}): Checker {
+export function longFork(options: LongForkOptions = {}): WorkloadChecker {
   return perKey({ name: 'long-fork', judge: (calls) => judge(calls, options) });
 }

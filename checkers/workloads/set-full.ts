@@ -13,7 +13,7 @@
  * without a gap, from the latest read backwards. The read at the gap is the latest one that lacks the element.
  */
 import assert from 'node:assert/strict';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
@@ -28,7 +28,8 @@ import {
   unexpected,
   type Answered,
 } from './elements.ts';
-import { finding, undecided, verdictOn } from './findings.ts';
+import { finding, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame, earlierWords, labelledCalls } from './blame.ts';
 
@@ -177,7 +178,7 @@ export function judgeSet(
     unread: fates.get('unread')?.length ?? 0,
   };
   const explainMissing = (member: Member): Problem => missing(member, latestFirst);
-  const verdict = verdictOn(
+  return verdictOn(
     `${count(members.length, 'element')}, ${count(reads.length, 'read')}`,
     [
       finding('lost', lost, explainMissing),
@@ -190,16 +191,17 @@ export function judgeSet(
       finding('overdue', overdue, explainMissing),
     ],
     counts,
+    {
+      judged: counts.found + lost.length,
+      what: 'elements',
+      remedy:
+        'An element is judged if a read shows it, or begins after its add succeeded. Let the test end with a read.',
+    },
   );
-  if (verdict.valid === false || counts.found > 0) return verdict;
-  const explanation =
-    'No read shows an added element, and none began after an add had succeeded. ' +
-    'So nothing is known about the set. Let the test end with a read.';
-  return undecided('No element was confirmed', explanation, counts);
 }
 
 /** `set-full`: false if elements are lost, duplicated or unexpected. `unknown` if no read shows an added element. */
-export function setFull(options: SetFullOptions = {}): Checker {
+export function setFull(options: SetFullOptions = {}): WorkloadChecker {
   return perKey({
     name: 'set-full',
     functions: ['add', 'read'],

@@ -11,7 +11,7 @@
  * unknown whether any is lost. It is unknown as well if the queue was not empty in the end.
  */
 import assert from 'node:assert/strict';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
@@ -27,6 +27,7 @@ import {
   type Answered,
 } from './elements.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame, earlierWords } from './blame.ts';
 
@@ -154,21 +155,22 @@ function judge(calls: readonly Call[]): Verdict {
   ];
   const { enqueued, dequeued, missing } = counts;
   const checked = `${count(enqueued, 'element')} enqueued, ${dequeued} dequeued, ${missing} missing`;
-  const verdict = verdictOn(checked, findings, counts);
-  if (verdict.valid === false) return verdict;
-  if (counts.enqueued + counts.dequeued === 0) {
-    return undecided('No element was enqueued', 'No enqueue succeeded, so the queue was not tested.', counts);
-  }
-  if (counts.missing === 0) return verdict;
+  const examined = {
+    judged: dequeued + (isLost ? due.length : 0),
+    what: 'elements',
+    remedy: 'Let some enqueue succeed, and let the test end with a drain.',
+  };
+  const verdict = verdictOn(checked, findings, counts, examined);
+  if (verdict.valid === false || missing === 0) return verdict;
   const why =
     due.length > 0
       ? `Dequeues that crashed (${unseen}) may have taken them.`
       : 'The queue was not found empty afterwards, so they may still be in it. Let the test end with a drain.';
-  return undecided(`${count(counts.missing, 'element')} did not come out`, why, counts);
+  return { ...undecided(`${count(missing, 'element')} did not come out`, why, counts), examined };
 }
 
 /** `total-queue`: false if elements are lost, duplicated or unexpected. `unknown` if some may still be in the queue. */
-export const totalQueue: Checker = perKey({
+export const totalQueue: WorkloadChecker = perKey({
   name: 'total-queue',
   functions: ['enqueue', 'dequeue', 'drain'],
   judge,

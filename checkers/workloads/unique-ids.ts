@@ -2,7 +2,7 @@
  * A source of unique ids: `generate` returns an id, and no two calls may return the same one. Calls that crashed may
  * have used up ids, which does not matter.
  */
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
@@ -10,7 +10,8 @@ import { Values } from '../linearizable/values.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
 import { answered } from './elements.ts';
-import { finding, undecided, verdictOn } from './findings.ts';
+import { finding, verdictOn } from './findings.ts';
+import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
 
@@ -35,7 +36,6 @@ function duplicated({ value, calls }: Repeated): Problem {
 
 function judge(calls: readonly Call[]): Verdict {
   const generated = answered(calls, 'generate');
-  if (generated.length === 0) return undecided('No id was generated', 'No generate returned an id.');
   const ids = new Values();
   // An object for each id would take more time than all the rest.
   const first: (Call | undefined)[] = [];
@@ -48,8 +48,19 @@ function judge(calls: readonly Call[]): Verdict {
   }
   const found = [...repeated].map(([id, own]) => ({ value: ids.at(id), calls: own }));
   const checked = count(generated.length, 'id');
-  return verdictOn(checked, [finding('duplicated', found, duplicated)], { generated: generated.length });
+  const examined = {
+    // A single id cannot be a duplicate.
+    judged: generated.length > 1 ? generated.length : 0,
+    what: 'ids',
+    remedy: 'At least two calls of generate must succeed, each with its id as the value.',
+  };
+  return verdictOn(
+    checked,
+    [finding('duplicated', found, duplicated)],
+    { generated: generated.length },
+    examined,
+  );
 }
 
-/** `unique-ids`: false if two calls returned the same id. `unknown` if none returned one. */
-export const uniqueIds: Checker = perKey({ name: 'unique-ids', functions: ['generate'], judge });
+/** `unique-ids`: false if two calls returned the same id. `unknown` if fewer than two returned one. */
+export const uniqueIds: WorkloadChecker = perKey({ name: 'unique-ids', functions: ['generate'], judge });

@@ -17,6 +17,9 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'elle-cli/set_full.json': ['--key', 'field'],
 };
 
+/** Jepsen passes this history, which has 287 additions and no read. */
+const UNREAD = 'elle-cli/counter.json';
+
 /** Further command lines on which the verdict differs on purpose, or must not depend on an option. */
 const DIFFERENT: readonly (readonly [file: string, args: string, code: number, why: string])[] = [
   ['elle-cli/set_full.json', '--checker set-full', 0, 'as a set with the key 0, it has all elements'],
@@ -36,7 +39,7 @@ describe('splitbrain check', function () {
           return {
             file,
             args: [...args, ...(OPTIONS[file] ?? [])],
-            code: EXIT_CODES[valid],
+            code: EXIT_CODES[file === UNREAD ? 'unknown' : valid],
             why: 'recorded',
           };
         },

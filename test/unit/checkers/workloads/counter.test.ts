@@ -90,10 +90,12 @@ describe('counter', () => {
       return sums;
     };
     compare(operations, counter(), (calls) =>
-      succeeded(calls, 'read').every((one) => {
-        const moments = Array.from({ length: ended(one) - begun(one) }, (_, place) => begun(one) + place);
-        return moments.some((index) => sumsAt(calls, index).has(Number(resultOf(one))));
-      }),
+      succeeded(calls, 'read').length === 0
+        ? 'unknown'
+        : succeeded(calls, 'read').every((one) => {
+            const moments = Array.from({ length: ended(one) - begun(one) }, (_, place) => begun(one) + place);
+            return moments.some((index) => sumsAt(calls, index).has(Number(resultOf(one))));
+          }),
     );
   });
 });

@@ -35,7 +35,7 @@ describe('eventual-set', () => {
 
   it('should be unknown without elements, or without the final read of a node', async () => {
     assert.equal(judged(eventualSet, ...finals([])).valid, 'unknown');
-    assert.deepEqual(kinds(read([1])), ['No final read succeeded']);
+    assert.deepEqual(kinds(read([1])), ['Nothing was judged']);
     assert.deepEqual(kinds(finals([1]), [[3, 'invoke', 'final-read', 'n1']]), [
       'No final read succeeded on n1',
     ]);

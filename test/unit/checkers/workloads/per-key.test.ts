@@ -1,6 +1,6 @@
-/** Histories of several objects, and of operations that a checker does not know. */
+/** Histories of several objects. */
 import assert from 'node:assert/strict';
-import { setFull } from '../../../../checkers/index.ts';
+import { setFull, totalQueue } from '../../../../checkers/index.ts';
 import type { Json } from '../../../../harness/json.ts';
 import type { Entry } from '../histories.ts';
 import { judged } from './any-history.ts';
@@ -29,22 +29,19 @@ describe('checkers for workloads', () => {
   });
 
   it('should be unknown if a key is, and none is wrong', () => {
-    const { valid, summary } = judged(
-      setFull(),
-      ...keyed('a', 'add', 1),
-      ...keyed('a', 'read', [1]),
-      ...keyed('b', 'add', 1),
-    );
+    const drained = [...keyed('a', 'enqueue', 1), ...keyed('a', 'drain', [1])];
+    const { valid, summary } = judged(totalQueue, ...drained, ...keyed('b', 'enqueue', 1));
     assert.deepEqual([valid, summary.startsWith('Of 2 keys, 1 undecided: "b".')], ['unknown', true]);
   });
 
-  it('should say which operations were left out', () => {
-    const { summary } = judged(
-      setFull(),
-      ...keyed('a', 'add', 1),
-      ...keyed('a', 'remove', 1),
-      ...keyed('a', 'read', [1]),
+  it('should add up the evidence of all keys before it weighs it', () => {
+    const read = (key: string): Entry[] => [...keyed(key, 'add', 1), ...keyed(key, 'read', [1])];
+    const some = judged(setFull(), ...keyed('a', 'add', 1), ...read('b'), ...read('c'));
+    assert.deepEqual(
+      [some.valid, some.examined?.judged, some.summary],
+      [true, 2, 'Of 3 keys, 2 valid and 1 with nothing to judge.'],
     );
-    assert.match(summary, / Operations with other functions were left out: remove \(1\)\.$/);
+    const none = judged(setFull(), ...keyed('a', 'add', 1), ...keyed('b', 'add', 1));
+    assert.deepEqual([none.valid, none.examined?.judged], ['unknown', 0]);
   });
 });

@@ -1,0 +1,62 @@
+/**
+ * A checker for a workload knows the functions of that workload, and leaves out operations with other functions. Such
+ * an operation may have changed the object, or may be a read under another name. So it withholds the verdict, unless it
+ * failed or someone has declared its function harmless.
+ */
+import type { CheckContext, Checker, LeftOut, Verdict } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
+import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { listWords } from '../../harness/history/words.ts';
+
+export interface WorkloadChecker extends Checker {
+  /**
+   * The same checker for a workload that also has these functions, which do not change the object.
+   *
+   * @example checkers: [setFull().ignoring('ping', 'compact')]
+   */
+  ignoring(...functions: readonly string[]): WorkloadChecker;
+}
+
+export interface Rules extends Pick<Checker, 'name' | 'prefixClosed'> {
+  /** The functions that the checker knows. Absent if it recognises operations by their values. */
+  readonly functions?: readonly string[];
+  /** Functions that the checker leaves out, and that do not change the object. */
+  readonly harmless?: readonly string[];
+  /** Judges the calls of known functions, in order of invocation. It reports `examined`, and does not weigh it. */
+  readonly judge: (calls: readonly Call[], context: CheckContext) => Verdict;
+}
+
+/** The checker with these rules. Its verdicts are weighed, because users also call `check` themselves. */
+export function workloadChecker(rules: Rules): WorkloadChecker {
+  const { functions, harmless = [], judge, ...rest } = rules;
+  const isKnown = (f: string): boolean => !harmless.includes(f) && (functions?.includes(f) ?? true);
+  return {
+    ...rest,
+    ignoring: (...more) => workloadChecker({ ...rules, harmless: [...harmless, ...more] }),
+    check(history, context) {
+      const { known = [], others = [] } = Object.groupBy(pairCalls(history), ({ invoke: { f } }) =>
+        isKnown(f) ? 'known' : 'others',
+      );
+      const leftOut = [...Map.groupBy(others, ({ invoke: { f } }) => f)].map(([f, calls]) => ({
+        f,
+        count: calls.length,
+        matters: !harmless.includes(f) && calls.some(({ completion }) => completion?.type !== 'fail'),
+      }));
+      return weighed(without(judge(known, context), leftOut, functions ?? []));
+    },
+  };
+}
+
+/** The verdict with the functions that were left out. */
+function without(verdict: Verdict, leftOut: readonly LeftOut[], known: readonly string[]): Verdict {
+  const { examined } = verdict;
+  if (examined === undefined || leftOut.length === 0) return verdict;
+  const all = { ...examined, leftOut: [...leftOut, ...(examined.leftOut ?? [])] };
+  const f = leftOut.find(({ matters }) => matters)?.f;
+  if (f === undefined) return { ...verdict, examined: all };
+  const remedy =
+    `This checker knows ${listWords(known)}. If ${f} is one of these, give it that name (--rename ${f}=<name> in ` +
+    `splitbrain check). If it changes nothing, say so with --ignore ${f}, or with .ignoring('${f}') on the checker.`;
+  // The judge may have been undecided only for lack of these operations, so they are the reason to tell.
+  return { ...verdict, valid: verdict.valid !== false, examined: { ...all, remedy } };
+}
