@@ -13,15 +13,16 @@
  * It needs no order of all operations. So it also judges systems that are not linearizable.
  */
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
 import { isClient, pairCalls, type Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import { byKey, entriesOf } from '../holds.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import { addKeyLives, type Damage, type Locator } from '../key-life.ts';
 import { blame, labelledCalls } from '../workloads/blame.ts';
-import { count } from '../weaker/client-calls.ts';
+import { count, leftOutOf } from '../weaker/client-calls.ts';
 import { Elements, elementsIn, unexpected } from '../workloads/elements.ts';
-import { finding, undecided, verdictOn } from '../workloads/findings.ts';
+import { finding, verdictOn } from '../workloads/findings.ts';
 import { perKey } from '../workloads/per-key.ts';
 import { lossesInRegister, valueOf } from './register.ts';
 import { lossesAmongSiblings } from './siblings.ts';
@@ -141,13 +142,21 @@ export function durability({ siblings = false, locate }: DurabilityOptions = {})
         history,
         locate,
       });
-      const known = pairCalls(history).filter(({ invoke: { f } }) => FUNCTIONS.includes(f));
+      const { known = [], others = [] } = Object.groupBy(pairCalls(history), ({ invoke: { f } }) =>
+        FUNCTIONS.includes(f) ? 'known' : 'others',
+      );
       const { tested, unread } = coverageOf(known, quietFrom);
-      if (verdict.valid === false || tested > 0) return withUnread(verdict, unread);
-      const explanation =
-        'No read began after a write of its key had succeeded and after the last fault. ' +
-        'Let the test end with a read of each key.';
-      return undecided('No acknowledged value was read', explanation);
+      const remedy =
+        others.length > 0
+          ? `The checker knows the functions ${FUNCTIONS.join(', ')}.`
+          : 'Let the test end with a read of each key, after the last write and the last fault.';
+      const examined = {
+        judged: tested,
+        what: 'acknowledged writes with a final read',
+        leftOut: leftOutOf(others),
+        remedy,
+      };
+      return weighed({ ...withUnread(verdict, unread), examined });
     },
   };
 }

@@ -1,10 +1,15 @@
 /** A checker for workloads: `isolation({ consistency: ['serializable'] })`. Each kind of anomaly is a problem. */
-import type { Checker, Problem } from '../../harness/history/checker.ts';
-import type { History } from '../../harness/history/operation.ts';
+import type { Checker, Examined, Problem } from '../../harness/history/checker.ts';
+import { pairCalls, type History } from '../../harness/history/operation.ts';
 import type { JsonObject } from '../../harness/json.ts';
+import { leftOutOf } from '../weaker/client-calls.ts';
+import { NOTHING_TO_JUDGE } from './doubts.ts';
 import { checkIsolation, type IsolationOptions, type IsolationResult } from './index.ts';
 import type { AnomalyExample } from './report.ts';
 import { pictureOf } from './picture.ts';
+import { stepsIn } from './recorder.ts';
+
+const FUNCTIONS = ['txn', 'init'];
 
 export function isolation(options: IsolationOptions = {}): Checker {
   return {
@@ -12,16 +17,34 @@ export function isolation(options: IsolationOptions = {}): Checker {
     prefixClosed: true,
     applies: (history) => history.some(({ f }) => f === 'txn'),
     async check(history, { timeoutMs }) {
-      const transactions = history.filter(({ f }) => f === 'txn' || f === 'init');
+      const transactions = history.filter(({ f }) => FUNCTIONS.includes(f));
       const result = await checkIsolation(transactions, { timeoutMs, ...options });
-      const { valid, summary } = result;
+      const { valid, summary, why, examined } = result;
+      const isIdle = why?.endsWith(NOTHING_TO_JUDGE) === true;
       return {
         valid,
-        summary,
+        summary: isIdle ? `${summary} ${examined.remedy ?? ''}` : summary,
         problems: problemsOf(result, transactions),
+        examined: withLeftOut(result, history),
         details: { ...result } as unknown as JsonObject,
       };
     },
+  };
+}
+
+/**
+ * Operations with other functions matter if they look like transactions. They also matter if a read shows a value
+ * that no transaction wrote, because one of them may have written it.
+ */
+function withLeftOut({ examined, anomalies }: IsolationResult, history: History): Examined {
+  const others = pairCalls(history.filter(({ f }) => !FUNCTIONS.includes(f)));
+  const isUnexplained = anomalies.some(({ name }) => name === 'garbage-read');
+  const leftOut = leftOutOf(others, ({ invoke }) => isUnexplained || stepsIn(invoke.value).length > 0);
+  if (!leftOut.some(({ matters }) => matters)) return { ...examined, leftOut };
+  return {
+    ...examined,
+    leftOut,
+    remedy: 'Record every operation on these keys as a `txn` with a list of steps.',
   };
 }
 

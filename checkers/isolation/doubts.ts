@@ -1,16 +1,34 @@
 /** Reasons to say neither yes nor no to a history that has none of the anomalies in question. */
+import type { Examined } from '../../harness/history/checker.ts';
 import { isOrder, kindOf, ONWARD, type Graph } from './graph/graph.ts';
 import { weakerThan } from './levels.ts';
 import type { Question } from './question.ts';
 import type { Anomaly, Violation } from './report.ts';
 import { ABORTED, NEVER, READ, READ_OWN, type Transactions } from './versions/transactions.ts';
 
+export const NOTHING_TO_JUDGE = 'so there is nothing to judge';
+
 interface Judged {
   readonly transactions: Transactions;
+  readonly examined: Examined;
   readonly graph: Graph;
   readonly question: Question;
   readonly anomalies: readonly Anomaly[];
   readonly violated: readonly Violation[];
+}
+
+/** Only a committed transaction has reads with answers, and only these can show an anomaly. */
+export function examinedIn({ length, firstStep, endStep, steps }: Transactions): Examined {
+  const kinds = steps.f.values;
+  let judged = 0;
+  for (let transaction = 0; transaction < length; transaction++) {
+    const end = endStep.at(transaction);
+    let step = firstStep.at(transaction);
+    while (step < end && kinds[step] !== READ && kinds[step] !== READ_OWN) step++;
+    if (step < end) judged++;
+  }
+  const remedy = 'Make sure that transactions commit which read what other transactions wrote.';
+  return { judged, what: 'transactions with reads', remedy };
 }
 
 /** The reason as a clause. Null if there is no doubt. */
@@ -21,16 +39,15 @@ export function doubtOf(judged: Judged): string | null {
     return `${doubt}, so reads do not tell which write they saw${more}`;
   }
   const missing = missingIn(judged);
-  if (missing !== undefined) return `${missing}, so there is nothing to judge`;
+  if (missing !== undefined) return `${missing}, ${NOTHING_TO_JUDGE}`;
   return hidesCycle(judged)
     ? 'every order of some writes closes a cycle, and the order decides which kind of cycle it is'
     : null;
 }
 
-function missingIn({ transactions, graph, question }: Judged): string | undefined {
-  const { returned, steps } = transactions;
+function missingIn({ transactions: { returned }, examined, graph, question }: Judged): string | undefined {
   if (!returned.values.some((end) => end !== NEVER && end !== ABORTED)) return 'no transaction committed';
-  if (!steps.f.values.some((f) => f === READ || f === READ_OWN)) return 'no transaction read anything';
+  if (examined.judged === 0) return 'no transaction read anything';
   // The order of a process and real time alone say nothing about what transactions did.
   const isDependency = (edge: number): boolean => !isOrder(kindOf(edge)) && kindOf(edge) !== ONWARD;
   const isMissing = question.needsDependencies && !graph.edges.some(isDependency);

@@ -9,14 +9,14 @@
  * version-orders.ts searches for the order of versions where the reads do not tell it; cycle-kinds.ts looks for cycles
  * to show; and explain.ts puts them into words.
  */
-import type { Validity } from '../../harness/history/checker.ts';
+import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { findCycles } from './cycle-kinds.ts';
 import { decideLevels } from './decide.ts';
 import { dependencies } from './graph/dependencies.ts';
-import { doubtOf } from './doubts.ts';
+import { doubtOf, examinedIn } from './doubts.ts';
 import { Explainer } from './explain.ts';
 import { Footprints } from './graph/footprints.ts';
 import { levels, strongestOf, TIMED, TIMELESS, weakestOf, type Level } from './levels.ts';
@@ -52,6 +52,8 @@ export interface IsolationResult {
   readonly why: string | null;
   readonly kind: ObjectKind;
   readonly transactions: number;
+  /** The committed transactions that read something. */
+  readonly examined: Examined;
   readonly levels: Readonly<Record<Level, Validity>>;
   /** The strongest levels that hold. */
   readonly strongest: readonly Level[];
@@ -134,7 +136,9 @@ export function judgeTransactions(
   const violated = weakestOf(having(false)).map((level) =>
     report.violation(level, decisions.evidence.get(level)),
   );
-  const why = valid === false ? null : doubtOf({ transactions, graph, question, anomalies, violated });
+  const examined = examinedIn(transactions);
+  const why =
+    valid === false ? null : doubtOf({ transactions, examined, graph, question, anomalies, violated });
   const outcome = {
     valid: why === null ? valid : 'unknown',
     why: why ?? (valid === 'unknown' ? limitOf(remainingMs()) : null),
@@ -150,6 +154,7 @@ export function judgeTransactions(
     ),
     kind,
     transactions: transactions.length,
+    examined,
     levels: verdicts,
     tookMs: performance.now() - begun,
   };

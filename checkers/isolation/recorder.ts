@@ -180,7 +180,8 @@ function kindOf(entry: Operation): ObjectKind | undefined {
   return undefined;
 }
 
-function stepsIn(value: Json): readonly Step[] {
+/** The steps in a value. None if it is no transaction. */
+export function stepsIn(value: Json): readonly Step[] {
   return Array.isArray(value) && value.every((item) => Array.isArray(item))
     ? (value as unknown as Step[])
     : NO_STEPS;

@@ -18,6 +18,7 @@ import type { History, Operation } from '../../harness/history/operation.ts';
 import { guarded, ModelError } from '../models/guard.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
+import { examinedAnswers } from '../models/observing.ts';
 import { pictureOf, proofOf } from './illustrate.ts';
 import { OnlineLinearizability } from './online.ts';
 import { searchParts, type Progress } from './parts.ts';
@@ -95,7 +96,8 @@ export const UNHURRIED_MS = 100;
 const DEFAULT_MEMORY_BYTES = 2 ** 30;
 
 /**
- * Decides whether a history is linearizable. A history without completed operations is linearizable.
+ * Decides whether a history is linearizable. A history of writes alone is linearizable whatever the system did:
+ * `examined.judged` is 0 then.
  *
  * Throws a UsageError if the model does not exist, `init` does not fit the model, or the model does not know an
  * operation's `f`. If the model throws or changes its states, the answer is `unknown` and says what the model did.
@@ -127,6 +129,7 @@ async function checkParts(
       valid: 'unknown',
       why: error.message,
       operations: 0,
+      examined: examinedAnswers(0),
       configurations: 0,
       keys: [],
     } as const;
@@ -159,6 +162,7 @@ async function searchHistory(
     valid: worst(keys.map((key) => key.valid)),
     why: null,
     operations: parts.reduce((sum, { calls }) => sum + calls.length, 0),
+    examined: examinedAnswers(outcomes.reduce((sum, { judged }) => sum + judged, 0)),
     configurations: keys.reduce((sum, key) => sum + key.configurations, 0),
     keys,
     parts,
@@ -208,11 +212,12 @@ async function verdictOn(history: History, options: CheckOptions): Promise<Verdi
       ...proofOf(key, parts[result.keys.indexOf(key)], { model: loaded.model, init }, limits),
     };
   });
-  return { valid: result.valid, summary: summaryOf(result), problems, details: detailsOf(result) };
+  const { valid, examined } = result;
+  return { valid, summary: summaryOf(result), problems, examined, details: detailsOf(result) };
 }
 
 /** The result for programs: the number of keys by verdict, and the keys that are not valid. */
-function detailsOf({ keys, ...whole }: LinearizableResult): JsonObject {
+function detailsOf({ keys, examined: _examined, ...whole }: LinearizableResult): JsonObject {
   const count = (valid: Validity): number => keys.filter((key) => key.valid === valid).length;
   const wrong = keys.filter((key) => key.valid !== true).map((key) => ({ ...key }) as unknown as JsonObject);
   return { ...whole, keys: { valid: count(true), invalid: count(false), unknown: count('unknown') }, wrong };

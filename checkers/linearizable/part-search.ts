@@ -6,6 +6,7 @@ import type { Json } from '../../harness/json.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { ModelError } from '../models/guard.ts';
 import type { Model } from '../models/model.ts';
+import { countObserving } from '../models/observing.ts';
 import type { Calls } from './calls.ts';
 import { Decider, type Limit, type MonitorFound, type SearchFound } from './decide.ts';
 import { Explainer, NOTHING_EXPLAINED, type Explanation } from './explain.ts';
@@ -38,6 +39,8 @@ export interface PartOutcome extends Explanation {
   /** The limit that ended the search. Undefined if the search gave a verdict, or could not have given one. */
   readonly limit: Limit | undefined;
   readonly configurations: number;
+  /** Number of completed calls whose answers could have shown a violation. 0 if there is no verdict. */
+  readonly judged: number;
   readonly tookMs: number;
 }
 
@@ -74,7 +77,9 @@ export function searchPart(
   try {
     const started = modelOfPart({ model: whole, init: settings.init }, part);
     const check = new PartCheck(part.calls, started, settings, remainingMs);
-    return { ...check.run(turn), tookMs: performance.now() - begun };
+    const outcome = check.run(turn);
+    const judged = outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, part.calls);
+    return { ...outcome, judged, tookMs: performance.now() - begun };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;
     return { ...nothingLearnt(error.message), tookMs: performance.now() - begun };
@@ -90,11 +95,12 @@ export function nothingLearnt(why: string, limit?: Limit): PartOutcome {
     why,
     limit,
     configurations: 0,
+    judged: 0,
     tookMs: 0,
   };
 }
 
-type Outcome = Omit<PartOutcome, 'tookMs'>;
+type Outcome = Omit<PartOutcome, 'judged' | 'tookMs'>;
 
 class PartCheck {
   readonly #calls: Calls;

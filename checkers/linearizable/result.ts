@@ -3,7 +3,7 @@
  * evidence here names operations by their indices in the history.
  */
 import type { Json } from '../../harness/json.ts';
-import type { Problem, Validity } from '../../harness/history/checker.ts';
+import type { Examined, Problem, Validity } from '../../harness/history/checker.ts';
 import { guarded } from '../models/guard.ts';
 import { capitalized, show } from '../../harness/history/words.ts';
 import { describeOperation, type Model } from '../models/model.ts';
@@ -98,6 +98,8 @@ export interface LinearizableResult {
    * Number of operations checked: completed and crashed ones, without those that failed or carry no information.
    */
   readonly operations: number;
+  /** The completed operations, on decided keys, whose answers could have shown a violation. */
+  readonly examined: Examined;
   readonly configurations: number;
   readonly tookMs: number;
   readonly keys: readonly KeyResult[];

@@ -8,13 +8,14 @@
  * is not, neither is the history. So cheap tests that can only reject come first: reads that identify their writes
  * (saturation.ts), then each key by itself. Only then is the whole history searched.
  */
-import type { Validity } from '../../harness/history/checker.ts';
+import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { guarded, ModelError } from '../models/guard.ts';
 import { show } from '../../harness/history/words.ts';
 import type { Model } from '../models/model.ts';
+import { countObserving, examinedAnswers } from '../models/observing.ts';
 import { byKey, clientCalls, count, evidenceOf, type ClientCall } from './client-calls.ts';
 import { saturate, type OrderReason, type Saturation } from './saturation.ts';
 import { sequentialProblem, sessionCount, type SequentialProblem } from './sequential-problem.ts';
@@ -49,6 +50,8 @@ export interface SequentialResult {
   /** Number of operations that completed, and of operations that crashed and may or may not have happened. */
   readonly completed: number;
   readonly crashed: number;
+  /** The completed operations whose answers could have shown a violation. */
+  readonly examined: Examined;
   /** If invalid: a key that fails by itself. Null if none was found. */
   readonly key: Json;
   /** If invalid and known: a cycle of operations, each of which must come before the next. */
@@ -188,7 +191,8 @@ export function checkSequential(history: History, options: SequentialOptions): S
   const calls = clientCalls(history);
   const completed = calls.filter(({ returned }) => returned !== undefined).length;
   const concluded = (found: Found, key: Json): SequentialResult => {
-    const result = { ...found, key, completed, crashed: calls.length - completed };
+    const examined = examinedAnswers(found.valid === 'unknown' ? 0 : observingIn(calls, options));
+    const result = { ...found, key, completed, crashed: calls.length - completed, examined };
     return { ...result, summary: summaryOf(result, model) };
   };
   try {
@@ -200,6 +204,12 @@ export function checkSequential(history: History, options: SequentialOptions): S
     if (!(error instanceof ModelError)) throw error;
     return concluded({ ...NOTHING_FOUND, why: error.message }, null);
   }
+}
+
+function observingIn(all: readonly ClientCall[], { model, init }: SequentialOptions): number {
+  return byKey(all).reduce((sum, { calls }) => {
+    return sum + countObserving(model, init, { length: calls.length, operation: (place) => calls[place] });
+  }, 0);
 }
 
 function summaryOf(result: Omit<SequentialResult, 'summary'>, model: Model): string {

@@ -23,14 +23,14 @@
  * saw a write to one key need not see an earlier write to another. Real time does not count either, except that no
  * read may return a value whose write began after the read returned.
  */
-import { worst, type Validity } from '../../harness/history/checker.ts';
+import { worst, type Examined, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { show } from '../../harness/history/words.ts';
 import { bySession, count, evidenceOf, type ClientCall } from './client-calls.ts';
 import { ConstraintGraph, type Constraint } from './constraint-graph.ts';
-import { versionedKeys, type Version, type VersionedKey } from './versions.ts';
+import { examinedReads, versionedKeys, type Version, type VersionedKey } from './versions.ts';
 
 const GUARANTEES = [
   'read your writes',
@@ -69,6 +69,7 @@ export interface SessionResult {
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
+  readonly examined: Examined;
   /** The verdict on each guarantee by itself. */
   readonly guarantees: Readonly<Record<Guarantee, Validity>>;
   readonly conflicts: readonly SessionConflict[];
@@ -280,6 +281,7 @@ export function checkSessions(history: History, { init }: { readonly init?: Json
     },
     conflicts,
     garbage,
+    examined: examinedReads(keys),
   };
   return { ...result, summary: summaryOf(result, keys.length) };
 }

@@ -15,13 +15,13 @@
  * At Δ = 0, moments are compared by their order in the history. At a larger Δ, the moments of reads are times, and
  * equal times are concurrent, as in the paper. A violation within one nanosecond counts as 1 ns.
  */
-import { worst, type Validity } from '../../harness/history/checker.ts';
+import { worst, type Examined, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { show } from '../../harness/history/words.ts';
 import { count, evidenceOf } from './client-calls.ts';
-import { versionedKeys, type VersionedKey } from './versions.ts';
+import { examinedReads, versionedKeys, type VersionedKey } from './versions.ts';
 import { zoneEvidence, zonesOf, type Zone, type ZoneEvidence } from './zones.ts';
 
 /** The staleness of the reads of one key. */
@@ -53,6 +53,7 @@ export interface StalenessResult {
   readonly deltaNs: number | null;
   /** One sentence: what was measured, and the result. */
   readonly summary: string;
+  readonly examined: Examined;
   readonly keys: readonly KeyStaleness[];
 }
 
@@ -158,13 +159,21 @@ function measureKey({ key, why, versions, garbage }: VersionedKey): KeyStaleness
  * const { deltaNs, summary } = measureStaleness(history);
  */
 export function measureStaleness(history: History, { init }: { readonly init?: Json } = {}): StalenessResult {
-  const keys = versionedKeys(history, { init }).map(measureKey);
+  const versioned = versionedKeys(history, { init });
+  const keys = versioned.map(measureKey);
   const valid = worst(keys.map((key) => key.valid));
   const unknown = keys.find((key) => key.why !== null);
   const why = unknown === undefined ? null : `key ${show(unknown.key)}: ${unknown.why ?? ''}`;
   const hopeless = keys.some(({ garbage }) => garbage.length > 0);
   const deltaNs = hopeless ? null : keys.reduce((largest, key) => Math.max(largest, key.deltaNs ?? 0), 0);
-  return { valid, why, deltaNs, summary: summaryOf(keys, valid, deltaNs), keys };
+  return {
+    valid,
+    why,
+    deltaNs,
+    summary: summaryOf(keys, valid, deltaNs),
+    examined: examinedReads(versioned),
+    keys,
+  };
 }
 
 /** Whether no read was staler than this. Unknown if it is for some key, and the others are fresh enough. */

@@ -16,13 +16,13 @@
  * concurrent. All choices are tried side by side, with a limit on the steps that doubles, so the time is O(c n)
  * after sorting, where c is the number of concurrent writes.
  */
-import { worst, type Validity } from '../../harness/history/checker.ts';
+import { worst, type Examined, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { show } from '../../harness/history/words.ts';
 import { count, evidenceOf } from './client-calls.ts';
-import { versionedKeys, type VersionedKey } from './versions.ts';
+import { examinedReads, versionedKeys, type VersionedKey } from './versions.ts';
 import { zoneEvidence, zonesOf, type Zone, type ZoneEvidence } from './zones.ts';
 
 export interface KeyTwoAtomicity {
@@ -43,6 +43,7 @@ export interface TwoAtomicityResult {
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
+  readonly examined: Examined;
   readonly keys: readonly KeyTwoAtomicity[];
 }
 
@@ -273,11 +274,12 @@ export function checkTwoAtomicity(
   history: History,
   { init }: { readonly init?: Json } = {},
 ): TwoAtomicityResult {
-  const keys = versionedKeys(history, { init }).map(checkKey);
+  const versioned = versionedKeys(history, { init });
+  const keys = versioned.map(checkKey);
   const valid = worst(keys.map((key) => key.valid));
   const unknown = keys.find((key) => key.why !== null);
   const why = unknown === undefined ? null : `key ${show(unknown.key)}: ${unknown.why ?? ''}`;
-  return { valid, why, summary: summaryOf(keys, valid), keys };
+  return { valid, why, summary: summaryOf(keys, valid), examined: examinedReads(versioned), keys };
 }
 
 function summaryOf(keys: readonly KeyTwoAtomicity[], valid: Validity): string {

@@ -8,6 +8,7 @@
  * consistency property allows such reads.
  */
 import { canonical, type Json } from '../../harness/json.ts';
+import type { Examined } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { pairOf } from '../models/model.ts';
@@ -135,6 +136,19 @@ function twice(value: Json, first: ClientCall, second: ClientCall | undefined): 
       : `twice, at index ${first.invoked} and ${second.invoked}`;
   const what = second === undefined ? `holds ${show(value)}` : `is written ${show(value)}`;
   return `it ${what} ${where}, so a read of that value does not tell which write it saw`;
+}
+
+/** The evidence of a check of these keys: their completed reads, including compare-and-sets that matched. */
+export function examinedReads(keys: readonly VersionedKey[]): Examined {
+  const all = keys.flatMap(({ versions, garbage }) => [
+    ...garbage,
+    ...versions.flatMap(({ reads }) => reads),
+  ]);
+  return {
+    judged: all.filter(({ returned }) => returned !== undefined).length,
+    what: 'reads',
+    remedy: 'Writes alone fit every order. Make sure that reads complete with `ok`.',
+  };
 }
 
 /** The versions of every key, in order of first use. */

@@ -1,0 +1,88 @@
+/**
+ * Counts the operations whose answers could have shown a violation. A write fits everywhere, so a history of writes
+ * alone has an order whatever the system did. A read, a compare-and-set, a dequeue or an acquire can be refused.
+ *
+ * Users' models do not say which of their operations are of which kind, so this file tries it out. An operation
+ * observes if the model refuses it in one of a few states, or refuses it with another answer. That costs a few steps
+ * for each operation, and none for those that the model declares `pure` or `blind`. The count may be too low.
+ */
+import type { Examined } from '../../harness/history/checker.ts';
+import type { Json } from '../../harness/json.ts';
+import { guarded } from './guard.ts';
+import { Choice, type Model } from './model.ts';
+import type { ModelOperation } from './operation.ts';
+
+/** The operations on one object, in order of invocation. */
+interface Operations {
+  readonly length: number;
+  operation(place: number): ModelOperation;
+}
+
+/** Number of operations from whose steps the states for the trials are taken. */
+const WALKED_MAX = 64;
+/** An answer that no object gives. It is a list, because models of collections accept nothing else. */
+const STRANGE: Json = ['never written'];
+
+/** Number of completed operations that observe the object. Throws a ModelError. */
+export function countObserving(model: Model, init: Json | undefined, operations: Operations): number {
+  let states: readonly unknown[] | undefined;
+  let count = 0;
+  for (let place = 0; place < operations.length; place++) {
+    const operation = operations.operation(place);
+    if (operation.result === undefined || isDeclared(model, 'blind', operation)) continue;
+    if (isDeclared(model, 'pure', operation)) count++;
+    else if (canBeRefused(model, (states ??= statesFor(model, init, operations)), operation)) count++;
+  }
+  return count;
+}
+
+/** The evidence of a check against a model. */
+export function examinedAnswers(judged: number): Examined {
+  const remedy =
+    'Writes alone fit every order. Make sure that reads, or other operations whose answers depend on the state, ' +
+    'complete with `ok`.';
+  return { judged, what: 'answers', remedy };
+}
+
+function isDeclared(model: Model, property: 'blind' | 'pure', operation: ModelOperation): boolean {
+  return guarded(model, property, operation, () => model[property]?.(operation) === true);
+}
+
+/** The initial state, and one more for each function that can change it. */
+function statesFor(model: Model, init: Json | undefined, operations: Operations): readonly unknown[] {
+  const states = [model.init(init)];
+  const used = new Set<string>();
+  for (let place = 0; place < Math.min(operations.length, WALKED_MAX); place++) {
+    const operation = operations.operation(place);
+    if (used.has(operation.f)) continue;
+    const next = after(model, states.at(-1), operation);
+    if (next === undefined || next === states.at(-1)) continue;
+    used.add(operation.f);
+    states.push(next);
+  }
+  return states;
+}
+
+function canBeRefused(model: Model, states: readonly unknown[], operation: ModelOperation): boolean {
+  for (const state of states) if (after(model, state, operation) === undefined) return true;
+  return after(model, states[0], { ...operation, result: another(operation) }) === undefined;
+}
+
+/** Another answer. A transaction's answer repeats its steps, and only what its reads found is replaced. */
+function another({ result }: ModelOperation): Json {
+  const isSteps = Array.isArray(result) && result.length > 0 && result.every((step) => Array.isArray(step));
+  if (!isSteps) return STRANGE;
+  const isEmpty = (value: Json): boolean => value === null || (Array.isArray(value) && value.length === 0);
+  return (result as Json[][]).map((step) => step.map((value) => (isEmpty(value) ? STRANGE : value)));
+}
+
+/** A state after the operation, or undefined if the model refuses it. */
+function after(model: Model, state: unknown, operation: ModelOperation): unknown {
+  try {
+    const next = model.step(state, operation);
+    return next instanceof Choice ? next.states.at(0) : next;
+  } catch {
+    // The history may never take this step, so the model need not be ready for it.
+    return state;
+  }
+}
