@@ -15,6 +15,7 @@
  */
 import { canonical, type Json } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import { isClient, type History, type Operation } from '../harness/history/operation.ts';
 import { show } from '../harness/history/words.ts';
 import { explainDigests, firstDifference, ofService, type Note } from './differing-slot.ts';
@@ -144,7 +145,7 @@ function inventionProblem({ operation, key, value }: Invention): Problem {
 
 /**
  * False if the digests of two nodes differ, a slot was applied out of order, or a value was read that no client had
- * requested. `unknown` if no node logged a digest.
+ * requested. `unknown` if no digests could be compared.
  */
 export const agreement: Checker = {
   name: 'agreement',
@@ -161,24 +162,23 @@ export const agreement: Checker = {
       ...orderProblems(logs),
       ...inventionsIn(history).slice(0, PROBLEMS_MAX).map(inventionProblem),
     ];
-    if (notes.length === 0 && problems.length === 0) {
-      const explanation = `No node logged "${APPLIED}" with an index and a digest, so there is nothing to compare.`;
-      return {
-        valid: 'unknown',
-        summary: 'No node logged what it applied.',
-        problems: [{ title: 'Nothing applied', explanation }],
-      };
-    }
     const compared = groups
       .flatMap((own) => [...Map.groupBy(own, ({ index }) => index).values()])
       .filter((same) => same.length > 1);
     const outcome = problems.length === 0 ? 'all agree' : 'there are problems';
     const nodes = new Set(notes.map(({ node }) => node)).size;
-    return {
+    // A cluster of one node has no other digests. Its node can only apply slots out of order.
+    const judged = Object.keys(logs).length === 1 ? notes.length : compared.flat().length;
+    return weighed({
       valid: problems.length === 0,
       summary: `${nodes} nodes logged ${notes.length} digests, several for ${compared.length} indexes: ${outcome}.`,
       problems,
+      examined: {
+        judged,
+        what: 'comparable digests',
+        remedy: `Nodes must log "${APPLIED}" with an index and a digest, at the same indexes. If they do, run longer.`,
+      },
       details: { notes: notes.length, compared: compared.length },
-    };
+    });
   },
 };

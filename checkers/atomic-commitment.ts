@@ -14,6 +14,7 @@
  * while a fault lasts.
  */
 import type { Checker, LogEntry, Problem, Verdict } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import { pairCalls, type History } from '../harness/history/operation.ts';
 import { isJsonObject, type Json, type JsonObject } from '../harness/json.ts';
 import { listWords } from '../harness/history/words.ts';
@@ -278,15 +279,6 @@ function undecided(history: History, transactions: readonly Transaction[]): Foun
 function judge(history: History, logs: Readonly<Record<string, readonly LogEntry[]>>): Verdict {
   const { all } = new Transactions(logs);
   const transactions = all.filter(({ decisions }) => decisions.size > 0);
-  if (transactions.length === 0) {
-    const explanation =
-      'No node logged "decided" with a transaction and a decision, so there is nothing to compare.';
-    return {
-      valid: 'unknown',
-      summary: 'No decision was seen.',
-      problems: [{ title: 'No decision', explanation }],
-    };
-  }
   const problems = [
     ...transactions.map(violationOf).filter((found) => found !== undefined),
     ...undecided(history, all),
@@ -295,7 +287,7 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   const counts = `${count(committed, 'transaction')} committed, ${transactions.length - committed} aborted`;
   let grids: CommitmentGrids | undefined;
   const others = problems.length > 1 ? `, and ${problems.length - 1} more` : '';
-  return {
+  return weighed({
     valid: problems.length === 0,
     summary:
       problems.length === 0
@@ -304,8 +296,13 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
     problems: problems
       .slice(0, PROBLEMS_MAX)
       .map((found) => problemOf(found, (grids ??= new CommitmentGrids(history, logs)))),
+    examined: {
+      judged: transactions.length,
+      what: 'decided transactions',
+      remedy: 'Nodes must log "decided" with a transaction and a decision. If they do, run longer.',
+    },
     details: { committed, aborted: transactions.length - committed, violations: problems.length },
-  };
+  });
 }
 
 /** False if a transaction violates AC1 to AC5. `unknown` if no node logged a decision. */

@@ -8,6 +8,7 @@
  */
 import { UsageError } from '../harness/errors.ts';
 import type { CheckContext, Checker, Problem } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import { jobsIn, type Job } from '../harness/history/jobs.ts';
 import { pairCalls, type Call } from '../harness/history/operation.ts';
 import { canonical, equal, type Json, type JsonObject } from '../harness/json.ts';
@@ -15,7 +16,7 @@ import { pictureOf } from './batch-picture.ts';
 import { entriesOf } from './holds.ts';
 import { labelledCalls } from './workloads/blame.ts';
 import { answered, callsOf, type Answered } from './workloads/elements.ts';
-import { finding, undecided, verdictOn } from './workloads/findings.ts';
+import { finding, verdictOn } from './workloads/findings.ts';
 
 /** Number of wrong lines, or of calls, that a problem shows. */
 const SHOWN = 3;
@@ -82,14 +83,6 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>): Chec
       const open = all.filter(
         (calls) => acceptanceIn(calls) !== undefined && endsIn(calls).length === 0,
       ).length;
-      if (found.length === 0 && (ended === 0 || open > 0)) {
-        const title =
-          ended === 0 ? 'No job was seen to end' : `${open} of ${ended + open} jobs were not seen to end`;
-        return undecided(title, 'Read the result of every accepted job after all faults are healed.', {
-          ended,
-          open,
-        });
-      }
       const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
       const findings = Object.keys(TITLES).map((kind) =>
         finding(
@@ -98,7 +91,15 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>): Chec
           (each) => problemOf(each, logged.get(each.value)),
         ),
       );
-      return verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open });
+      return weighed({
+        ...verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open }),
+        examined: {
+          judged: ended,
+          what: 'jobs that ended',
+          leftOut: open === 0 ? [] : [{ f: 'submit', count: open, matters: found.length === 0 }],
+          remedy: 'Read the "result" of every accepted job after all faults are healed.',
+        },
+      });
     },
   };
 }

@@ -8,6 +8,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import type { History } from '../harness/history/operation.ts';
 import type { Json } from '../harness/json.ts';
 import { show } from '../harness/history/words.ts';
@@ -17,6 +18,7 @@ import { blame, callAt } from './workloads/blame.ts';
 
 const NANOS_PER_MS = 1e6;
 const PROBLEMS_MAX = 20;
+const READS: readonly string[] = ['read', 'get'];
 
 export interface StalenessBound {
   readonly maxStalenessMs: number;
@@ -70,12 +72,14 @@ function check(history: History, maxNs: number): Verdict {
   const summary = `${result.summary} The limit is ${inUnits(maxNs)}.`;
   if (valid === 'unknown') return undecided('Not every read tells which write it saw', why ?? '');
   const bad = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
-  return {
+  const reads = history.filter(({ type, f }) => type === 'ok' && READS.includes(f));
+  return weighed({
     valid,
     summary,
     problems: valid ? [] : bad.flatMap((key) => problemsOf(key, maxNs, history)).slice(0, PROBLEMS_MAX),
+    examined: { judged: reads.length, what: 'reads' },
     details: { keys: keys.length, deltaNs, stale: bad.length },
-  };
+  });
 }
 
 /**

@@ -21,7 +21,9 @@ import { callMark, type Figure, type Lane, type Mark } from '../harness/history/
 import { callWords, show, subjectOf } from '../harness/history/words.ts';
 import { firstAndLast, reported, sketchCalls, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
 const EVENT = 'chosen';
 /** Number of values of one instance that are drawn. */
 const VALUES_SHOWN = 3;
@@ -237,22 +239,13 @@ export const consensus: Checker = {
   check(history, { logs }) {
     const instances = instancesOf(history, logs);
     const decided = [...instances.values()].filter(({ sightings }) => sightings.size > 0);
-    if (decided.length === 0) {
-      const explanation =
-        'No proposal or read returned a value, and no node logged one, so there is nothing to check.';
-      return {
-        valid: 'unknown',
-        summary: 'Nothing was decided.',
-        problems: [{ title: 'No decision', explanation }],
-      };
-    }
     const problems = decided.flatMap(problemsOf);
     const outcome =
       problems.length === 0 ? 'each decided one proposed value and kept it' : `${problems.length} problems`;
-    return {
+    return examinedBy(WORDS, history, decided.length, {
       valid: problems.length === 0,
       summary: `${decided.length} of ${instances.size} instances decided: ${outcome}.`,
       problems: reported(problems),
-    };
+    });
   },
 };

@@ -70,7 +70,7 @@ function judge(calls: readonly Call[], lastFault: number): Verdict {
   const asked = all.filter(({ invoke }) => invoke.index > unrest);
   const siblings = all.flatMap(shownBy).flatMap(siblingsIn);
   const replicas = Object.keys(asked.flatMap(shownBy).at(-1)?.copies ?? {}).length;
-  const verdict = verdictOn(
+  const found = verdictOn(
     count(replicas, 'replica'),
     [
       finding('different', differenceIn(asked), explain('replicas differ')),
@@ -80,7 +80,8 @@ function judge(calls: readonly Call[], lastFault: number): Verdict {
     ],
     { replicas },
   );
-  if (verdict.valid === false || asked.at(-1)?.completion?.type === 'ok') return verdict;
+  const verdict = { ...found, examined: { judged: replicas, what: 'copies' } };
+  if (verdict.valid === false || (asked.at(-1)?.completion?.type === 'ok' && replicas > 0)) return verdict;
   const explanation =
     'After the last write and the last fault, no operation "copies" succeeded, and the replicas did not have enough ' +
     'time to become equal. So nothing is known about them.';

@@ -12,7 +12,7 @@
  */
 import { canonical, isJsonObject, type Json } from '../harness/json.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
-import { byKey } from './holds.ts';
+import { byKey, UPDATES } from './holds.ts';
 
 /** A write that the resource accepted. */
 export interface Effect {
@@ -49,7 +49,7 @@ function effectOf(value: Json, call: Call): Effect[] {
 function resourceOf(calls: readonly Call[]): ResourceHistory {
   const done = calls.filter(({ completion }) => completion?.type === 'ok');
   const acknowledged = done
-    .filter(({ invoke: { f } }) => f === 'update' || f === 'cas-update')
+    .filter(({ invoke: { f } }) => UPDATES.includes(f))
     .flatMap((call) => effectOf(call.completion?.value ?? null, call));
   const reads: ReadOfResource[] = [];
   /** By version and id, because reads show the same effects again and again. */

@@ -13,6 +13,7 @@
  */
 import { canonical, type Json } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import type { Lane, Mark } from '../harness/history/figure.ts';
 import { listWords } from '../harness/history/words.ts';
 
@@ -121,16 +122,7 @@ export const electionSafety: Checker = {
   name: 'election-safety',
   prefixClosed: true,
   check(_history, { logs }) {
-    const all = actsIn(logs, EVENT);
-    const terms = Map.groupBy(all, termOf);
-    if (all.length === 0) {
-      const explanation = `No node's log has an entry "${EVENT}" with a term, so there is no election to check.`;
-      return {
-        valid: 'unknown',
-        summary: 'No leader was seen.',
-        problems: [{ title: 'No leader', explanation }],
-      };
-    }
+    const terms = Map.groupBy(actsIn(logs, EVENT), termOf);
     const wonTwice = [...terms].filter(([, leaders]) => leaders.length > 1);
     const votes = Map.groupBy(wonTwice.length === 0 ? [] : actsIn(logs, 'voted'), termOf);
     const problems = wonTwice.map(([term, leaders]) => contested(leaders, votes.get(term)));
@@ -138,10 +130,15 @@ export const electionSafety: Checker = {
       problems.length === 0
         ? 'one leader in each'
         : `more than one election won in ${problems.length} of them`;
-    return {
+    return weighed({
       valid: problems.length === 0,
       summary: `${terms.size} terms with a leader: ${outcome}.`,
       problems,
-    };
+      examined: {
+        judged: terms.size,
+        what: 'terms with a leader',
+        remedy: `A new leader must log "${EVENT}" with its term. If it does, run longer, or with fewer faults.`,
+      },
+    });
   },
 };

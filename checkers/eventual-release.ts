@@ -15,10 +15,12 @@ import type { Checker, Problem, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
 import { callMark, type Lane } from '../harness/history/figure.ts';
 import { spanWords } from '../harness/history/words.ts';
-import { asksForLock, byKey, entriesOf, isGrant, nameOf } from './holds.ts';
+import { ASKS, asksForLock, byKey, entriesOf, isGrant, LOCK_FUNCTIONS, nameOf } from './holds.ts';
 import { firstAndLast } from './sketch.ts';
 import { count } from './weaker/client-calls.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = { what: 'locks tried after the faults', needed: [ASKS], others: LOCK_FUNCTIONS };
 const NANOS_PER_MS = 1e6;
 /** After a longer pause, clients have not kept trying. */
 const PAUSE_NS = 1000 * NANOS_PER_MS;
@@ -143,12 +145,14 @@ function check(history: History, withinMs: number): Verdict {
   const longest = `${seconds(longestNs)} of ${allowed}`;
   const summary = `${locks.length} locks tried after the faults: the longest wait was ${longest}.`;
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
-  if (problems.length > 0) return { valid: false, summary, problems, details };
-  if (locks.length > 0 && undecided === 0) return { valid: true, summary, problems, details };
-  const explanation =
-    locks.length === 0
-      ? 'No client tried to acquire a lock after the last fault.'
-      : `${undecided} locks were not granted, but clients did not try long enough for a verdict.`;
+  if (problems.length > 0 || undecided === 0)
+    return examinedBy(WORDS, history, locks.length, {
+      valid: problems.length === 0,
+      summary,
+      problems,
+      details,
+    });
+  const explanation = `${undecided} locks were not granted, but clients did not try long enough for a verdict.`;
   return { valid: 'unknown', summary, problems: [{ title: 'Not tried long enough', explanation }], details };
 }
 

@@ -16,10 +16,13 @@
 import type { Checker } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
 import { resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
-import { answerOf, asksForLock, byKey, entriesOf, isShared, nameOf } from './holds.ts';
+import { answerOf, ASKS, asksForLock, byKey, entriesOf, isShared, LOCK_FUNCTIONS, nameOf } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
+
+const WORDS: Vocabulary = { what: 'grants with a token', needed: [ASKS], others: LOCK_FUNCTIONS };
 
 /** An acquire or a campaign that returned a token. */
 interface Grant {
@@ -136,11 +139,6 @@ function check(history: History): ReturnType<Checker['check']> {
   const resources = resourcesOf(history);
   const grants = locks.reduce((sum, { length }) => sum + length, 0);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
-  if (grants === 0) {
-    const summary = 'No acquire or campaign returned a fencing token.';
-    const explanation = 'No client was granted a lock with a token, so there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: 'No tokens', explanation }] };
-  }
   const tokens = locks.flatMap(disorder);
   const accepted = resources.flatMap(disobedience);
   const wrong = tokens.length + accepted.length;
@@ -149,7 +147,7 @@ function check(history: History): ReturnType<Checker['check']> {
     wrong === 0
       ? 'tokens increase, and the resource obeys them'
       : `${tokens.length} tokens out of order, ${accepted.length} writes of an earlier holder`;
-  return {
+  return examinedBy(WORDS, history, grants, {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,
     problems: reported([
@@ -157,7 +155,7 @@ function check(history: History): ReturnType<Checker['check']> {
       ...tokens.map(tokenProblem),
     ]),
     details: { grants, effects, tokensOutOfOrder: tokens.length, effectsOutOfOrder: accepted.length },
-  };
+  });
 }
 
 /**

@@ -33,12 +33,16 @@ export interface HoldFindings {
   readonly overlaps: readonly Overlap[];
 }
 
-const GRANTS: readonly string[] = ['acquire', 'campaign', 'renew'];
-const RELEASES: readonly string[] = ['release', 'resign'];
+export const ASKS: readonly string[] = ['acquire', 'campaign'];
+const GRANTS: readonly string[] = [...ASKS, 'renew'];
+export const RELEASES: readonly string[] = ['release', 'resign'];
+export const UPDATES: readonly string[] = ['update', 'cas-update'];
+/** All functions of locks, elections and the resources that they guard. */
+export const LOCK_FUNCTIONS = [...GRANTS, ...RELEASES, ...UPDATES, 'read', 'examine', 'leader'];
 
 /** Whether the operation asks for a lock that its process does not hold. */
 export function asksForLock({ f }: Operation): boolean {
-  return f === 'acquire' || f === 'campaign';
+  return ASKS.includes(f);
 }
 
 /** The answer if it is an object, otherwise an empty object. */

@@ -61,7 +61,11 @@ function next(demand: Demand, operation: Operation): Interruption | undefined {
   return served ? { key, from: since, to: time } : undefined;
 }
 
-function findInterruptions(history: History): { longest: Interruption | undefined; neverServed: Json[] } {
+function findInterruptions(history: History): {
+  longest: Interruption | undefined;
+  keys: number;
+  neverServed: Json[];
+} {
   const demands = new Map<string, Demand>();
   let longest: Interruption | undefined;
   for (const operation of history) {
@@ -74,20 +78,22 @@ function findInterruptions(history: History): { longest: Interruption | undefine
     if (found && (!longest || found.to - found.from > longest.to - longest.from)) longest = found;
   }
   const neverServed = [...demands.values()].filter(({ served }) => !served).map(({ key }) => key);
-  return { longest, neverServed };
+  return { longest, keys: demands.size, neverServed };
 }
 
 /** Always true. The summary and the details name the key, the moment and the length of the longest interruption. */
 export const interruption: Checker = {
   name: 'interruption',
   check(history) {
-    const { longest, neverServed } = findInterruptions(history);
+    const { longest, keys, neverServed } = findInterruptions(history);
+    const examined = { judged: keys, what: 'keys' };
     const without = neverServed.length === 0 ? '' : ` ${neverServed.length} keys never had an answer.`;
     if (longest === undefined)
       return {
         valid: true,
         summary: `No key was interrupted.${without}`,
         problems: [],
+        examined,
         details: { neverServed },
       };
     const { key, from, to } = longest;
@@ -98,6 +104,7 @@ export const interruption: Checker = {
         `The longest interruption was ${lengthMs.toFixed(0)} ms: clients asked for key ${canonical(key)} ` +
         `from ${(from / NANOS_PER_SECOND).toFixed(2)} s on without an answer.${without}`,
       problems: [],
+      examined,
       details: { key, atMs, lengthMs, neverServed },
     };
   },

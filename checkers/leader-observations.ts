@@ -15,10 +15,26 @@ import { canonical, type Json } from '../harness/json.ts';
 import type { Checker, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
 import { capitalized, show } from '../harness/history/words.ts';
-import { answerOf, byKey, endOfLease, entriesOf, holdsOf, nameOf, type Hold } from './holds.ts';
+import {
+  answerOf,
+  byKey,
+  endOfLease,
+  entriesOf,
+  holdsOf,
+  LOCK_FUNCTIONS,
+  nameOf,
+  type Hold,
+} from './holds.ts';
 import { holderLane } from './lock-figures.ts';
 import { reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
+
+const WORDS: Vocabulary = {
+  what: 'observations of a leader',
+  needed: [['campaign'], ['leader']],
+  others: LOCK_FUNCTIONS,
+};
 
 /** A completed campaign or observation. */
 interface Sight {
@@ -168,19 +184,15 @@ function problemsOf(calls: readonly Call[]): Sketch[] {
 function check(history: History): Verdict {
   const elections = byKey(pairCalls(history));
   const observations = elections.flatMap(sightsOf).filter(({ observed }) => observed);
-  if (!observations.some(({ token }) => token !== null)) {
-    const summary = 'No leader was ever seen.';
-    const explanation = 'No observation showed a leader, so there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: 'No leader', explanation }] };
-  }
+  const withLeader = observations.filter(({ token }) => token !== null);
   const problems = elections.flatMap(problemsOf);
   const outcome = problems.length === 0 ? 'none goes back' : `${problems.length} problems`;
-  return {
+  return examinedBy(WORDS, history, withLeader.length, {
     valid: problems.length === 0,
     summary: `${observations.length} observations of the leader: ${outcome}.`,
     problems: reported(problems),
     details: { observations: observations.length, problems: problems.length },
-  };
+  });
 }
 
 /** False if observers saw leaders in an impossible order. `unknown` if no leader was ever seen. */

@@ -12,6 +12,7 @@
  * is judged by itself, in its own order, so clocks do not matter.
  */
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import type { Json } from '../harness/json.ts';
 import type { Lane, Mark } from '../harness/history/figure.ts';
 import { count } from './weaker/client-calls.ts';
@@ -148,21 +149,19 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
       const requests = balancers.reduce((sum, balancer) => sum + balancer.requests, 0);
       const violations = balancers.reduce((sum, balancer) => sum + balancer.violations, 0);
       const problems = balancers.flatMap((balancer) => balancer.problems);
-      if (requests === 0) {
-        const explanation = 'No node\'s log has an entry "assigned" with a request and its backend.';
-        return {
-          valid: 'unknown',
-          summary: 'No request was balanced.',
-          problems: [{ title: 'No request', explanation }],
-        };
-      }
       const outcome = violations === 0 ? 'no backend had too many' : `${violations} problems`;
-      return {
+      return weighed({
         valid: violations === 0,
         summary: `${requests} requests were sent to backends: ${outcome}.`,
         problems: problems.slice(0, PROBLEMS_MAX),
+        examined: {
+          judged: requests,
+          what: 'assigned requests',
+          remedy:
+            'A balancer must log "assigned" with the id of a request and its backend. If it does, run longer.',
+        },
         details: { requests, problems: violations },
-      };
+      });
     },
   };
 }

@@ -16,11 +16,13 @@ import type { History } from '../harness/history/operation.ts';
 import { callMark, processLanes } from '../harness/history/figure.ts';
 import { subjectOf } from '../harness/history/words.ts';
 import { resourcesOf, type Effect, type ReadOfResource, type ResourceHistory } from './effects.ts';
-import { entriesOf, nameOf } from './holds.ts';
+import { entriesOf, LOCK_FUNCTIONS, nameOf, UPDATES } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { reported, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = { what: 'updates', needed: [UPDATES, ['read']], others: LOCK_FUNCTIONS };
 /** Number of overwritten updates that are drawn. */
 const LOST_SHOWN = 3;
 
@@ -122,11 +124,6 @@ const doneAt = ({ call }: Effect): number => call.completion?.index ?? Infinity;
 function check(history: History): Verdict {
   const resources = resourcesOf(history);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
-  if (effects === 0) {
-    const summary = 'No update took effect.';
-    const explanation = 'No client wrote to the resource, so no update could be lost.';
-    return { valid: 'unknown', summary, problems: [{ title: 'No updates', explanation }] };
-  }
   const drawWrites = writesDrawer(history);
   const problems = resources.flatMap((resource) => [
     ...overwritten(resource, drawWrites),
@@ -134,12 +131,12 @@ function check(history: History): Verdict {
     ...missing(resource, drawWrites),
   ]);
   const outcome = problems.length === 0 ? 'none was lost' : `${problems.length} problems`;
-  return {
+  return examinedBy(WORDS, history, effects, {
     valid: problems.length === 0,
     summary: `${effects} updates took effect: ${outcome}.`,
     problems: reported(problems),
     details: { effects, lost: problems.length },
-  };
+  });
 }
 
 /** False if an accepted update was overwritten unseen. `unknown` if there was no update. */

@@ -8,8 +8,18 @@ import type { LanesFigure } from '../harness/history/figure.ts';
 import type { Call, History } from '../harness/history/operation.ts';
 import { spanWords } from '../harness/history/words.ts';
 import { resourcesOf, type Effect } from './effects.ts';
-import { entriesOf, nameOf, type Hold, type HoldFindings, type Overlap } from './holds.ts';
+import {
+  ASKS,
+  entriesOf,
+  LOCK_FUNCTIONS,
+  nameOf,
+  RELEASES,
+  type Hold,
+  type HoldFindings,
+  type Overlap,
+} from './holds.ts';
 import { holderLane, writeMark } from './lock-figures.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
 const NANOS_PER_MS = 1e6;
 /** Number of overlaps in the report. All are counted. */
@@ -88,21 +98,16 @@ function overlapProblem(what: string, overlap: Overlap, setting: Setting): Probl
  * word for it: `lock` or `lease`.
  */
 export function overlapVerdict(what: string, history: History, { grants, overlaps }: HoldFindings): Verdict {
-  const details = { grants, overlaps: overlaps.length };
-  if (grants === 0) {
-    const summary = `No client was granted the ${what}.`;
-    const explanation = 'No acquire or campaign succeeded, so there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: `No ${what}`, explanation }], details };
-  }
   const valid = overlaps.length === 0;
   const setting = settingOf(valid ? [] : history);
   const outcome = valid
     ? 'no two processes held one at once'
     : `${overlaps.length} began while another process held it`;
-  return {
+  const words: Vocabulary = { what: 'grants', needed: [ASKS], excusing: RELEASES, others: LOCK_FUNCTIONS };
+  return examinedBy(words, history, grants, {
     valid,
     summary: `${grants} ${what}s granted or renewed: ${outcome}.`,
     problems: overlaps.slice(0, PROBLEMS_MAX).map((overlap) => overlapProblem(what, overlap, setting)),
-    details,
-  };
+    details: { grants, overlaps: overlaps.length },
+  });
 }

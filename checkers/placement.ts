@@ -15,6 +15,7 @@
  */
 import { isJsonObject, type Json, type JsonObject } from '../harness/json.ts';
 import type { Checker, LogEntry, Problem } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import type { Cell, TableFigure } from '../harness/history/figure.ts';
 
 const EVENT = 'placement';
@@ -216,14 +217,6 @@ export const placement: Checker = {
   name: 'placement',
   check(_history, { logs }) {
     const all = placementsIn(logs).filter(({ owners }) => owners.size > 0);
-    if (all.length === 0) {
-      const explanation = `No node's log has an entry "${EVENT}" with an epoch, members and owners.`;
-      return {
-        valid: 'unknown',
-        summary: 'No node logged how it places keys.',
-        problems: [{ title: 'No placement', explanation }],
-      };
-    }
     const epochs = [...Map.groupBy(all, ({ epoch }) => epoch).values()].sort(([a], [b]) => a.epoch - b.epoch);
     const firsts = epochs.map(([first]) => first);
     const problems = [
@@ -233,11 +226,16 @@ export const placement: Checker = {
       ...firsts.flatMap(overloads),
     ];
     const outcome = problems.length === 0 ? 'every key is where it belongs' : `${problems.length} problems`;
-    return {
+    return weighed({
       valid: problems.length === 0,
       summary: `${all.length} placements in ${epochs.length} epochs: ${outcome}.`,
       problems: problems.slice(0, PROBLEMS_MAX),
+      examined: {
+        judged: all.length,
+        what: 'placements',
+        remedy: `Nodes must log "${EVENT}" with an epoch, the members, and the owners of some keys.`,
+      },
       details: { placements: all.length, epochs: epochs.length },
-    };
+    });
   },
 };

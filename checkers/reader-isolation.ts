@@ -11,10 +11,16 @@ import type { Checker, Verdict } from '../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../harness/history/operation.ts';
 import { callMark, processLanes } from '../harness/history/figure.ts';
 import { resourcesOf, type Effect } from './effects.ts';
-import { answerOf, byKey, endOfLease, entriesOf, nameOf } from './holds.ts';
+import { answerOf, byKey, endOfLease, entriesOf, LOCK_FUNCTIONS, nameOf } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { reported, type Sketch } from './sketch.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = {
+  what: 'examinations within a lease',
+  needed: [['acquire'], ['examine']],
+  others: LOCK_FUNCTIONS,
+};
 const NANOS_PER_MS = 1e6;
 /** Number of writes that are drawn. */
 const WRITES_SHOWN = 3;
@@ -79,11 +85,6 @@ function check(history: History): Verdict {
   const resources = resourcesOf(history);
   const found = byKey(pairCalls(history)).map(examinationsOf);
   const examinations = found.reduce((sum, { length }) => sum + length, 0);
-  if (examinations === 0) {
-    const summary = 'No client examined the resource while it certainly held the lock.';
-    const explanation = 'No examine succeeded within a lease, so there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: 'Nothing examined', explanation }] };
-  }
   const drawWrites = writesDrawer(history);
   const problems = found.flatMap((own, resource) =>
     own
@@ -92,12 +93,12 @@ function check(history: History): Verdict {
   );
   const outcome =
     problems.length === 0 ? 'no client wrote during one' : `a client wrote during ${problems.length}`;
-  return {
+  return examinedBy(WORDS, history, examinations, {
     valid: problems.length === 0,
     summary: `${examinations} examinations within a lease: ${outcome}.`,
     problems: reported(problems),
     details: { examinations, disturbed: problems.length },
-  };
+  });
 }
 
 /**

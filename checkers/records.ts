@@ -8,6 +8,7 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../harness/errors.ts';
 import type { Checker, Problem } from '../harness/history/checker.ts';
+import { weighed } from '../harness/history/examined.ts';
 import { pairCalls, type Call, type Operation } from '../harness/history/operation.ts';
 import { isJsonObject } from '../harness/json.ts';
 import { byKey, entriesOf, nameOf } from './holds.ts';
@@ -23,9 +24,11 @@ import {
   unexpected,
   type Answered,
 } from './workloads/elements.ts';
-import { finding, undecided, verdictOn } from './workloads/findings.ts';
+import { finding, verdictOn } from './workloads/findings.ts';
 import { blame, earlierWords, labelledCalls } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = { what: 'reads with records', needed: [['read']], excusing: ['append'] };
 /** Length of a record in a sentence or a label. */
 const LETTERS_SHOWN = 8;
 
@@ -51,17 +54,17 @@ export const recordAppend: Checker = {
     const files = byKey(calls).map(follow);
     const missed = files.flatMap((file) => file.missed);
     const unread = files.flatMap((file) => file.unread);
-    if (records === 0)
-      return undecided('No record was acknowledged', 'No append succeeded, so none can be lost.');
-    if (missed.length === 0 && unread.length > 0) {
-      const { invoke } = unread[0].append;
-      return undecided(
-        `No read tested ${count(unread.length, 'record')}`,
-        `For example, no read of ${nameOf('file', invoke)} succeeded after the append at operation ${invoke.index}.`,
-      );
-    }
     const checked = `${count(records, 'acknowledged record')} in ${count(files.length, 'file')}`;
-    return verdictOn(checked, [finding('lost', missed, explain)], { records });
+    return weighed({
+      ...verdictOn(checked, [finding('lost', missed, explain)], { records }),
+      examined: {
+        judged: records - unread.length,
+        what: 'acknowledged records',
+        leftOut:
+          unread.length === 0 ? [] : [{ f: 'append', count: unread.length, matters: missed.length === 0 }],
+        remedy: 'An "append" must succeed, and a "read" of each file after its last append.',
+      },
+    });
   },
 };
 
@@ -74,11 +77,14 @@ export const recordIntegrity: Checker = {
   check(history) {
     const calls = pairCalls(history);
     const reads = answered(calls, 'read').filter(({ completion }) => completion.value !== '').length;
-    if (reads === 0)
-      return undecided('No record was read', 'No read returned any text, so none can be corrupt.');
     const wrong = byKey(calls).flatMap(unexpectedLines);
     const findings = [finding('corrupt or unexpected', wrong, corrupt)];
-    return verdictOn(`The records in ${count(reads, 'read')}`, findings, { reads });
+    return examinedBy(
+      WORDS,
+      history,
+      reads,
+      verdictOn(`The records in ${count(reads, 'read')}`, findings, { reads }),
+    );
   },
 };
 

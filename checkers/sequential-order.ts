@@ -18,7 +18,13 @@ import { subjectOf } from '../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf } from './holds.ts';
 import { reported, sketchCalls, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = {
+  what: 'sequential nodes',
+  needed: [['create'], ['children']],
+  others: ['delete', 'get', 'set'],
+};
 const NUMBER = /\d{10}$/;
 
 /** A sequential node that was created. */
@@ -159,11 +165,6 @@ function missingProblem({ call, name }: Creation, list: Call): Sketch {
 function check(history: History): Verdict {
   const parents = byKey(pairCalls(history)).map((calls) => ({ calls, creations: creationsOf(calls) }));
   const count = parents.reduce((sum, { creations }) => sum + creations.length, 0);
-  if (count === 0) {
-    const summary = 'No sequential node was created.';
-    const explanation = 'No sequential create succeeded, so there is no order to check.';
-    return { valid: 'unknown', summary, problems: [{ title: 'No sequential nodes', explanation }] };
-  }
   const problems = parents.flatMap(({ calls, creations }) => [
     ...unnumbered(creations),
     ...disorder(creations),
@@ -171,12 +172,12 @@ function check(history: History): Verdict {
     ...missing(calls, creations),
   ]);
   const outcome = problems.length === 0 ? 'numbered in order and listed' : `${problems.length} problems`;
-  return {
+  return examinedBy(WORDS, history, count, {
     valid: problems.length === 0,
     summary: `${count} sequential nodes: ${outcome}.`,
     problems: reported(problems),
     details: { nodes: count, problems: problems.length },
-  };
+  });
 }
 
 /** False if sequential nodes are numbered out of order or missing from lists. `unknown` if none was created. */

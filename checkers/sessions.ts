@@ -35,7 +35,13 @@ import {
 } from './session-facts.ts';
 import { reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = {
+  what: 'lists of registered nodes',
+  needed: [['register'], ['list']],
+  others: ['touch', 'sleep', 'close'],
+};
 const NANOS_PER_MS = 1e6;
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;
@@ -277,6 +283,10 @@ function check(history: History, goneWithinMs: number): Verdict {
   const all = [...sessions.values()];
   const lists = directories.reduce((sum, directory) => sum + directory.lists.length, 0);
   const registered = directories.reduce((sum, { registrations }) => sum + registrations.length, 0);
+  const judged = directories.reduce(
+    (sum, own) => sum + (own.registrations.length > 0 ? own.lists.length : 0),
+    0,
+  );
   const over = all.filter((session) => session.over !== undefined).length;
   const problems = [
     ...all.flatMap(endsTooSoon),
@@ -288,19 +298,14 @@ function check(history: History, goneWithinMs: number): Verdict {
     ]),
   ];
   const details = { sessions: all.length, over, registered, lists, problems: problems.length };
-  if (problems.length === 0 && (registered === 0 || lists === 0)) {
-    const summary = `${registered} nodes were registered, and clients made ${lists} lists.`;
-    const explanation = 'Without a node and a list there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: 'No lists of nodes', explanation }], details };
-  }
   const outcome =
     problems.length === 0 ? 'nodes lived as long as their sessions' : `${problems.length} problems`;
-  return {
+  return examinedBy(WORDS, history, judged, {
     valid: problems.length === 0,
     summary: `${all.length} sessions (${over} known to be over), ${registered} nodes, ${lists} lists: ${outcome}.`,
     problems: reported(problems),
     details,
-  };
+  });
 }
 
 /**

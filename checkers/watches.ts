@@ -24,7 +24,9 @@ import { spanWords, subjectOf } from '../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf } from './holds.ts';
 import { firstAndLast, reported, sketchCalls, type Labelled, type Sketch } from './sketch.ts';
 import { earlierWords } from './workloads/blame.ts';
+import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
+const WORDS: Vocabulary = { what: 'notified watches', needed: [['watch'], ['set']] };
 const NANOS_PER_MS = 1e6;
 /** The error of a watch without a notification. */
 const NO_EVENT = 'no-event';
@@ -317,21 +319,16 @@ function check(history: History, bounds: WatchBounds): Verdict {
     ...lostWatches(node, from, bounds.toldWithinMs * NANOS_PER_MS),
   ]);
   const details = { told, gaveUp: gave, problems: problems.length };
-  if (told === 0 && problems.length === 0) {
-    const summary = 'No watch was notified of a change.';
-    const explanation = 'No watch succeeded, so there is nothing to check.';
-    return { valid: 'unknown', summary, problems: [{ title: 'No events', explanation }], details };
-  }
   const outcome =
     problems.length === 0
       ? 'each of the first one after the state that was read'
       : `${problems.length} problems`;
-  return {
+  return examinedBy(WORDS, history, told, {
     valid: problems.length === 0,
     summary: `${told} watches were notified of a change: ${outcome}.`,
     problems: reported(problems),
     details,
-  };
+  });
 }
 
 /**

@@ -6,13 +6,14 @@
  * do not end although all nodes answer are a violation: a saga must not stay half done.
  */
 import type { CheckContext, Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { lastTimeOf } from '../sketch.ts';
 import { count } from '../weaker/client-calls.ts';
-import { finding, undecided, verdictOn } from '../workloads/findings.ts';
+import { finding, verdictOn } from '../workloads/findings.ts';
 import { auditsIn, readLedgers, sagasIn, type Account, type Saga } from './evidence.ts';
 import { drawSaga, requestLane, stepLines } from './figures.ts';
 import { FLAWS, flawOf } from './legality.ts';
@@ -21,13 +22,11 @@ import { FLAWS, flawOf } from './legality.ts';
 const END_NS = 8e9;
 
 function judge(
-  sagas: ReadonlyMap<string, Saga>,
+  judged: readonly Saga[],
   accounts: readonly Account[],
   audit: Call,
   logs: CheckContext['logs'],
 ): Verdict {
-  // Later sagas may have been under way while the ledgers were read.
-  const judged = [...sagas.values()].filter(({ call }) => call.invoke.index < audit.invoke.index);
   const flawed = judged.flatMap((saga) => {
     const flaw = flawOf(saga);
     return flaw === undefined ? [] : [{ value: saga.id, saga, flaw }];
@@ -98,12 +97,7 @@ function withoutLedgers(sagas: ReadonlyMap<string, Saga>, audits: readonly Call[
   const last = audits.findLast(({ completion }) => unfinishedIn(completion?.error).length > 0);
   const sinceNs = (last?.completion?.time ?? 0) - (audits.at(0)?.invoke.time ?? 0);
   const isCertain = audits.every(({ completion }) => unfinishedIn(completion?.error).length > 0);
-  if (last === undefined || !isCertain || sinceNs < END_NS) {
-    return undecided(
-      'No ledgers were read',
-      'No audit succeeded, so nothing is known about the effects of sagas.',
-    );
-  }
+  if (last === undefined || !isCertain || sinceNs < END_NS) return verdictOn('No ledgers', [], {});
   const unfinished = unfinishedIn(last.completion?.error).map((value) => ({ value }));
   const seconds = (sinceNs / 1e9).toFixed(0);
   const waiting: Lane = {
@@ -140,7 +134,21 @@ export const saga: Checker = {
     const sagas = sagasIn(history);
     const audits = auditsIn(history);
     const audit = audits.findLast(({ completion }) => completion?.type === 'ok');
-    if (audit?.completion === undefined) return withoutLedgers(sagas, audits);
-    return judge(sagas, readLedgers(sagas, audit.completion), audit, logs);
+    // Later sagas may have been under way while the ledgers were read.
+    const judged = [...sagas.values()].filter(({ call }) => call.invoke.index < (audit?.invoke.index ?? 0));
+    const verdict =
+      audit?.completion === undefined
+        ? withoutLedgers(sagas, audits)
+        : judge(judged, readLedgers(sagas, audit.completion), audit, logs);
+    const later = Map.groupBy([...sagas.values()].slice(judged.length), ({ call }) => call.invoke.f);
+    return weighed({
+      ...verdict,
+      examined: {
+        judged: judged.length,
+        what: 'audited sagas',
+        leftOut: [...later].map(([f, { length }]) => ({ f, count: length, matters: false })),
+        remedy: 'Clients must ask for sagas, and an "audit" must succeed after all faults are healed.',
+      },
+    });
   },
 };

@@ -9,6 +9,12 @@ import { isJsonObject } from '../../harness/json.ts';
 import { finding, undecided, verdictOn } from '../workloads/findings.ts';
 import { jobLanes, type Focus } from './picture.ts';
 import type { Audit, Job, Moment, Shift, Submission, Worked } from './records.ts';
+import { examinedBy, type Vocabulary } from '../vocabulary.ts';
+
+const FUNCTIONS: Omit<Vocabulary, 'what'> = {
+  needed: [['submit'], ['work'], ['audit']],
+  others: ['run', 'drain'],
+};
 
 /** An operation that succeeded before the audit began. */
 export interface Answered<Result> {
@@ -132,12 +138,8 @@ export function queueChecker({ name, subjects, count, isOptional = false, flaws 
       const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, some]) =>
         finding(kind, some, (each) => problemOf(each, evidence)),
       );
-      if (checked === 0 && findings.length === 0)
-        return undecided(
-          `There are no ${subjects}`,
-          'Nothing was checked. Run longer, or with fewer faults.',
-        );
-      return verdictOn(`${checked.toLocaleString('en')} ${subjects}`, findings, { checked });
+      const verdict = verdictOn(`${checked.toLocaleString('en')} ${subjects}`, findings, { checked });
+      return examinedBy({ ...FUNCTIONS, what: subjects }, history, checked, verdict);
     },
   };
 }

@@ -83,13 +83,18 @@ describe('agreement', () => {
     assert.equal(run({ n1: [applied(1, 'a')] }).valid, true);
   });
 
+  it('should be unknown if no two digests have the same index', () => {
+    assert.equal(run({ n1: [applied(1, 'a')], n2: [applied(2, 'b')] }).valid, 'unknown');
+    assert.equal(run({ n1: [applied(1, 'a')], n2: [applied(1, 'a'), applied(2, 'b')] }).examined?.judged, 2);
+  });
+
   it('should accept any logs of one sequence, and reject them with one digest changed', () => {
     const indices = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 });
     fc.assert(
       fc.property(indices, indices, (one, two) => {
         const note = (index: number): LogEntry => applied(index, `d${index}`);
-        assert.equal(run({ n1: one.map(note), n2: two.map(note) }).valid, true);
         const [first = 0] = one;
+        assert.equal(run({ n1: one.map(note), n2: [...two, first].map(note) }).valid, true);
         assert.equal(run({ n1: one.map(note), n2: [...two.map(note), applied(first, 'x')] }).valid, false);
       }),
     );

@@ -124,7 +124,13 @@ describe('checker of sagas', () => {
   });
 
   it('should not judge a saga that began after the audit', () => {
-    assert.equal(check(...audit(ledger('a')), ...request('ok')).valid, true);
+    const late = [...audit(ledger('a')), ...request('ok')];
+    const { valid, examined } = check(...request('fail', 'earlier'), ...late);
+    assert.deepEqual(
+      [valid, examined?.judged, examined?.leftOut],
+      [true, 1, [{ f: 'buy', count: 1, matters: false }]],
+    );
+    assert.equal(check(...late).valid, 'unknown');
     assert.equal(check(...request('ok'), ...audit(ledger('a'))).valid, false);
   });
 
