@@ -36,11 +36,19 @@ function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   return text === undefined || text.test(text === ASSERTION ? JSON.stringify(own) : canonical(own));
 }
 
-/** The event, and the beginning of its message. */
-function gist({ event, message, error, text }: Partial<LogEntry>): string {
+/** The event, the beginning of its message, and the line of the user's code that threw. */
+function gist({ event, message, error, text, at }: Partial<LogEntry>): string {
   const [line] = [message, error, text].find((field) => typeof field === 'string')?.split('\n', 1) ?? [''];
   if (line === '') return `"${event}"`;
-  return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})`;
+  const place = typeof at === 'string' ? ` at ${at}` : '';
+  return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})${place}`;
+}
+
+/** The entry as JSON. A stack comes first and as text, because a summary shows only the beginning. */
+function entryWords({ line, entry }: Match): string {
+  const { stack, ...rest } = entry;
+  const hasStack = typeof stack === 'string' && stack !== '';
+  return `line ${line}: ${hasStack ? `${stack}\n${canonical(rest)}` : canonical(entry)}`;
 }
 
 const markOf = ({ entry }: Match): Mark => ({
@@ -63,7 +71,7 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
   return patterns.flatMap((pattern): Problem[] => {
     const own = found.filter((match) => match.pattern === pattern);
     if (own.length === 0) return [];
-    const shown = own.slice(0, SHOWN).map(({ line, entry }) => `line ${line}: ${canonical(entry)}`);
+    const shown = own.slice(0, SHOWN).map(entryWords);
     const more = own.length > SHOWN ? `, and ${own.length - SHOWN} more` : '';
     return [
       {
@@ -104,7 +112,12 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
       const found =
         problems.length === 0 ? 'no suspicious entries' : `${problems.length} kinds of suspicious entries`;
       const summary = `${lines} lines in the logs of ${nodes.length} nodes: ${found}.`;
-      return { valid: problems.length === 0, summary, problems };
+      return {
+        valid: problems.length === 0,
+        summary,
+        problems,
+        examined: { judged: lines, what: 'log entries' },
+      };
     },
   };
 }

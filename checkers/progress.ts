@@ -18,14 +18,12 @@ import {
 } from '../harness/history/progress.ts';
 import type { Figure, Lane, Mark } from '../harness/history/figure.ts';
 import { listWords, spanWords } from '../harness/history/words.ts';
-import { kindOf } from './errors.ts';
+import { errorWords } from './errors.ts';
 import { firstAndLast } from './sketch.ts';
 import { count } from './weaker/client-calls.ts';
 
 const NANOS_PER_SECOND = 1e9;
 const NANOS_PER_MS = 1e6;
-/** Number of kinds of errors in the report. */
-const ERRORS_SHOWN = 3;
 
 const seconds = (ns: number): string => `${(ns / NANOS_PER_SECOND).toFixed(2)} s`;
 const isDone = ({ completion }: Call): boolean => completion?.type === 'ok';
@@ -46,14 +44,6 @@ function statuses({ start, stop }: ProgressPhase): string {
     return `${node} said ${fields.join(', ')}`;
   };
   return [...start.alone, ...start.away].map(told).join('; ');
-}
-
-/** The errors of these calls, the most frequent first. */
-function errorsOf(calls: readonly Call[]): string {
-  const kinds = Map.groupBy(calls, ({ completion }) => kindOf(completion?.error ?? 'no answer'));
-  const sorted = [...kinds].sort(([, a], [, b]) => b.length - a.length);
-  const shown = sorted.slice(0, ERRORS_SHOWN).map(([kind, { length }]) => `"${kind}" (${length})`);
-  return shown.join(', ') + (sorted.length > shown.length ? ', …' : '');
 }
 
 /** Who was connected while the attempts failed. */
@@ -83,7 +73,7 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
     `At ${seconds(from)} all faults were healed and all nodes were healthy. Then ${taken(start)}. The majority that ` +
     `was left, ${alone}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
-    `Clients tried ${listWords(stuck)} ${failed.length} times and never succeeded: ${errorsOf(failed)}. ` +
+    `Clients tried ${listWords(stuck)} ${failed.length} times and never succeeded: ${errorWords(failed.map(({ completion }) => completion))}. ` +
     `At ${seconds(to)} ${statuses(phase)}.`;
   const problem = {
     title: `No progress: ${told}`,
@@ -111,6 +101,7 @@ function madeProgress({ start, calls, window }: ProgressPhase, tried: readonly s
       `${listWords(start.alone)}, left alone${without}, completed ${listWords(tried)} ` +
       `within ${seconds(tookNs)} of ${allowed}.`,
     problems: [],
+    examined: { judged: calls.length, what: 'attempts' },
     details: { tookMs: tookNs / NANOS_PER_MS },
   };
 }

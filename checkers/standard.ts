@@ -4,6 +4,7 @@
 import type { Checker } from '../harness/history/checker.ts';
 import { errors } from './errors.ts';
 import { logPatterns } from './log-patterns.ts';
+import { recovery } from './recovery.ts';
 import { stats } from './stats.ts';
 
 // One line each, so that adding one changes one line.
@@ -12,4 +13,5 @@ export const standardCheckers: readonly Checker[] = [
   stats,
   errors,
   logPatterns(),
+  recovery,
 ];

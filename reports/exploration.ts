@@ -33,6 +33,8 @@ export interface ExplorationReport extends ExplorationState {
   /** Number of runs requested, if there was a limit. */
   readonly planned?: number;
   readonly operations: number;
+  /** Each claim of the target, with the number of valid runs that tested it. */
+  readonly claims?: readonly { readonly property: string; readonly runs: number }[];
   /** Runs without a verdict because too little happened or a fault was not confirmed. */
   readonly thin: number;
   /** Runs in which the harness itself failed. */
@@ -121,6 +123,7 @@ export function explorationSummary(
   return [
     ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
     ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
+    ...(report.valid === true ? claimLines(report, room) : []),
     ...labelled('Not judged', unjudgedLines(report, room)),
     ...shown.flatMap((failure) => foundLines(failure, shown.length === 1, room)),
     ...labelled('', moreLines(report.found.length - shown.length)),
@@ -144,6 +147,21 @@ function searchedWords(report: ExplorationReport): string {
     plural(behaviours, 'behaviour'),
     failureWords(failures),
   ].join(', ');
+}
+
+/** The evidence for a pass. The claim that the fewest runs have tested comes first. */
+function claimLines({ claims = [] }: ExplorationReport, room: number): string[] {
+  const byRuns = Map.groupBy(
+    claims.toSorted((a, b) => a.runs - b.runs),
+    ({ runs }) => runs,
+  );
+  const named = (runs: number): string =>
+    (byRuns.get(runs) ?? []).map(({ property }) => `"${property}"`).join(', ');
+  const tested = [...byRuns.keys()].filter(Boolean).map((runs) => `${named(runs)} in ${plural(runs, 'run')}`);
+  return [
+    ...labelled('Tested', wrap(tested.join('; '), room, LINES_MAX.summary)),
+    ...labelled('NOT TESTED', wrap(named(0), room, LINES_MAX.summary)),
+  ];
 }
 
 /** Each reason once, with its first seeds. If there are failures, they need the room: then only the first reason. */

@@ -2,8 +2,8 @@
  * junit.xml, for CI systems that gate merges. A run is one test suite, with a test case each for the verdict, every
  * claim, every check, the faults and the harness.
  *
- * `unknown` becomes an error, never a pass. A claim that the target does not make under the run's faults becomes
- * skipped. So the file and the exit code always agree.
+ * `unknown` becomes an error, never a pass. A claim that the target does not make under the run's faults, or that
+ * the run did not test, becomes skipped. So the file and the exit code always agree.
  */
 import { leadLines, type Problem, type Validity } from '../harness/history/checker.ts';
 import type { Reporter, RunRecord } from '../harness/run/reporter.ts';
@@ -74,7 +74,10 @@ function testCases(results: RunResults): TestCase[] {
   const claims = results.claims.map((claim): TestCase => {
     const { property, checker, valid } = claim;
     const { decides, note } = claimWords(claim);
-    const found = `"${property}" is ${valid === false ? 'broken' : 'undecided'}, says the check "${checker}"`;
+    const state = valid === false ? 'broken' : 'undecided';
+    const found = claim.untested
+      ? `"${property}" was not tested`
+      : `"${property}" is ${state}, says the check "${checker}"`;
     return {
       name: `claim: ${property}`,
       seconds: 0,

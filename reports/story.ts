@@ -8,6 +8,7 @@ import { canonical } from '../harness/json.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
 import { brokenWords, type FaultRecord, type RunResults } from '../harness/run/results.ts';
 import { causeWords, shrunkWords, suspectsOf } from './cause.ts';
+import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
 import { sceneOf, type Scene } from './scene.ts';
 import { isDecisive, plural, problemsOf } from './words.ts';
 
@@ -123,8 +124,23 @@ function failedChecks(results: RunResults): string[] {
 
 /** What supports the verdict, and what is missing. */
 export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
-  if (story === undefined || results.valid !== false) return [probes(results)];
+  if (results.valid !== false) return [...evidenceOf(results), probes(results), ...openClaims(results)];
+  if (story === undefined) return [probes(results)];
   return [probes(results), secondOpinion(story, results), replay(results)];
+}
+
+function evidenceOf(results: RunResults): Reason[] {
+  const told = { Judged: examinedWords(results), Served: servedWords(results) };
+  return Object.entries(told).flatMap(([label, words]) =>
+    words === '' ? [] : [{ holds: results.valid, words: `${label}: ${words}.` }],
+  );
+}
+
+function openClaims(results: RunResults): Reason[] {
+  return (['NOT TESTED', 'NOT CLAIMED'] as const).flatMap((label) => {
+    const { whole } = openClaimWords(results, label);
+    return whole === '' ? [] : [{ holds: 'unknown', words: `${label}: ${whole}.` }];
+  });
 }
 
 function probes({ faults }: RunResults): Reason {

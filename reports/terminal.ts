@@ -7,6 +7,7 @@ import type { Validity } from '../harness/history/checker.ts';
 import type { RunRecord } from '../harness/run/reporter.ts';
 import type { RunResults } from '../harness/run/results.ts';
 import { formatDuration } from '../harness/time.ts';
+import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
 import { brokenClaim, groupStory, problemGroups, storyOf } from './story.ts';
 import {
   claimsInOrder,
@@ -59,12 +60,25 @@ const SCREEN_LINES = 24;
 const CLAIMS_MAX = 4;
 const COMMAND_LINES_MAX = 7;
 /** The order in which parts give up lines on a full screen. */
-const SPARED = ['Operations', 'Claims', 'Faults', 'Problem', 'Run', 'Stopped', 'Note', 'Cause', ''];
+const SPARED = [
+  'Operations',
+  'Claims',
+  'Faults',
+  'Judged',
+  'Problem',
+  'Run',
+  'Stopped',
+  'Note',
+  'Cause',
+  '',
+  'NOT CLAIMED',
+  'NOT TESTED',
+];
 /** A unit of time stays with its number. */
 const BETWEEN_WORDS = /(?!(?<=\d) [mµ]?s\b)\s+/;
 const LABEL_WIDTH = 12;
 /** Columns for a claim's verdict. */
-const CLAIM_WIDTH = 'NOT TESTED '.length;
+const CLAIM_WIDTH = 11;
 
 /** The status line, at most `columns` characters long and without a line break. */
 export function liveLine(state: LiveState, columns: number): string {
@@ -89,8 +103,16 @@ export function terminalSummary(record: RunRecord, options: TerminalOptions): st
     lines: (most) => wrap(words, room, most),
     size,
   });
+  // A failure needs the screen for its story. Its page lists the claims that do not count.
+  const hasFailed = results.valid === false;
+  const open = (label: 'NOT TESTED' | 'NOT CLAIMED'): Part => {
+    const { whole, brief } = hasFailed ? { whole: '', brief: '' } : openClaimWords(results, label);
+    const lines = (most: number): string[] =>
+      wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
+    return { label, lines, size: [8, 2] };
+  };
   const story = storyOf(record);
-  const failure = results.valid === false ? story : undefined;
+  const failure = hasFailed ? story : undefined;
   const run = `${targetWords(plan)}: ${setupWords(plan)}`;
   const head = headLines(
     results.valid,
@@ -107,6 +129,10 @@ export function terminalSummary(record: RunRecord, options: TerminalOptions): st
       lines: (most) => claimLines(results, room, most, options.colour),
       size: [CLAIMS_MAX, 2],
     },
+    open('NOT TESTED'),
+    open('NOT CLAIMED'),
+    text('Judged', results.valid === true ? examinedWords(results) : '', 3, 1),
+    text('Served', hasFailed ? '' : servedWords(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
     text('Stopped', stopped === undefined ? '' : stoppedWords(stopped), 2, 1),
     text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
@@ -153,15 +179,14 @@ export function labelled(label: string, lines: readonly string[]): string[] {
   return lines.map((line, place) => (place === 0 ? label : '').padEnd(LABEL_WIDTH) + line);
 }
 
-/** One line for every broken claim, even if other parts must shrink; other claims as far as there is room. */
+/** One line for every broken claim, even if other parts must shrink; others that count as far as there is room. */
 function claimLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
-  const claims = claimsInOrder(results);
-  const broken = claims.filter((claim) => claimWords(claim).decides && claim.valid === false).length;
+  const claims = claimsInOrder(results).filter((claim) => claimWords(claim).decides);
+  const broken = claims.filter(({ valid }) => valid === false).length;
   const lines = claims.map((claim) => {
-    const { word, note } = claimWords(claim);
-    const text = note === '' ? claim.property : `${claim.property} (${note})`;
+    const { word } = claimWords(claim);
     const gap = ' '.repeat(CLAIM_WIDTH - word.length);
-    return `${paint(word, claim.valid, colour)}${gap}${cut(printable(text), room - CLAIM_WIDTH)}`;
+    return `${paint(word, claim.valid, colour)}${gap}${cut(printable(claim.property), room - CLAIM_WIDTH)}`;
   });
   if (lines.length === 0) return ['none tested'];
   return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));

@@ -24,7 +24,7 @@ export interface VerdictWords {
 export function verdictWords(valid: Validity): VerdictWords {
   switch (valid) {
     case true:
-      return { word: 'PASS', meaning: 'No claim was broken in this run.', exitCode: 0 };
+      return { word: 'PASS', meaning: 'No claim that this run tested was broken.', exitCode: 0 };
     case false:
       return {
         word: 'FAIL',
@@ -160,7 +160,7 @@ export function isDecisive(check: CheckResult, results: RunResults): boolean {
 }
 
 export interface ClaimWords {
-  readonly word: 'PASS' | 'FAIL' | 'UNKNOWN' | 'NOT TESTED';
+  readonly word: 'PASS' | 'FAIL' | 'UNKNOWN' | 'NOT TESTED' | 'NOT CLAIMED';
   /** Whether the claim's verdict counts for the run. */
   readonly decides: boolean;
   /** Why the verdict does not count, or why there is none; empty otherwise. */
@@ -170,9 +170,9 @@ export interface ClaimWords {
 export function claimWords({ valid, claimed, untested, why }: ClaimResult): ClaimWords {
   if (untested === true)
     return { word: 'NOT TESTED', decides: false, note: why ?? 'no client operation succeeded' };
-  const { word } = verdictWords(valid);
-  if (claimed === 'yes') return { word, decides: true, note: '' };
-  return { word, decides: false, note: 'not claimed under these faults, so it does not count' };
+  if (claimed === 'yes') return { word: verdictWords(valid).word, decides: true, note: '' };
+  const seen = { true: 'it held', false: 'it did not hold', unknown: 'it was undecided' }[`${valid}`];
+  return { word: 'NOT CLAIMED', decides: false, note: `not claimed under these faults; ${seen}` };
 }
 
 /** Claims in the order of the reports: broken, undecided, kept; after them the claims that do not decide. */

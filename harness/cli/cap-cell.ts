@@ -140,7 +140,9 @@ function verdictOn({ valid, claimed, untested }: ClaimResult, { trial, thin, har
   if (valid === false) return 'broken';
   if (harnessFailed === true) return 'unknown';
   const tested = trial !== undefined && hasStruck(trial) && trial.succeeded >= ENOUGH;
-  if (!tested || untested === true || thin === true) return 'not tested';
+  // A run has no verdict if its main claims are not made under its fault. It has tested the others all the same.
+  const isThin = thin === true && trial?.claims.every((claim) => claim.claimed === 'yes') === true;
+  if (!tested || untested === true || isThin) return 'not tested';
   return valid === true ? 'kept' : 'unknown';
 }
 

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { isPath } from '../run/load-target.ts';
+import { RECOVERY_LIMIT_MS } from '../run/recovery.ts';
 import type { Testbed } from '../explore/testbed.ts';
 import type { SearchSpace } from '../explore/swarm.ts';
 import { UsageError } from '../errors.ts';
@@ -141,6 +142,8 @@ async function spaceOf(target: string, testbed: Testbed, options: ExploreOptions
     timeLimitMs: duration('--time-limit', options.timeLimit),
     operationTimeoutMs: duration('--operation-timeout', operationTimeout),
     progressLimitMs: Math.max(...limits),
+    // The progress phase asks for more than recovery does.
+    ...(limits.includes(0) ? { recoveryLimitMs: RECOVERY_LIMIT_MS } : {}),
     ...(options.claims === undefined ? {} : { claims: options.claims }),
   };
 }
@@ -158,7 +161,7 @@ async function partsOf(
   const { ableFamilies, parseNemesis } = await import('../run/nemesis-spec.ts');
   const { simRuntime } = await import('../cluster/sim/runtime.ts');
   const { nodeNames } = await import('../run/cluster-nodes.ts');
-  const { isClaimed } = await import('../run/verdicts.ts');
+  const { isClaimed } = await import('../run/claims.ts');
   const { claims } = target;
   if (text !== undefined) {
     const ground = { families, runtime: simRuntime, nodes: nodeNames(nodes), target };

@@ -77,6 +77,10 @@ export function reportOf(
     ...(planned === undefined ? {} : { planned }),
     ...stateOf(exploration),
     operations,
+    claims: testbed.target.claims.map(({ property }) => ({
+      property,
+      runs: exploration.tested?.get(property) ?? 0,
+    })),
     thin,
     harnessFailures,
     interrupted,

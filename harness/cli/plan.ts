@@ -6,11 +6,13 @@ import { accessSync, constants } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Runtime } from '../cluster/cluster.ts';
 import { didYouMean, messageOf, UsageError } from '../errors.ts';
+import { stallMsOf } from '../history/stalls.ts';
 import type { JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
 import { nodeNames, nodesOn } from '../run/cluster-nodes.ts';
 import { type Ground, type NemesisPart, sparesWanted } from '../run/nemesis-spec.ts';
 import { canProveProgress } from '../run/progress.ts';
+import { RECOVERY_LIMIT_MS } from '../run/recovery.ts';
 import type { TestPlan } from '../run/results.ts';
 import type { GivenFault } from '../run/schedule.ts';
 import type { Target, Workload } from '../run/target.ts';
@@ -36,6 +38,7 @@ export interface TestOptions {
   readonly timeLimit: string;
   readonly operationTimeout: string;
   readonly progressLimit?: string;
+  readonly recoveryLimit?: string;
   readonly checkLimit?: string;
   /** Real time for shrinking a failure. */
   readonly shrink?: string;
@@ -143,6 +146,22 @@ export function progressLimitOf(
   );
 }
 
+/** Faults that are given one by one keep their times, so the nemesis waits only after the last of them. */
+function recoveryOf(options: TestOptions): Pick<TestPlan, 'recoveryLimitMs' | 'stallMs'> {
+  const { recoveryLimit: text, schedule } = options;
+  const operationTimeoutMs = duration('--operation-timeout', options.operationTimeout);
+  if (text !== undefined && parseDuration(text) === 0) return {};
+  const usualMs = Math.max(RECOVERY_LIMIT_MS, 2 * operationTimeoutMs);
+  const recoveryLimitMs = text === undefined ? usualMs : duration('--recovery-limit', text);
+  if (recoveryLimitMs < 2 * operationTimeoutMs)
+    throw new UsageError(
+      `--recovery-limit: expected at least twice the --operation-timeout of ${options.operationTimeout}, got "${text}"`,
+    );
+  if (schedule !== undefined) return { recoveryLimitMs };
+  const intervalMs = duration('--interval', options.interval);
+  return { recoveryLimitMs, stallMs: stallMsOf({ intervalMs, operationTimeoutMs }) };
+}
+
 /** Settings of the simulator: the defaults, changed by `--sim`. Other runtimes have none. */
 async function settingsOf({ name }: Runtime, { sim }: TestOptions): Promise<{ settings?: JsonObject }> {
   if (name === 'sim') {
@@ -202,6 +221,7 @@ export async function prepare(reference: string, options: TestOptions): Promise<
       timeLimitMs: duration('--time-limit', options.timeLimit),
       operationTimeoutMs: duration('--operation-timeout', options.operationTimeout),
       progressLimitMs: progressLimitOf(options, { target, workload, runtime }),
+      ...recoveryOf(options),
       ...(options.checkLimit === undefined
         ? {}
         : { checkLimitMs: duration('--check-limit', options.checkLimit) }),
@@ -272,6 +292,7 @@ export function commandOf(plan: Prepared['plan'], options: TestOptions, seed: st
     '--operation-timeout',
     options.operationTimeout,
     ...progressWords(plan, options),
+    ...(options.recoveryLimit === undefined ? [] : ['--recovery-limit', options.recoveryLimit]),
     ...(options.checkLimit === undefined ? [] : ['--check-limit', options.checkLimit]),
     ...(plan.failFast === true ? ['--fail-fast'] : []),
     ...(plan.claims === undefined ? [] : ['--claims', plan.claims]),

@@ -9,7 +9,7 @@ import { leadLines, type Validity } from '../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../run/check-run.ts';
 import { locateTarget } from '../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../run/load-target.ts';
-import type { CheckResult } from '../run/results.ts';
+import { type CheckResult, type ClaimResult, decides } from '../run/results.ts';
 import { type Evidence, judgeRun, resultsOf } from '../run/verdicts.ts';
 import { isRunning, loadRun, type LoadedRun } from '../store/load.ts';
 import { areWhole } from '../store/node-logs.ts';
@@ -22,6 +22,7 @@ export interface Rechecked {
   readonly directory: string;
   readonly valid: Validity;
   readonly checks: readonly CheckResult[];
+  readonly claims: readonly ClaimResult[];
   /** What the user should know about the run and its files. */
   readonly notes: readonly string[];
 }
@@ -35,6 +36,7 @@ export async function recheck(directory: string, timeoutMs: number): Promise<Rec
     directory,
     valid: judged.valid,
     checks: evidence.checks,
+    claims: judged.claims,
     notes: [
       ...run.notes,
       ...judged.problems.map(({ title, explanation }) => `${title}: ${explanation}`),
@@ -114,16 +116,19 @@ function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
   ];
 }
 
-/** A line for each checker, and the first problems. */
-export function renderRechecked({ directory, valid, checks, notes }: Rechecked): string {
+/** A line for each checker and each claim that was not tested, and the first problems. */
+export function renderRechecked({ directory, valid, checks, claims, notes }: Rechecked): string {
   const word = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
   const width = Math.max(...checks.map((check) => check.checker.length));
   const problems = checks.flatMap((check) => (check.valid === true ? [] : check.problems));
   return [
     `${directory}: ${word[`${valid}`]}`,
-    ...checks.map(
-      ({ checker, valid: own, summary }) =>
-        `  ${checker.padEnd(width)}  ${word[`${own}`].padEnd(7)}  ${summary}`,
+    ...checks.map(({ checker, valid: own, summary }) => {
+      const verdict = decides(checker, claims) ? word[`${own}`] : 'NOT CLAIMED';
+      return `  ${checker.padEnd(width)}  ${verdict.padEnd(7)}  ${summary}`;
+    }),
+    ...claims.flatMap(({ property, why }) =>
+      why === undefined ? [] : [`  NOT TESTED: ${property} (${why})`],
     ),
     ...notes.map((note) => `  Note: ${note}`),
     ...problems

@@ -55,7 +55,7 @@ export function testCommand(): Command {
     .option(
       '--nemesis <faults>',
       'families of faults, with or without kinds: partition:halves+ring,kill; or none ' +
-        `(default: ${USUAL_NEMESIS}, as far as they fit the target's system)`,
+        `(default: the target's own, or else ${USUAL_NEMESIS}, as far as they fit the target's system)`,
     )
     .addOption(
       new Option(
@@ -75,6 +75,11 @@ export function testCommand(): Command {
       '--progress-limit <duration>',
       'after the faults, only a majority stays connected, and must make progress within this time; ' +
         '0 turns this off (default: 10s in the simulator, otherwise 0)',
+    )
+    .option(
+      '--recovery-limit <duration>',
+      'when nothing succeeds, and after the time limit, all faults are healed, and the system must serve again ' +
+        'within this time; 0 turns this off (default: 1m)',
     )
     .option('--check-limit <duration>', 'real time for all checks of a run together (default: 2m)')
     .option('--seed <seed>', 'the same seed gives the same operations and faults (default: a random one)')

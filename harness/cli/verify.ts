@@ -38,6 +38,8 @@ function scenarioOf({ plan, nemesis, faults }: Prepared, seed: string): Scenario
     faults: scheduleFor({ plan: { ...plan, seed }, nemesis, faults }),
     final: true,
     progressLimitMs: plan.progressLimitMs ?? 0,
+    ...(plan.recoveryLimitMs === undefined ? {} : { recoveryLimitMs: plan.recoveryLimitMs }),
+    ...(plan.stallMs === undefined ? {} : { stallMs: plan.stallMs }),
     ...(plan.failFast === undefined ? {} : { failFast: plan.failFast }),
   };
 }

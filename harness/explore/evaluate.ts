@@ -7,11 +7,10 @@ import { type History, isClient } from '../history/operation.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { isJsonObject, type Json } from '../json.ts';
 import { NANOS_PER_MS } from '../time.ts';
-import { decides, decisive, type Failure } from '../run/results.ts';
-import { operationsOf } from '../run/operations.ts';
+import { decides, decisive, promised, type Failure } from '../run/results.ts';
 import { Behaviours } from './behaviours.ts';
 import type { Testbed } from './testbed.ts';
-import type { Scenario } from './scenario.ts';
+import { asRecorded, type Scenario } from './scenario.ts';
 import { judge, simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from './trial.ts';
 import type { WriteRunOptions } from './write-run.ts';
@@ -24,6 +23,8 @@ export interface Outcome {
   readonly failure?: Failure;
   /** The checks that failed or gave no verdict, if any. */
   readonly notPassed?: readonly string[];
+  /** The claims that a valid run has tested. */
+  readonly tested?: readonly string[];
   /** Why the verdict is `unknown`. */
   readonly unknown?: string;
   /**
@@ -78,10 +79,7 @@ export const CHECK_MS = 10_000;
 
 /** The scenario with the operations of its run in place of the workload's generator. */
 export function recordedOf({ scenario, history }: SimulatedRun): Scenario {
-  if (scenario.operations !== undefined) return scenario;
-  const { rate: _, ...rest } = scenario;
-  const before = scenario.timeLimitMs * NANOS_PER_MS;
-  return { ...rest, operations: operationsOf(history, scenario.concurrency, before) };
+  return scenario.operations === undefined ? asRecorded(scenario, history) : scenario;
 }
 
 /** The scenario with each fault at the time when it began in its run. Faults that did not begin are left out. */
@@ -138,6 +136,7 @@ export function outcomeOf(
   const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
     valid: judgement.valid,
+    ...(judgement.valid === true ? { tested: promised(judgement, true) } : {}),
     ...(notPassed.length === 0 ? {} : { notPassed }),
     ...(failure === undefined ? {} : { failure }),
     ...(unknown === undefined ? {} : { unknown }),
@@ -157,6 +156,8 @@ export function outcomeOf(
 
 function isThin(history: History, { valid, claims, problems }: Judgement): boolean {
   if (valid !== 'unknown' || problems.length > 0) return false;
-  const undecided = claims.some((claim) => claim.claimed === 'yes' && claim.valid === 'unknown');
+  const undecided = claims.some(
+    (claim) => claim.claimed === 'yes' && claim.valid === 'unknown' && claim.untested !== true,
+  );
   return !undecided || !history.some((entry) => entry.type === 'ok' && isClient(entry));
 }

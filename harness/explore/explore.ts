@@ -44,6 +44,8 @@ export interface Exploration {
   readonly behaviours: number;
   /** By kind, in the order in which they were found. */
   readonly found: readonly Found[];
+  /** For each claim, the number of valid runs that have tested it. */
+  readonly tested?: ReadonlyMap<string, number>;
   /** Runs without a verdict. */
   readonly unjudged: Unjudged;
   readonly interrupted: boolean;
@@ -70,6 +72,7 @@ export class Explorer {
   readonly #begun = performance.now();
   readonly #found = new Map<string, Found>();
   readonly #unjudged = new UnjudgedRuns();
+  readonly #tested = new Map<string, number>();
   readonly #behaviours = new Set<number>();
   /** Seeds of the runs under way. */
   readonly #underWay = new Set<number>();
@@ -99,6 +102,7 @@ export class Explorer {
       elapsedMs: performance.now() - this.#begun,
       behaviours: this.#behaviours.size,
       found: [...this.#found.values()],
+      tested: new Map(this.#tested),
       unjudged: this.#unjudged.state,
       interrupted: this.#request.signal.aborted,
     };
@@ -147,6 +151,7 @@ export class Explorer {
     this.#simulatedMs += outcome.simulatedMs;
     for (const behaviour of outcome.features) this.#behaviours.add(behaviour);
     if (outcome.failure !== undefined) this.#fail(scenario, outcome.failure);
+    for (const claim of outcome.tested ?? []) this.#tested.set(claim, (this.#tested.get(claim) ?? 0) + 1);
     this.#unjudged.see(scenario, outcome);
     if (this.#runs === HOPELESS && this.#unjudged.state.harnessFailures === HOPELESS) this.#over = true;
   }

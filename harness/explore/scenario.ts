@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { UsageError } from '../errors.ts';
 import type { History } from '../history/operation.ts';
+import { faultSpans, waitsIn } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
 import { parseSettings, type SimSettings } from '../cluster/sim/options.ts';
@@ -44,6 +45,9 @@ export interface Scenario {
   readonly final: boolean;
   /** Time in which a healthy majority that is left alone after the faults must make progress; 0: not tested. */
   readonly progressLimitMs: number;
+  /** As in the plan of a test. Absent: the nemesis never waits for the system to recover. */
+  readonly recoveryLimitMs?: number;
+  readonly stallMs?: number;
   /** Whether checks follow the run and stop it at the first violation; default: no. */
   readonly failFast?: boolean;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
@@ -98,6 +102,8 @@ const shape = z.strictObject({
     .optional(),
   final: z.boolean(),
   progressLimitMs: ms,
+  recoveryLimitMs: ms.optional(),
+  stallMs: ms.optional(),
   failFast: z.boolean().optional(),
   claims: z.literal('all').optional(),
   localClients: z.boolean().optional(),
@@ -152,17 +158,13 @@ type StoredPlan = TestPlan &
  */
 export function scenarioOf(plan: StoredPlan, file: string, history?: History): Scenario {
   const simulated = plan.runtime === 'sim';
-  const { schedule, final = true, progressLimitMs = 0, concurrency, timeLimitMs } = plan;
+  const { schedule, final = true, progressLimitMs = 0, concurrency, timeLimitMs, operations } = plan;
   const { target, variant, workload, seed, nodes, spares, rate, operationTimeoutMs } = plan;
-  const { failFast, claims, localClients } = plan;
+  const { recoveryLimitMs, stallMs, failFast, claims, localClients } = plan;
   if (schedule === undefined)
     throw new UsageError(
       `${file}: schedule: is missing, so its faults cannot be repeated; run the test again`,
     );
-  const operations =
-    simulated || history === undefined
-      ? plan.operations
-      : operationsOf(history, concurrency, timeLimitMs * NANOS_PER_MS);
   const value = {
     target,
     variant,
@@ -178,9 +180,36 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
     faults: schedule,
     final,
     progressLimitMs,
+    ...(recoveryLimitMs === undefined ? {} : { recoveryLimitMs }),
+    ...(stallMs === undefined ? {} : { stallMs }),
     ...(failFast === undefined ? {} : { failFast }),
     ...(claims === undefined ? {} : { claims }),
     ...(localClients === undefined ? {} : { localClients }),
   };
-  return parseScenario(value, file, { faults: 'schedule' });
+  const scenario = parseScenario(value, file, { faults: 'schedule' });
+  return simulated || history === undefined ? scenario : asRecorded(scenario, history);
+}
+
+/**
+ * The scenario with the operations of its run in place of the workload's generator. Where the nemesis waited for the
+ * system to recover, the faults and the time limit get the times that they had, so that the operations meet them again.
+ */
+export function asRecorded(scenario: Scenario, history: History): Scenario {
+  const { rate: _rate, stallMs: _stall, recoveryLimitMs, ...rest } = scenario;
+  const waits = waitsIn(history);
+  const last = waits.at(-1);
+  const endNs =
+    last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);
+  const operations = operationsOf(history, scenario.concurrency, endNs);
+  if (last === undefined) return { ...rest, operations };
+  const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
+  const spans = new Map(faultSpans(history).map((span) => [span.id, span]));
+  const faults = scenario.faults.flatMap(({ id, plan }) => {
+    const { start, stop = Infinity } = spans.get(id) ?? {};
+    if (start === undefined) return [];
+    return [{ id, start: start / NANOS_PER_MS, end: Math.min(stop / NANOS_PER_MS, timeLimitMs), plan }];
+  });
+  // Only a workload's generator can go on until the system has recovered, or has failed to.
+  const isStuck = waits.some(({ value }) => value.stuck !== undefined) && recoveryLimitMs !== undefined;
+  return isStuck ? scenario : { ...rest, timeLimitMs, faults, operations };
 }

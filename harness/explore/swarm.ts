@@ -51,6 +51,7 @@ export interface SearchSpace {
   readonly timeLimitMs: number;
   readonly operationTimeoutMs: number;
   readonly progressLimitMs: number;
+  readonly recoveryLimitMs?: number;
   /** `all`: every claim is judged under every fault. */
   readonly claims?: 'all';
 }
@@ -118,15 +119,24 @@ function ofSpace(
   space: SearchSpace,
 ): Pick<
   Scenario,
-  'target' | 'variant' | 'timeLimitMs' | 'operationTimeoutMs' | 'progressLimitMs' | 'claims' | 'final'
+  | 'target'
+  | 'variant'
+  | 'timeLimitMs'
+  | 'operationTimeoutMs'
+  | 'progressLimitMs'
+  | 'recoveryLimitMs'
+  | 'claims'
+  | 'final'
 > {
-  const { target, variant, timeLimitMs, operationTimeoutMs, progressLimitMs, claims } = space;
+  const { target, variant, timeLimitMs, operationTimeoutMs, progressLimitMs, recoveryLimitMs, claims } =
+    space;
   return {
     target,
     ...(variant === undefined ? {} : { variant }),
     timeLimitMs,
     operationTimeoutMs,
     progressLimitMs,
+    ...(recoveryLimitMs === undefined ? {} : { recoveryLimitMs }),
     ...(claims === undefined ? {} : { claims }),
     final: true,
   };

@@ -11,6 +11,7 @@ import type { FaultPlan } from '../cluster/fault.ts';
 import { availabilityOf, type ClientAvailability, type Phases, type Span } from '../history/availability.ts';
 import { isClient, type History } from '../history/operation.ts';
 import type { NodeId } from '../node/program.ts';
+import { NONE_SUCCEEDED } from '../run/claims.ts';
 import type { ClaimResult, FaultRecord } from '../run/results.ts';
 import { NANOS_PER_MS } from '../time.ts';
 import type { Scenario } from './scenario.ts';
@@ -78,7 +79,8 @@ export function measure({ scenario, history, faults, claims }: FinishedTrial): T
   const clients = availabilityOf(history, concurrency, phasesOf(history, family));
   const skipped = family === undefined ? undefined : whySkipped(history, family, record);
   return {
-    claims,
+    // A trial has one workload and one fault. It is not meant to test the claims that need others.
+    claims: claims.filter(({ why = NONE_SUCCEEDED }) => why === NONE_SUCCEEDED),
     succeeded: history.filter((entry) => entry.type === 'ok' && isClient(entry)).length,
     clients: clients.map((client) => ({ ...client, ...sideOf(nodes[client.thread % nodes.length], record) })),
     ...(record === undefined ? {} : { fault: sightOf(record) }),

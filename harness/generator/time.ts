@@ -128,25 +128,27 @@ export function sleep(ms: number): Generator {
   return defer(({ time }) => new Sleep(time + nanos(ms)));
 }
 
-class TimeLimit extends Wrapper {
-  readonly #end: number;
+export class TimeLimit extends Wrapper {
+  readonly #endOf: (context: GeneratorContext) => number;
 
-  constructor(inner: Generator, end: number) {
+  /** @param endOf the end in nanoseconds since the start of the test. The harness moves the end of a run. */
+  constructor(inner: Generator, endOf: (context: GeneratorContext) => number) {
     super(inner);
-    this.#end = end;
+    this.#endOf = endOf;
   }
 
   next(context: GeneratorContext): Step {
-    if (context.time >= this.#end) return undefined;
+    const end = this.#endOf(context);
+    if (context.time >= end) return undefined;
     const step = this.inner.next(context);
     if (step === undefined || isChange(step)) return this.rewrap(step);
     // An operation beyond the limit may still be replaced by an earlier one, when a thread becomes idle.
-    if (step === 'pending' || timeOf(step) >= this.#end) return { until: this.#end };
+    if (step === 'pending' || timeOf(step) >= end) return { until: end };
     return this.rewrap(step);
   }
 
   protected around(inner: Generator): Generator {
-    return new TimeLimit(inner, this.#end);
+    return new TimeLimit(inner, this.#endOf);
   }
 }
 
@@ -158,5 +160,5 @@ class TimeLimit extends Wrapper {
  */
 export function timeLimit(ms: number, generator: Generator): Generator {
   requireAmount('The time limit, in milliseconds,', ms, 'zero allowed');
-  return defer(({ time }) => new TimeLimit(generator, time + nanos(ms)));
+  return defer(({ time }) => new TimeLimit(generator, () => time + nanos(ms)));
 }

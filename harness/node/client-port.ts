@@ -26,7 +26,14 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
 import { messageOf } from '../errors.ts';
 import { Refusal, type NodeClients, type NodeLog, type RequestHandler, type RunningNode } from './program.ts';
-import { Refused, RequestRouter, encoded, mistakeIn, type RouterOptions } from './request-router.ts';
+import {
+  Refused,
+  RequestRouter,
+  encoded,
+  logThrown,
+  mistakeIn,
+  type RouterOptions,
+} from './request-router.ts';
 
 /** Maximum size of a request body. */
 const BODY_BYTES_MAX = 8 * 1024 * 1024;
@@ -105,7 +112,7 @@ class HttpClientPort implements ClientPort {
         answer(response, status, JSON.stringify({ error: message, refused: true, details, ...mistake }));
         return;
       }
-      this.#options.log.warn('request-failed', { path: request.url ?? '', error: messageOf(error) });
+      logThrown(this.#options.log, request.url ?? '', error);
       answer(response, 500, JSON.stringify({ error: messageOf(error), refused: false, ...mistake }));
     }
   }

@@ -2,9 +2,11 @@
  * Finds the handler for a client's request: one of the program's, or one of the harness's under `_/`. All runtimes
  * share this router. Only the transport differs: HTTP in client-port.ts, events in harness/cluster/sim.
  */
+import { inspect } from 'node:util';
 import type { Json, JsonObject } from '../json.ts';
 import { messageOf } from '../errors.ts';
 import { atFunction, givenWords, isSlip, thrownWords } from '../mistake.ts';
+import { placeName, userPlaceIn } from '../stack.ts';
 import type { PeerNetwork } from './network.ts';
 import {
   Refusal,
@@ -12,6 +14,7 @@ import {
   type NodeClock,
   type NodeDisk,
   type NodeId,
+  type NodeLog,
   type RequestHandler,
   type RunningNode,
 } from './program.ts';
@@ -34,6 +37,24 @@ export interface RouterOptions {
 export function mistakeIn(error: unknown): string | undefined {
   if (error instanceof Refused || error instanceof NoAnswer) return error.mistake;
   return isSlip(error) ? `a handler threw: ${thrownWords(error)}` : undefined;
+}
+
+/** The handlers whose stack each log has already. A stack for every request would fill the disk. */
+const hasThrown = new WeakMap<NodeLog, Set<string>>();
+
+/**
+ * Logs that a handler threw. A program may throw on purpose, to say that the outcome is unknown. But an error of the
+ * language, such as a TypeError, is a bug whatever the faults did, so its entry fails the run.
+ */
+export function logThrown(log: NodeLog, path: string, error: unknown): void {
+  const fields = { path, error: messageOf(error) };
+  if (!isSlip(error)) return log.warn('request-failed', fields);
+  const seen = hasThrown.get(log) ?? new Set();
+  if (seen.has(path)) return log.error('handler-threw', fields);
+  hasThrown.set(log, seen.add(path));
+  const stack = inspect(error);
+  const place = userPlaceIn(stack);
+  log.error('handler-threw', { ...fields, ...(place && { at: placeName(place) }), stack });
 }
 
 /** A refusal with an HTTP status, made before the program sees the request. */

@@ -13,7 +13,7 @@ import { canonical, isJsonObject } from '../json.ts';
 import { thrownWords } from '../mistake.ts';
 import { moduleBeside } from '../module-url.ts';
 import { startThread, type Thread } from '../thread.ts';
-import { wellFormed } from './problem-shape.ts';
+import { examinedShape, wellFormed } from './problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from './results.ts';
 
 export interface CheckRequest {
@@ -179,7 +179,11 @@ export async function runChecker(
 /** Users write checkers, too: an answer that is no verdict must not count as a pass. */
 function requireVerdict(verdict: unknown): asserts verdict is Verdict {
   const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
-  const { valid, summary, problems } = fields;
+  const { valid, summary, problems, examined } = fields;
+  if (!examinedShape.optional().safeParse(examined).success)
+    throw new TypeError(
+      `expected examined: { judged, what?, leftOut?, remedy? }, got ${JSON.stringify(examined)}`,
+    );
   const known = valid === true || valid === false || valid === 'unknown';
   if (known && typeof summary === 'string' && Array.isArray(problems)) return;
   throw new TypeError(`expected { valid, summary, problems } of it, got ${JSON.stringify(verdict)}`);

@@ -10,6 +10,7 @@ import { type Cluster, allLinks, linkName } from '../cluster/cluster.ts';
 import { probeHealth, silentLinks } from '../cluster/probe.ts';
 import { HarnessError, UsageError } from '../errors.ts';
 import type { NodeId } from '../node/program.ts';
+import { NANOS_PER_MS } from '../time.ts';
 
 const ANSWER_MS = 5000;
 const CARRY_MS = 5000;
@@ -38,9 +39,67 @@ export async function flawOf(
   nodes: readonly NodeId[] = cluster.nodes,
   roundMs?: number,
 ): Promise<string | undefined> {
+  const mute = await muteOf(cluster, nodes);
+  return mute.length > 0 ? muteWords(mute) : flawOfLinks(cluster, nodes, roundMs);
+}
+
+/** Why a cluster is not whole after the faults. */
+export interface Flaw {
+  readonly why: string;
+  /** The nodes that do not answer. */
+  readonly nodes: readonly NodeId[];
+  /** Whether the system is to blame, and not the harness. */
+  readonly isOwn: boolean;
+}
+
+export interface Healing {
+  /** False if the healing of some fault has failed. */
+  readonly isHealed: boolean;
+  /** Time that a node which runs gets to answer. */
+  readonly limitMs: number;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * A node that runs and does not answer is the system's flaw. So is a node that is down or not ready, if all faults were
+ * healed. Links belong to the harness.
+ */
+export async function flawAfterFaults(
+  cluster: Cluster,
+  nodes: readonly NodeId[],
+  { isHealed, limitMs, signal }: Healing,
+): Promise<Flaw | undefined> {
+  const deadline = cluster.time.now() + limitMs * NANOS_PER_MS;
+  const unready = cluster.awaitReady === undefined ? undefined : await cluster.awaitReady(signal);
+  if (unready !== undefined) return { why: unready, nodes: [], isOwn: isHealed && !signal.aborted };
+  for (;;) {
+    const mute = await muteOf(cluster, nodes);
+    if (mute.length === 0) break;
+    const states = await Promise.all(mute.map((node) => cluster.state(node).catch(() => undefined)));
+    const isOwn = states.every((state) => state === 'running' || (state === 'down' && isHealed));
+    const mayAnswer = isOwn && !states.includes('down') && cluster.time.now() < deadline;
+    if (!mayAnswer || signal.aborted)
+      return { why: muteWords(mute), nodes: mute, isOwn: isOwn && !signal.aborted };
+    await cluster.time.sleep(WATCH_INTERVAL_MS, signal);
+  }
+  const why = await flawOfLinks(cluster, nodes);
+  return why === undefined ? undefined : { why, nodes: [], isOwn: false };
+}
+
+async function muteOf(cluster: Cluster, nodes: readonly NodeId[]): Promise<NodeId[]> {
   const health = await Promise.all(nodes.map((node) => probeHealth(cluster, node, ANSWER_MS)));
-  const mute = nodes.filter((_, index) => !health[index]);
-  if (mute.length > 0) return `${mute.join(', ')} did not answer within ${ANSWER_MS} ms`;
+  return nodes.filter((_, index) => !health[index]);
+}
+
+function muteWords(mute: readonly NodeId[]): string {
+  return `${mute.join(', ')} did not answer within ${ANSWER_MS} ms`;
+}
+
+async function flawOfLinks(
+  cluster: Cluster,
+  nodes: readonly NodeId[],
+  roundMs?: number,
+): Promise<string | undefined> {
   // The links of a cluster that others run can be probed only by the user's own means.
   if (cluster.system !== undefined && cluster.links === undefined) return undefined;
   const silent = await silentLinks(cluster, allLinks(nodes), CARRY_MS, roundMs);

@@ -1,8 +1,9 @@
 /**
- * Drives a running cluster through a test: `run` has the phases in order. Clients and nemesis work on the cluster; all
- * faults are healed; if the plan asks for it, a majority is left alone and must make progress; then the workload's
- * final operations read everything that was used. A violation that is found on the way ends the clients' work, and
- * only healing follows. Failures of the harness itself become problems of the run, and the history is kept in any case.
+ * Drives a running cluster through a test: `run` has the phases in order. Clients and nemesis work on the cluster, with
+ * pauses in which it recovers (recovery.ts); all faults are healed; if the plan asks for it, a majority is left alone
+ * and must make progress; then the workload's final operations read everything that was used. A violation that is found
+ * on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of the
+ * run, and the history is kept in any case.
  */
 import { plainClient } from '../client/client.ts';
 import { Mistakes } from '../client/mistakes.ts';
@@ -14,10 +15,12 @@ import { messageOf, UsageError } from '../errors.ts';
 import { Workers } from '../generator/context.ts';
 import { clients, clientsAndNemesis, rate, timeLimit } from '../generator/index.ts';
 import type { Generator } from '../generator/generator.ts';
+import { TimeLimit } from '../generator/time.ts';
 import type { Problem } from '../history/checker.ts';
 import { type Operation, isClient } from '../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
 import type { Recorder } from '../history/recorder.ts';
+import { RECOVERY, UNHEALTHY } from '../history/recovery.ts';
 import { type Json, type JsonObject, canonical, isJsonObject } from '../json.ts';
 import { createRandom } from '../random.ts';
 import type { RunFacts } from '../store/running.ts';
@@ -27,8 +30,9 @@ import { type OperationSink, interpret } from './interpreter.ts';
 import { Nemesis } from './nemesis.ts';
 import type { NemesisPart } from './nemesis-spec.ts';
 import { foundWords } from './online-checks.ts';
-import { flawOf, watchRuntime } from './cluster-health.ts';
+import { flawAfterFaults, watchRuntime } from './cluster-health.ts';
 import { type ProgressPlan, planProgress, statusesOf } from './progress.ts';
+import { Recovery } from './recovery.ts';
 import type { EarlyStop, FaultRecord, TestPlan } from './results.ts';
 import { type GivenFault, type ScheduledFault, scheduleGenerator } from './schedule.ts';
 import { type ScheduledOperation, generatorOf, scriptGenerator } from './operations.ts';
@@ -120,6 +124,7 @@ class Drive {
   readonly #ledger: FaultLedger;
   readonly #nemesis: Nemesis;
   readonly #triggers: Triggers;
+  readonly #recovery: Recovery;
   /** Undefined when the plan asks for no progress phase. */
   readonly #progress: ProgressPlan | undefined;
   readonly #workers: Workers;
@@ -135,6 +140,8 @@ class Drive {
   #mistake: UsageError | undefined;
   /** Every key that was used, by its canonical form. */
   readonly #keys = new Map<string, Json>();
+  /** Whether the cluster was whole when the faults were last healed. */
+  #isWhole = true;
   #succeeded = 0;
   #failed = 0;
 
@@ -149,6 +156,7 @@ class Drive {
     this.#sink = {
       record: (entry) => {
         const operation = this.#counted(recorder.record(entry));
+        this.#recovery.add(operation);
         follower?.add(operation);
         return operation;
       },
@@ -163,6 +171,16 @@ class Drive {
       time: this.#time,
       abilities,
       changed: (place, record) => request.note?.({ faults: { [place]: record } }),
+    });
+    this.#recovery = new Recovery({
+      plan,
+      mayFail: request.workload.mayFail,
+      nemesis: this.#nemesis,
+      record: (wait) => this.#mark(RECOVERY, wait),
+      say: (line) => {
+        request.observer.phase(line);
+        request.observer.live(() => this.#counts());
+      },
     });
     const lookMs = request.simulated === true ? LOOK_MS.simulated : LOOK_MS.real;
     this.#triggers = new Triggers(schedule, cluster, this.#time, lookMs);
@@ -245,13 +263,14 @@ class Drive {
 
   /** Clients at their rate and the nemesis by its schedule, until the time limit. */
   async #main(): Promise<void> {
-    const { plan, schedule, observer } = this.#request;
-    const everything = clientsAndNemesis(this.#work(), scheduleGenerator(schedule, this.#triggers));
+    const { schedule, observer } = this.#request;
+    const recovery = this.#recovery;
+    const everything = clientsAndNemesis(this.#work(), scheduleGenerator(schedule, this.#triggers, recovery));
     observer.live(() => this.#counts());
     const over = new Bell();
     const watched = this.#triggers.watch(over);
     try {
-      await this.#interpret(timeLimit(plan.timeLimitMs, everything));
+      await this.#interpret(new TimeLimit(everything, ({ time, free }) => recovery.until(time, free)));
     } finally {
       over.ring();
       await watched;
@@ -272,21 +291,25 @@ class Drive {
     for (const { f, id } of this.#nemesis.healing) await this.#act(f, id, {});
     if (this.#stopped.aborted) return;
     await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
-    const unready =
-      this.#cluster.awaitReady === undefined ? undefined : await this.#cluster.awaitReady(this.#stopped);
-    const flaw = unready ?? (await flawOf(this.#cluster, this.#ledger.members()));
+    const flaw = await flawAfterFaults(this.#cluster, this.#ledger.members(), {
+      isHealed: this.#nemesis.inForce.length === 0,
+      limitMs: this.#request.plan.recoveryLimitMs ?? 0,
+      signal: this.#stopped,
+    });
+    this.#isWhole = flaw === undefined;
     if (flaw === undefined) this.#nemesis.sawAllGone();
+    else if (flaw.isOwn) this.#mark(UNHEALTHY, { nodes: flaw.nodes, why: flaw.why });
     else
       this.#problem(
         'The cluster was not whole after all faults were healed',
-        `${flaw}; see the nodes' logs.`,
+        `${flaw.why}; see the nodes' logs.`,
       );
   }
 
   /** Leaves a majority alone until it has made progress, or the time is over; then the other nodes come back. */
   async #leaveAlone(): Promise<void> {
     // Progress is promised only for a majority of a whole cluster.
-    if (this.#progress === undefined || this.#problems.length > 0) return;
+    if (this.#progress === undefined || !this.#isWhole || this.#problems.length > 0) return;
     // The majority was drawn from the nodes that the cluster started with.
     if (this.#ledger.members().toSorted().join() !== this.#cluster.nodes.toSorted().join()) return;
     const { start, generator } = this.#progress;
@@ -308,6 +331,10 @@ class Drive {
     this.#sink.record({ ...base, time: this.#time.now(), value: { id, ...more } });
     const outcome = await this.#nemesis.perform(f, id);
     this.#sink.record({ ...base, time: this.#time.now(), ...outcome });
+  }
+
+  #mark(f: string, value: JsonObject): void {
+    this.#sink.record({ process: 'nemesis', type: 'info', f, time: this.#time.now(), value });
   }
 
   async #final(): Promise<void> {
@@ -352,7 +379,7 @@ class Drive {
   #counts(): LiveCounts {
     return {
       elapsedMs: this.#time.now() / NANOS_PER_MS,
-      limitMs: this.#request.plan.timeLimitMs,
+      limitMs: this.#recovery.endNs / NANOS_PER_MS,
       succeeded: this.#succeeded,
       failed: this.#failed,
       faults: this.#nemesis.inForce,

@@ -10,7 +10,7 @@ import { type Json, isJsonObject } from '../json.ts';
 import { familiesIn } from './nemesis-spec.ts';
 import type { TestPlan } from './results.ts';
 import type { Target, Workload } from './target.ts';
-import { isClaimed } from './verdicts.ts';
+import { isClaimed } from './claims.ts';
 
 export interface Found extends Violation {
   readonly checker: string;

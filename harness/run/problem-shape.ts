@@ -77,3 +77,11 @@ export function wellFormed(value: unknown): Problem {
   );
   return { ...kept, title, explanation: [explanation, ...remarks].join(' ') };
 }
+
+/** The shape of Examined. */
+export const examinedShape = z.object({
+  judged: z.number().min(0),
+  what: z.string().optional(),
+  leftOut: z.array(z.object({ f: z.string(), count: z.number(), matters: z.boolean() })).optional(),
+  remedy: z.string().optional(),
+});

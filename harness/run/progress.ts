@@ -19,7 +19,7 @@ import type { Aimed, Planned } from './nemesis.ts';
 import type { TestPlan } from './results.ts';
 import type { ScheduledFault } from './schedule.ts';
 import type { Target, Workload } from './target.ts';
-import { isClaimed } from './verdicts.ts';
+import { isClaimed } from './claims.ts';
 import { generatorOf } from './operations.ts';
 
 const STATUS_TIMEOUT_MS = 500;

@@ -5,6 +5,8 @@
 import type { Way } from '../cluster/cluster.ts';
 import type { SimEntry } from '../cluster/sim/observer.ts';
 import type { OutcomeCounts } from '../history/operation.ts';
+import { PROGRESS } from '../history/progress.ts';
+import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../json.ts';
 import type { Problem, Validity, Verdict } from '../history/checker.ts';
 
@@ -39,6 +41,13 @@ export interface TestPlan {
   readonly operationTimeoutMs: number;
   /** Time in which a majority that is left alone must make progress; 0 or absent: the run does not test progress. */
   readonly progressLimitMs?: number;
+  /** Time that the system gets to serve again once all faults are healed; 0 or absent: the nemesis does not wait. */
+  readonly recoveryLimitMs?: number;
+  /**
+   * After this long without a success, the nemesis heals and waits, and the run is prolonged. Absent: the faults keep
+   * their times.
+   */
+  readonly stallMs?: number;
   /** Time limit for all checks together, if it is not the default. */
   readonly checkLimitMs?: number;
   readonly seed: string;
@@ -82,10 +91,12 @@ export interface ClaimResult {
 
 /**
  * Whether a check counts towards the run's verdict: yes, unless the target makes no claim by it under the run's faults.
+ * A target that has no claim on recovery promises it where it promises progress, or else where it promises anything.
  */
 export function decides(checker: string, claims: readonly ClaimResult[]): boolean {
-  const resting = claims.filter((claim) => claim.checker === checker);
-  return resting.length === 0 || resting.some((claim) => claim.claimed === 'yes');
+  const on = (name: string): ClaimResult[] => claims.filter((claim) => claim.checker === name);
+  const candidates = checker === RECOVERY ? [on(RECOVERY), on(PROGRESS), claims] : [on(checker)];
+  return candidates.find(({ length }) => length > 0)?.some(({ claimed }) => claimed === 'yes') ?? true;
 }
 
 /** Two failures of the same kind are taken for the same bug. */
@@ -147,6 +158,16 @@ export interface EarlyStop {
 /** `history`: the run was cut short. `logs`: the nodes' logs are missing, or were not read to their end. */
 export type Gap = 'history' | 'logs';
 
+/** How well the system worked while it was attacked. */
+export interface Service {
+  /** Successful operations: before the first confirmed fault, while one was in force, between two, after the last. */
+  readonly successes: Readonly<Record<'before' | 'during' | 'between' | 'after', number>>;
+  /** For how long the clients stalled before the time limit, on the function that stalled longest. */
+  readonly stalledNs: number;
+  /** Time by which stalls prolonged the run. */
+  readonly prolongedNs: number;
+}
+
 export interface RunResults {
   readonly valid: Validity;
   /** One sentence that makes sense to a person who did not write the test. */
@@ -156,6 +177,8 @@ export interface RunResults {
   readonly faults: readonly FaultRecord[];
   /** Numbers of client operations by function. */
   readonly counts: Readonly<Record<string, OutcomeCounts>>;
+  /** Results of older versions lack it. */
+  readonly service?: Service;
   /**
    * Milliseconds since the epoch, by the harness's wall clock, at time 0 of the history: aligns the nodes' logs with
    * it. Absent when the run ended before; reports then use the start of the plan.

@@ -155,13 +155,21 @@ export function partsIn(
 
 /**
  * The schedule as operations of the nemesis, `start-<family>` and `stop-<family>`, each at its time. A fault with a
- * trigger begins when `triggers` says that its event has happened.
+ * trigger begins when `triggers` says that its event has happened. While the nemesis waits for `recovery`, it heals all
+ * faults and begins none; the later ones are then delayed.
  */
 export function scheduleGenerator(
   schedule: readonly ScheduledFault[],
-  triggers?: Pick<Triggers, 'due'>,
+  triggers?: Timing['triggers'],
+  recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0 },
 ): Generator {
-  return new Scheduled(schedule, [], triggers);
+  return new Scheduled(schedule, [], { triggers, recovery });
+}
+
+/** What moves faults away from their planned times. */
+interface Timing {
+  readonly triggers: Pick<Triggers, 'due'> | undefined;
+  readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number };
 }
 
 /** A fault that has begun, and its end in nanoseconds. */
@@ -179,30 +187,31 @@ interface Due extends Begun {
 class Scheduled implements Generator {
   readonly #waiting: readonly ScheduledFault[];
   readonly #begun: readonly Begun[];
-  readonly #triggers: Pick<Triggers, 'due'> | undefined;
+  readonly #timing: Timing;
   /**
    * The next step, kept when it depends on no trigger: the interpreter asks thousands of times before it takes the
    * step.
    */
-  #answer: Step;
+  #answer: { readonly step: Step; readonly delayNs: number } | undefined;
 
-  constructor(
-    waiting: readonly ScheduledFault[],
-    begun: readonly Begun[],
-    triggers: Pick<Triggers, 'due'> | undefined,
-  ) {
+  constructor(waiting: readonly ScheduledFault[], begun: readonly Begun[], timing: Timing) {
     this.#waiting = waiting;
     this.#begun = begun;
-    this.#triggers = triggers;
+    this.#timing = timing;
   }
 
   next(context: GeneratorContext): Step {
     if (this.#waiting.length === 0 && this.#begun.length === 0) return undefined;
     if (!context.free.includes('nemesis')) return 'pending';
-    if (this.#answer !== undefined) return this.#answer;
+    const { isWaiting, delayNs } = this.#timing.recovery;
+    if (isWaiting) {
+      const newest = this.#begun.at(-1);
+      return newest === undefined ? 'pending' : this.#stepTo({ ...newest, at: context.time, begins: false });
+    }
+    if (this.#answer?.delayNs === delayNs) return this.#answer.step;
     const next = this.#next();
     const step = next === undefined ? 'pending' : this.#stepTo(next);
-    if (this.#waiting.every(({ trigger }) => trigger === undefined)) this.#answer = step;
+    if (this.#waiting.every(({ trigger }) => trigger === undefined)) this.#answer = { step, delayNs };
     return step;
   }
 
@@ -212,11 +221,11 @@ class Scheduled implements Generator {
     const value = begins ? { id, kind: plan.kind, parameters: plan.parameters, ...waited } : { id };
     const f = `${begins ? 'start' : 'stop'}-${plan.family}`;
     const rest = begins
-      ? new Scheduled(without(this.#waiting, fault), [...this.#begun, { fault, end }], this.#triggers)
+      ? new Scheduled(without(this.#waiting, fault), [...this.#begun, { fault, end }], this.#timing)
       : new Scheduled(
           this.#waiting,
           this.#begun.filter((other) => other.fault !== fault),
-          this.#triggers,
+          this.#timing,
         );
     return { operation: { f, value, time: at, thread: 'nemesis' }, next: rest };
   }
@@ -225,10 +234,12 @@ class Scheduled implements Generator {
    * The earliest operation. Of two at the same time, the start of a fault comes before the end of another: a handover.
    */
   #next(): Due | undefined {
+    const { delayNs } = this.#timing.recovery;
     const known: Due[] = [
       ...this.#waiting.flatMap((fault) => {
         const at = this.#startOf(fault);
-        return at === undefined ? [] : [{ at, begins: true, fault, end: endOf(fault, at) }];
+        if (at === undefined) return [];
+        return [{ at: at + delayNs, begins: true, fault, end: endOf(fault, at) + delayNs }];
       }),
       ...this.#begun.map((begun) => ({ at: begun.end, begins: false, ...begun })),
     ];
@@ -241,7 +252,7 @@ class Scheduled implements Generator {
 
   /** Start time in nanoseconds; undefined while the fault waits. */
   #startOf({ id, start, trigger }: ScheduledFault): number | undefined {
-    return trigger === undefined ? Math.round(start * NANOS_PER_MS) : this.#triggers?.due(id);
+    return trigger === undefined ? Math.round(start * NANOS_PER_MS) : this.#timing.triggers?.due(id);
   }
 
   update(): Generator {

@@ -1,13 +1,22 @@
 /**
- * The verdict on a run, and the one rule behind it for every command and report: the worst verdict of the checks that
- * decide. The target's claims say which checks those are. What would be a pass is `unknown` as long as there is a
- * doubt: a fault that no probe confirmed, no fault at all where some were asked for, no claim that was tested, or a
- * problem of the harness. The summary says all this in a sentence.
+ * The verdict on a run, and the one rule behind it for every command and report: a pass needs evidence. The verdict is
+ * the worst one of the checks that decide, and the target's claims say which checks those are. What would be a pass is
+ * `unknown` as long as there is a doubt:
+ *
+ * - a checker judged nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
+ * - no claim was tested (claims.ts), or no check of the workload decides;
+ * - the system hardly worked while it was attacked (service.ts);
+ * - no probe confirmed a fault, or there was no fault at all where some were asked for;
+ * - the harness had a problem.
+ *
+ * The summary says all this in a sentence.
  */
 import { type CheckContext, type Problem, type Validity, worst } from '../history/checker.ts';
-import { countOutcomes, isClient, type History } from '../history/operation.ts';
+import { countOutcomes, type History } from '../history/operation.ts';
 import { PROGRESS } from '../history/progress.ts';
+import { RECOVERY } from '../history/recovery.ts';
 import { formatDuration, NANOS_PER_MS } from '../time.ts';
+import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
 import { familiesIn } from './nemesis-spec.ts';
 import {
   brokenWords,
@@ -19,17 +28,19 @@ import {
   type EarlyStop,
   type FaultRecord,
   type RunResults,
+  type Service,
   type TestPlan,
 } from './results.ts';
-import type { Claim, Target } from './target.ts';
+import { type ServiceRequest, judgeService } from './service.ts';
+import type { Target } from './target.ts';
 
 /**
  * Everything that counts for the verdict, from a run that has just ended, was simulated, or was read from its
  * directory.
  */
 export interface Evidence {
-  readonly plan: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'claims'>;
-  readonly target: Pick<Target, 'name' | 'claims'>;
+  readonly plan: ClaimsRequest['plan'] & ServiceRequest['plan'] & Pick<TestPlan, 'scheduleFile'>;
+  readonly target: Pick<Target, 'name' | 'claims' | 'workloads' | 'checkers'>;
   readonly history: History;
   readonly logs: CheckContext['logs'];
   readonly checks: readonly CheckResult[];
@@ -47,23 +58,27 @@ export interface Judgement {
   readonly problems: readonly Problem[];
   /** Reasons why the run is no pass although no check failed: one clause each, without a full stop. */
   readonly doubts: readonly string[];
+  readonly service: Service;
 }
 
 /** Judges a run. A check whose claims the target does not make under the run's faults has no vote. */
 export function judgeRun(evidence: Evidence): Judgement {
   const { plan, target, history, checks, faults, stopped } = evidence;
-  const claims = judgeClaims(evidence);
+  const workload = target.workloads.find(({ name }) => name === plan.workload);
+  const claims = judgeClaims({ ...evidence, faults: faults.filter(({ confirmed }) => confirmed) });
+  const { service, doubt: thin } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
+  const own = [...(workload?.checkers ?? []), ...(target.checkers ?? [])].map(({ name }) => name);
   const unproven = unconfirmed(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
   const doubts = [
     ...doubtsOf(faults),
     ...(asksForFaults(plan) && !hasStruck(faults) ? [noneStruck(faults)] : []),
-    ...(target.claims.length > 0 && !claims.some(isTested) ? [noneTested(plan, claims, history)] : []),
+    ...[noneTested(evidence, claims, own), thin, notRecovered(checks)].filter((doubt) => doubt !== undefined),
   ];
   const deciding = checks.filter((check) => decides(check.checker, claims)).map((check) => check.valid);
   const isCertain = problems.length === 0 && doubts.length === 0;
-  return { valid: worst([...deciding, isCertain ? true : 'unknown']), claims, problems, doubts };
+  return { valid: worst([...deciding, isCertain ? true : 'unknown']), claims, problems, doubts, service };
 }
 
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
@@ -72,7 +87,7 @@ export function resultsOf(
   more: Pick<RunResults, 'startedMs' | 'stopped' | 'notes' | 'gaps'>,
 ): RunResults {
   const { plan, history, checks, faults } = evidence;
-  const { valid, claims, problems, doubts } = judgeRun(evidence);
+  const { valid, claims, problems, doubts, service } = judgeRun(evidence);
   const { startedMs, stopped, notes = [], gaps = [] } = more;
   const results = {
     valid,
@@ -80,6 +95,7 @@ export function resultsOf(
     checks,
     faults,
     counts: countOutcomes(history),
+    service,
     ...(startedMs === undefined ? {} : { startedMs }),
     durationNs: history.at(-1)?.time ?? 0,
     ...(stopped === undefined ? {} : { stopped }),
@@ -91,61 +107,36 @@ export function resultsOf(
 }
 
 /**
- * The verdict on each claim whose checker ran. Where no operation succeeded, a check that found nothing tested nothing.
+ * A pass needs a claim that was tested under faults for which the target makes it. It also needs a check of the target
+ * or its workload that decides, because the standard checks only show that the nodes were alive.
+ *
+ * @param own the names of those checks
  */
-function judgeClaims({ plan, target, checks, history, logs, faults }: Evidence): ClaimResult[] {
-  const run = { history, logs, checks, faults: faults.filter(({ confirmed }) => confirmed) };
-  const families = familiesIn(plan.nemesis);
-  const succeeded = hasSucceeded(history);
-  return target.claims.flatMap((claim) => {
-    const { property, checker } = claim;
-    const check = checks.find((candidate) => candidate.checker === checker);
-    if (check === undefined) return [];
-    const claimed = isClaimed(claim, families, plan.claims) ? 'yes' : 'no';
-    if (check.valid === true && !succeeded)
-      return [{ property, checker, valid: 'unknown', claimed, untested: true }];
-    const need = check.valid === true ? claim.needs?.find((each) => !each.isMet(run)) : undefined;
-    if (need !== undefined) {
-      const why = [need.unmet, need.remedy].filter(Boolean).join(': ');
-      return [{ property, checker, valid: 'unknown', claimed, untested: true, why }];
-    }
-    return [{ property, checker, valid: check.valid, claimed }];
-  });
-}
-
-function hasSucceeded(history: History): boolean {
-  return history.some((entry) => entry.type === 'ok' && isClient(entry));
-}
-
-/** Whether the run tested this claim, under faults for which the target makes it. */
-function isTested({ claimed, untested }: ClaimResult): boolean {
-  return claimed === 'yes' && untested !== true;
-}
-
 function noneTested(
-  { nemesis, claims: asked }: Evidence['plan'],
+  { plan, checks }: Evidence,
   claims: readonly ClaimResult[],
-  history: History,
-): string {
-  if (!hasSucceeded(history)) return 'no client operation succeeded, so no claim was tested';
-  if (claims.length === 0)
-    return 'no claim was tested, for this workload runs none of the checkers that the claims name';
-  const remedy = asked === 'all' ? '' : ' (--claims all judges them all the same)';
-  return `no claim was tested, for the target makes none under the faults ${nemesis}${remedy}`;
+  own: readonly string[],
+): string | undefined {
+  const hasClaim =
+    claims.length === 0 || claims.some(({ claimed, untested }) => claimed === 'yes' && !untested);
+  const made = checks.filter(({ checker }) => own.includes(checker));
+  if (hasClaim && (own.length === 0 || made.some(({ checker }) => decides(checker, claims))))
+    return undefined;
+  if (claims.some(({ why }) => why === NONE_SUCCEEDED)) return `${NONE_SUCCEEDED}, so no claim was tested`;
+  const none = hasClaim ? "no check of the system's answers counts" : 'no claim was tested';
+  if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
+    const remedy = '(--claims all judges them all the same)';
+    return `${none}, for the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis} ${remedy}`;
+  }
+  const untested = claims.find(({ why }) => why !== undefined);
+  if (untested === undefined) return `${none}, for none of them applies to this history`;
+  return `${none}; "${untested.property}": ${untested.why}`;
 }
 
-/**
- * Whether the target makes this claim under faults of all these families. `all` judges every claim under every fault.
- */
-export function isClaimed(
-  { under }: Pick<Claim, 'under'>,
-  families: readonly string[],
-  asked?: TestPlan['claims'],
-): boolean {
-  if (asked === 'all' || under === 'any') return true;
-  return families.every((family) =>
-    'except' in under ? !under.except.includes(family) : under.includes(family),
-  );
+/** Where the target does not promise to recover, it breaks no promise by staying down, but it does not pass either. */
+function notRecovered(checks: readonly CheckResult[]): string | undefined {
+  const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
+  return hasFailed ? 'the system did not recover, which it does not promise under these faults' : undefined;
 }
 
 /**

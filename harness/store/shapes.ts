@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../errors.ts';
 import type { Json } from '../json.ts';
-import { validityShape as validity, wellFormed } from '../run/problem-shape.ts';
+import { examinedShape, validityShape as validity, wellFormed } from '../run/problem-shape.ts';
 import type { RunResults, TestPlan } from '../run/results.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
@@ -82,6 +82,8 @@ const planShape = z.object({
   concurrency: z.number().int().positive(),
   rate: z.number().optional(),
   timeLimitMs: z.number(),
+  recoveryLimitMs: z.number().optional(),
+  stallMs: z.number().optional(),
   checkLimitMs: z.number().positive().optional(),
   seed: z.string(),
   failFast: z.boolean().optional(),
@@ -132,11 +134,19 @@ const resultsShape = z.object({
       valid: validity,
       summary: z.string(),
       problems: z.array(z.unknown()),
+      examined: examinedShape.optional(),
       tookMs: z.number(),
     }),
   ),
   faults: z.array(faultShape),
   counts: z.record(z.string(), z.object({ ok: z.number(), fail: z.number(), info: z.number() })),
+  service: z
+    .object({
+      successes: z.object({ before: z.number(), during: z.number(), between: z.number(), after: z.number() }),
+      stalledNs: z.number(),
+      prolongedNs: z.number(),
+    })
+    .optional(),
   startedMs: z.number().optional(),
   durationNs: z.number(),
   stopped: z.object({ operation: z.number(), time: z.number(), why: z.string() }).optional(),

@@ -5,7 +5,7 @@
  */
 import { ableFamilies } from '../../harness/run/nemesis-spec.ts';
 import type { Target } from '../../harness/run/target.ts';
-import { isClaimed } from '../../harness/run/verdicts.ts';
+import { isClaimed } from '../../harness/run/claims.ts';
 import type { FaultFamily } from '../../harness/cluster/fault.ts';
 import type { Runtime } from '../../harness/cluster/cluster.ts';
 

@@ -28,7 +28,7 @@ import {
   type RequestHandler,
   type RunningNode,
 } from '../../node/program.ts';
-import { RequestRouter, encoded, mistakeIn } from '../../node/request-router.ts';
+import { RequestRouter, encoded, logThrown, mistakeIn } from '../../node/request-router.ts';
 import { startProgram } from '../../node/start.ts';
 import type { ArmedCrash } from '../../node/trouble.ts';
 import { NANOS_PER_MS } from '../../time.ts';
@@ -152,7 +152,7 @@ export class Life {
         const details = received(error.details) as JsonObject;
         return { kind: 'refused', error: error.message, details, ...mistake };
       }
-      this.log.warn('request-failed', { path, error: messageOf(error) });
+      logThrown(this.log, path, error);
       return { kind: 'lost', error: messageOf(error), ...mistake };
     }
   }

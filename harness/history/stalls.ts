@@ -1,0 +1,116 @@
+/**
+ * Stalls: times in which clients tried and nothing succeeded, of one function or of all. A stalled system is not being
+ * tested, whatever the faults do to it. The nemesis follows the stalls while the history grows, and the verdict reads
+ * them from the whole history, so both go by one definition.
+ */
+import { NANOS_PER_MS } from '../time.ts';
+import { type Operation, isClient } from './operation.ts';
+
+/** A few failures in a row are normal for a single function, however rarely clients call it. */
+const ATTEMPTS_MIN = 10;
+/** Time beyond one fault, or one time-out, that a healthy system gets to answer again. */
+const SLACK_MS = 2000;
+
+/** Operations that failed in a row. Times are in nanoseconds since the start of the test. */
+export interface Streak {
+  /** Undefined for operations of all functions together. */
+  readonly f: string | undefined;
+  readonly since: number;
+  /** The end of the latest attempt, or the success that ended the streak. */
+  until: number;
+  attempts: number;
+}
+
+/** The shortest stall in a run with this plan. It is longer than any single fault that is drawn. */
+export function stallMsOf(plan: {
+  readonly intervalMs: number;
+  readonly operationTimeoutMs: number;
+}): number {
+  return Math.max(plan.intervalMs, plan.operationTimeoutMs) + SLACK_MS;
+}
+
+/**
+ * Whether the operation ended in an error. A refusal is the system's proper answer, such as a comparison that fails,
+ * unless it carries the status of a server's error.
+ */
+export function isError({ type, error }: Operation): boolean {
+  return type === 'info' || (type === 'fail' && isServerError(error));
+}
+
+/** HTTP's statuses from 500 on, and Maelstrom's `crash`, in the words of the harness's clients. */
+export function isServerError(error: Operation['error']): boolean {
+  return typeof error === 'string' && /^(status 5\d\d|error 13)\b/.test(error);
+}
+
+export class Stalls {
+  /** The stalls that a success has ended. */
+  readonly ended: Streak[] = [];
+  readonly #stallNs: number;
+  readonly #mayFail: readonly string[];
+  readonly #invoked = new Map<number, number>();
+  /** The time of the latest success, by function and for all functions. */
+  readonly #succeeded = new Map<string | undefined, number>();
+  readonly #streaks = new Map<string | undefined, Streak>();
+
+  /** @param mayFail functions whose refusals are no sign of a stall */
+  constructor(stallMs: number, mayFail: readonly string[] = []) {
+    this.#stallNs = stallMs * NANOS_PER_MS;
+    this.#mayFail = mayFail;
+  }
+
+  get hasSucceeded(): boolean {
+    return this.#succeeded.size > 0;
+  }
+
+  /** The streaks that no success has ended yet, also short ones. */
+  get open(): Streak[] {
+    return [...this.#streaks.values()].filter(isTelling);
+  }
+
+  /** The open streaks that are long enough to be stalls. */
+  get present(): Streak[] {
+    return this.#streaks.size === 0 ? [] : this.open.filter((streak) => this.#isLong(streak));
+  }
+
+  /** Takes the next entry of the history. For a completion, returns the time of its invocation. */
+  add(entry: Operation): number | undefined {
+    if (!isClient(entry)) return undefined;
+    const { process, type, f, time } = entry;
+    if (type === 'invoke') return void this.#invoked.set(process, time);
+    const invoked = this.#invoked.get(process) ?? time;
+    this.#invoked.delete(process);
+    if (type === 'ok') {
+      this.#succeed(undefined, time);
+      this.#succeed(f, time);
+    } else if (isError(entry) || !this.#mayFail.includes(f)) {
+      this.#fail(undefined, invoked, time);
+      // The checker `stats` reports a function that never succeeds.
+      if (this.#succeeded.has(f)) this.#fail(f, invoked, time);
+    }
+    return invoked;
+  }
+
+  #succeed(f: string | undefined, time: number): void {
+    this.#succeeded.set(f, time);
+    const streak = this.#streaks.get(f);
+    if (streak === undefined) return;
+    this.#streaks.delete(f);
+    if (isTelling(streak) && this.#isLong(streak)) this.ended.push({ ...streak, until: time });
+  }
+
+  #fail(f: string | undefined, invoked: number, time: number): void {
+    const since = Math.max(invoked, this.#succeeded.get(f) ?? 0);
+    const streak = this.#streaks.get(f) ?? { f, since, until: time, attempts: 0 };
+    streak.until = time;
+    streak.attempts++;
+    this.#streaks.set(f, streak);
+  }
+
+  #isLong({ since, until }: Streak): boolean {
+    return until - since >= this.#stallNs;
+  }
+}
+
+function isTelling({ f, attempts }: Streak): boolean {
+  return f === undefined || attempts >= ATTEMPTS_MIN;
+}

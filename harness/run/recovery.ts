@@ -1,0 +1,181 @@
+/**
+ * Keeps the system working while it is attacked. Faults overlap, so a system that needs some seconds to recover may
+ * never serve again, and every further fault tests nothing. So when the clients stall, the nemesis heals everything and
+ * waits until they are served again. The rest of the schedule and the time limit then move by the time that was lost.
+ * The faults that struck during the stall are not repeated, which leaves the system about that long in peace.
+ *
+ * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults.
+ *
+ * Clients go on with their workload all the time. No timer is involved: every decision follows from the history, so a
+ * simulated run repeats.
+ */
+import type { Thread } from '../generator/generator.ts';
+import { type Operation, isClient } from '../history/operation.ts';
+import type { Wait } from '../history/recovery.ts';
+import { Stalls, type Streak, isError, stallMsOf } from '../history/stalls.ts';
+import { NANOS_PER_MS, formatDuration } from '../time.ts';
+import type { Nemesis } from './nemesis.ts';
+import type { TestPlan } from './results.ts';
+
+/** Default time that a system gets to serve again. It is generous, because a busy machine must not fail a run. */
+export const RECOVERY_LIMIT_MS = 60_000;
+/** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
+const PROLONGED_MAX = 2;
+/** Share of the recovery limit for a system that has never served, and for watching a function that mostly errs. */
+const SHORT_SHARE = 0.25;
+/** A function that has mostly erred is cleared by this many successes, and twice as many successes as errors. */
+const SAMPLE = 20;
+/** A wait is looked at after every event, and at least this often. */
+const LOOK_NS = 1000 * NANOS_PER_MS;
+
+export interface RecoveryOptions {
+  readonly plan: TestPlan;
+  readonly mayFail: readonly string[] | undefined;
+  readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
+  readonly record: (wait: Wait) => void;
+  readonly say: (line: string) => void;
+}
+
+type Tallies = Map<string, { ok: number; errors: number }>;
+
+interface Waiting {
+  /** The beginning of the stall. Undefined for the wait after the time limit. */
+  readonly stalled: number | undefined;
+  /** Undefined while a fault is in force. */
+  healed?: number;
+  /** Outcomes of the operations that began after that. */
+  readonly tallies: Tallies;
+}
+
+export class Recovery {
+  /** Time by which the waits so far have moved the schedule. */
+  delayNs = 0;
+  readonly #options: RecoveryOptions;
+  readonly #stalls: Stalls;
+  readonly #stallNs: number;
+  readonly #limitNs: number;
+  readonly #tallies: Tallies = new Map();
+  /** When each function was last invoked, and when any was. */
+  readonly #tried = new Map<string | undefined, number>();
+  #waiting: Waiting | undefined;
+  #resumed = 0;
+  #isOver = false;
+
+  constructor(options: RecoveryOptions) {
+    const { plan, mayFail } = options;
+    const stallMs = plan.stallMs ?? stallMsOf(plan);
+    this.#options = options;
+    this.#stalls = new Stalls(stallMs, mayFail);
+    this.#stallNs = stallMs * NANOS_PER_MS;
+    this.#limitNs = (plan.recoveryLimitMs ?? 0) * NANOS_PER_MS;
+  }
+
+  /** Whether the nemesis must heal its faults and begin no others. */
+  get isWaiting(): boolean {
+    return this.#waiting !== undefined;
+  }
+
+  /** The time limit with its prolongation. */
+  get endNs(): number {
+    const plannedNs = Math.round(this.#options.plan.timeLimitMs * NANOS_PER_MS);
+    return plannedNs + Math.min(this.delayNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
+  }
+
+  add(entry: Operation): void {
+    if (this.#limitNs === 0 || !isClient(entry)) return;
+    const invoked = this.#stalls.add(entry);
+    if (invoked === undefined) {
+      this.#tried.set(entry.f, entry.time).set(undefined, entry.time);
+      return;
+    }
+    count(this.#tallies, entry);
+    if (this.#waiting?.healed !== undefined && invoked >= this.#waiting.healed)
+      count(this.#waiting.tallies, entry);
+  }
+
+  /** The time until which clients work, as far as it is known now. */
+  until(now: number, idle: readonly Thread[]): number {
+    // A fault that could not be healed may be the reason why nothing succeeds.
+    if (this.#limitNs === 0 || this.#options.nemesis.failures.length > 0) this.#waiting = undefined;
+    else {
+      if (this.#waiting === undefined && !this.#isOver) this.#beginIfDue(now);
+      if (this.#waiting !== undefined) this.#look(this.#waiting, now, idle.includes('nemesis'));
+    }
+    return this.#isOver ? now : this.isWaiting ? now + LOOK_NS : this.endNs;
+  }
+
+  #beginIfDue(now: number): void {
+    const { plan, nemesis, say } = this.#options;
+    const isLast = now >= this.endNs;
+    if (!isLast && plan.stallMs === undefined) return;
+    const stall = this.#stalls.present.find((each) => this.#isTried(each.f, now));
+    if (stall === undefined && !(isLast && nemesis.records.length > 0)) return;
+    const stalled = isLast || stall === undefined ? undefined : Math.max(stall.since, this.#resumed);
+    this.#waiting = { stalled, tallies: new Map() };
+    say(
+      `${stall === undefined ? 'time is up' : stallWords(stall)}: healing, and waiting for the system to recover`,
+    );
+  }
+
+  #look(waiting: Waiting, now: number, isNemesisIdle: boolean): void {
+    if (isNemesisIdle && this.#options.nemesis.inForce.length === 0) waiting.healed ??= now;
+    const { healed } = waiting;
+    if (healed === undefined) return;
+    const stuck = this.#stuck(waiting, now, healed);
+    const isShortOver = now - healed >= SHORT_SHARE * this.#limitNs;
+    if (stuck === undefined) {
+      if (waiting.stalled !== undefined || isShortOver || !this.#hasSuspect(waiting, now))
+        this.#end(waiting, now, { healed });
+    } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
+      this.#end(waiting, now, { healed, stuck });
+  }
+
+  /** As in `Wait`. Undefined if the system has recovered, or if clients do not try. */
+  #stuck({ tallies }: Waiting, now: number, healed: number): string[] | undefined {
+    const hasServed = [...tallies.values()].some(({ ok }) => ok > 0);
+    if (!hasServed) {
+      if (now - healed < this.#stallNs) return [];
+      return this.#isTried(undefined, now) && this.#stalls.open.length > 0 ? [] : undefined;
+    }
+    const stuck = this.#stalls.present.flatMap(({ f }) =>
+      f !== undefined && this.#isTried(f, now) ? [f] : [],
+    );
+    return stuck.length > 0 ? stuck : undefined;
+  }
+
+  /** Faults may explain why a function has mostly erred. Only some time without faults can tell. */
+  #hasSuspect({ tallies }: Waiting, now: number): boolean {
+    return [...this.#tallies].some(([f, whole]) => {
+      if (whole.errors < Math.max(SAMPLE, whole.ok) || !this.#isTried(f, now)) return false;
+      const { ok = 0, errors = 0 } = tallies.get(f) ?? {};
+      return ok < Math.max(SAMPLE, 2 * errors);
+    });
+  }
+
+  #isTried(f: string | undefined, now: number): boolean {
+    return now - (this.#tried.get(f) ?? -Infinity) < this.#stallNs;
+  }
+
+  #end({ stalled }: Waiting, now: number, wait: Omit<Wait, 'limit'>): void {
+    const { record, say } = this.#options;
+    const goesOn = stalled !== undefined && wait.stuck === undefined;
+    if (goesOn) this.delayNs += now - stalled;
+    this.#waiting = undefined;
+    this.#resumed = now;
+    this.#isOver = !goesOn || now >= this.endNs;
+    record({ ...wait, limit: this.endNs });
+    if (!this.#isOver)
+      say(`going on until ${formatDuration(this.endNs / NANOS_PER_MS)}, to make up for the stall`);
+  }
+}
+
+function count(tallies: Tallies, entry: Operation): void {
+  const tally = tallies.get(entry.f) ?? { ok: 0, errors: 0 };
+  tallies.set(entry.f, tally);
+  if (entry.type === 'ok') tally.ok++;
+  else if (isError(entry)) tally.errors++;
+}
+
+function stallWords({ f = 'operation', since, until }: Streak): string {
+  return `no ${f} has succeeded for ${formatDuration((until - since) / NANOS_PER_MS)}`;
+}

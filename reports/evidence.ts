@@ -1,0 +1,54 @@
+/**
+ * The evidence for a pass, in words: what the checks judged, how well the system worked under the faults, and which
+ * claims the run leaves open. The terminal, the page and the Markdown summary all tell it from here.
+ */
+import { judgedWords, leftOutWords } from '../harness/history/examined.ts';
+import type { ClaimResult, RunResults } from '../harness/run/results.ts';
+import { formatDuration, NANOS_PER_MS } from '../harness/time.ts';
+import { claimWords, formatCount, isDecisive } from './words.ts';
+
+/** `4,149 reads by linearizable, 12 terms by election-safety`. Empty if no check says what it examined. */
+export function examinedWords(results: RunResults): string {
+  const counted = results.checks.filter((check) => check.valid === true && isDecisive(check, results));
+  return counted
+    .flatMap(({ checker, examined }) => {
+      if (examined === undefined) return [];
+      const { leftOut = [] } = examined;
+      const rest = leftOut.length === 0 ? '' : ` without ${leftOutWords(leftOut)}`;
+      return [`${judgedWords(examined)} by ${checker}${rest}`];
+    })
+    .join('; ');
+}
+
+/** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for runs of older versions. */
+export function servedWords({ service }: RunResults): string {
+  if (service === undefined) return '';
+  const { successes, stalledNs, prolongedNs } = service;
+  const [before, during, between, after] = [
+    successes.before,
+    successes.during,
+    successes.between,
+    successes.after,
+  ].map(formatCount);
+  const served =
+    successes.during + successes.between + successes.after === 0
+      ? `${before} successes, all before any fault`
+      : `${during} successes during faults, ${between} between them, ${after} after them`;
+  const span = (ns: number): string => formatDuration(ns / NANOS_PER_MS);
+  const prolonged = prolongedNs > 0 ? `, so the run was prolonged by ${span(prolongedNs)}` : '';
+  return stalledNs < 1e9 && prolongedNs === 0
+    ? served
+    : `${served}; stalled for ${span(stalledNs)}${prolonged}`;
+}
+
+/** The claims that do not count, with this word: `"a", "b" (needs --workload kv); "c" (no data moved)`. */
+export function openClaimWords(
+  { claims }: RunResults,
+  word: 'NOT TESTED' | 'NOT CLAIMED',
+): { readonly whole: string; readonly brief: string } {
+  const open = claims.filter((claim) => claimWords(claim).word === word);
+  const named = (some: readonly ClaimResult[]): string =>
+    some.map(({ property }) => `"${property}"`).join(', ');
+  const groups = [...Map.groupBy(open, (claim) => claimWords(claim).note)];
+  return { whole: groups.map(([note, some]) => `${named(some)} (${note})`).join('; '), brief: named(open) };
+}
