@@ -38,7 +38,7 @@ describe('claims on the command line', function () {
     const { code, stdout } = await test("['pause']");
     assert.equal(code, 2, stdout);
     assert.match(stdout, /no claim was tested, for the target makes none under the faults\s+kill/);
-    assert.match(stdout, /FAIL +linearizable \(not claimed under these faults/);
+    assert.match(stdout, /NOT CLAIMED "linearizable" \(not claimed under these faults; it did not hold/);
   });
 
   it('should all be judged under any fault with --claims all, also when the run is checked again', async () => {

@@ -80,7 +80,10 @@ describe('progress', () => {
       problem.explanation,
       /n4 and n5 were taken away \(kill\)\. The majority that was left, n1, n2 and n3, .* had 10\.00 s/,
     );
-    assert.match(problem.explanation, /tried write 2 times and never succeeded: "no leader in term #" \(2\)/);
+    assert.match(
+      problem.explanation,
+      /tried write 2 times and never succeeded: "no leader in term \d" \(2\)/,
+    );
     assert.match(
       problem.explanation,
       /n1 said role "leader", epoch 4; n2 said role "follower"; n3 gave no answer; n4/,

@@ -70,11 +70,23 @@ describe('terminal summary', () => {
       ...['y', 'z', 'u', 'v', 'w'].map((name) => `FAIL       ${name}`),
       '… and 5 more',
     ]);
-    assert.deepEqual(told(aside, untested, claim('kept', true)), [
-      'Claims      PASS       kept',
-      'FAIL       elsewhere (not claimed under these faults, so it does not count)',
-      'NOT TESTED idle (no client operation succeeded)',
-    ]);
+    assert.deepEqual(told(aside, untested, claim('kept', true)), ['Claims      PASS       kept']);
+  });
+
+  it('should name every claim that a pass leaves open, and never say FAIL under it', () => {
+    const record = sampleRecord({ valid: true });
+    const told = (...claims: ClaimResult[]) =>
+      terminalSummary({ ...record, results: { ...record.results, claims } }, plain);
+    const untested = (name: string) =>
+      claim(name, 'unknown', { untested: true, why: `needs ${name.repeat(3)}` });
+    const text = told(claim('kept', true), claim('elsewhere', false, { claimed: 'no' }), untested('x'));
+    assert.match(text, /^NOT TESTED +"x" \(needs xxx\)$/m);
+    assert.match(text, /^NOT CLAIMED "elsewhere" \(not claimed under these faults; it did not hold\)$/m);
+    assert.doesNotMatch(text, /FAIL/);
+    const names = Array.from({ length: 16 }, (_, place) => `a-long-promise-${place}`);
+    const many = told(...names.map(untested));
+    assert.ok(many.split('\n').length <= 24);
+    for (const name of names) assert.ok(many.includes(`"${name}"`), name);
   });
 
   it('should use colours only when asked for, and change nothing else', () => {

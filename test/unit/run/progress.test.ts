@@ -6,6 +6,7 @@ import type { FaultFamily } from '../../../harness/cluster/fault.ts';
 import { clients, delay, op, repeat, sequence, untilOk } from '../../../harness/generator/index.ts';
 import { isClient, type History } from '../../../harness/history/operation.ts';
 import { findProgress, type ProgressStart } from '../../../harness/history/progress.ts';
+import { unhealthyIn } from '../../../harness/history/recovery.ts';
 import { memoryRecorder } from '../../../harness/history/recorder.ts';
 import { drive, type DriveOutcome } from '../../../harness/run/drive.ts';
 import { planProgress } from '../../../harness/run/progress.ts';
@@ -165,7 +166,7 @@ describe('progress phase', () => {
     cluster.states.set('n2', 'down');
     const { history, problems } = await driven(cluster);
     assert.equal(findProgress(history), undefined);
-    assert.equal(problems.length, 1);
+    assert.deepEqual([unhealthyIn(history)?.value.nodes, problems], [['n2'], []]);
   });
 
   it('should bring the others back when it is interrupted, and leave the phase without an end', async () => {

@@ -39,13 +39,14 @@ const entry = (type: Operation['type'], process: Operation['process'] = 0): Oper
 /** A run in which an operation succeeded, without claims, faults or problems, with these changes. */
 const judged = (evidence: Partial<Evidence> = {}): Judgement =>
   judgeRun({
-    plan: { nemesis: 'none', intervalMs: 3000 },
-    target: { name: 'sample', claims: [] },
+    logs: {},
     history: [entry('invoke'), entry('ok')],
     checks: [check('a', true)],
     faults: [],
     problems: [],
     ...evidence,
+    plan: { nemesis: 'none', intervalMs: 3000, timeLimitMs: 1000, operationTimeoutMs: 100, ...evidence.plan },
+    target: { name: 'sample', claims: [], workloads: [], ...evidence.target },
   });
 
 const KILLS = { nemesis: 'kill', intervalMs: 3000 };
@@ -97,13 +98,12 @@ describe('verdicts', () => {
     );
   });
 
-  it('should leave out a checker without anything to check, with the claims that depend on it', () => {
+  it('should leave out a checker without anything to check', () => {
     const always: Checker = { name: 'always', check: () => ({ valid: true, summary: '', problems: [] }) };
     const picky: Checker = { ...always, name: 'picky', applies: (history) => history.length > 0 };
     const names = (...history: readonly Operation[]): string[] =>
       applicable([always, picky], history).map(({ name }) => name);
     assert.deepEqual([names(), names(entry('invoke'))], [['always'], ['always', 'picky']]);
-    assert.deepEqual(judged({ target: { name: 'sample', claims: [claim('picky', 'any')] } }).claims, []);
   });
 
   it('should be unknown if the harness had problems, but never hide a violation', () => {
@@ -138,9 +138,68 @@ describe('verdicts', () => {
       const { valid, doubts } = on(claims, 'partition');
       assert.equal(valid, 'unknown');
       assert.match(doubts.join(), /^no claim was tested, .* under the faults partition \(--claims all /);
-      assert.match(on([claim('c', 'any')], 'kill').doubts.join(), /runs none of the checkers/);
+      assert.match(
+        on([claim('c', 'any')], 'kill').doubts.join(),
+        /no claim was tested; "a promise": the check "c"/,
+      );
       assert.equal(on([], 'kill').valid, false, 'a target without claims is judged by its checks');
       assert.equal(on([], 'kill', { checks: [check('b', true)] }).valid, true);
+    });
+
+    it('should list every claim that was not tested, with the way to test it', () => {
+      const running = (name: string, ...names: string[]) => ({
+        name,
+        checkers: names.map((name) => ({ name })),
+      });
+      const workloads = [running('this', 'b', 'picky'), running('that', 'c'), running('other', 'c')];
+      const claims = ['b', 'c', 'picky', 'progress'].map((checker) => claim(checker, 'any'));
+      const run = judged({
+        plan: { workload: 'this' },
+        target: { claims, workloads },
+        checks: [check('b', true)],
+      });
+      assert.equal(run.valid, true);
+      assert.deepEqual(
+        run.claims.map(({ valid, untested, why }) => [valid, untested, why]),
+        [
+          [true, undefined, undefined],
+          ['unknown', true, 'needs --workload that or other'],
+          ['unknown', true, 'the check "picky" had nothing to judge'],
+          ['unknown', true, 'needs --progress-limit'],
+        ],
+      );
+    });
+
+    it('should test a claim only if all that it needs has happened', () => {
+      const killed = { unmet: 'no node died', remedy: 'add kills', isMet: ({ faults }) => faults.length > 0 };
+      const claims = [{ ...claim('b', 'any'), needs: [{ unmet: '', isMet: () => true }, killed] }];
+      const after = (...faults: FaultRecord[]) => on(claims, 'kill', { faults, checks: [check('b', true)] });
+      assert.equal(after(fault(true)).valid, true);
+      for (const { valid, claims } of [after(), after({ ...fault(false), masked: true })])
+        assert.deepEqual(
+          [valid, claims[0].untested, claims[0].why],
+          ['unknown', true, 'no node died; add kills'],
+        );
+      killed.isMet = () => assert.fail('slipped');
+      assert.match(after(fault(true)).claims[0].why ?? '', /^its need threw: slipped/);
+    });
+
+    it('should fail a violation whatever its claims need, and blame those that were put to the test', () => {
+      const needy = { ...claim('a', 'any'), needs: [{ unmet: 'nothing moved', isMet: () => false }] };
+      const verdicts = (...claims: Claim[]) =>
+        [on(claims, 'kill'), ...on(claims, 'kill').claims].map(({ valid }) => valid);
+      assert.deepEqual(verdicts(needy), [false, false]);
+      assert.deepEqual(verdicts(needy, claim('a', 'any')), [false, 'unknown', false]);
+    });
+
+    it('should not pass on the standard checks alone', () => {
+      const claims = [claim('a', ['kill']), claim('log-patterns', 'any')];
+      const target = { claims, checkers: [{ name: 'a' }] };
+      const checks = [check('a', true), check('log-patterns', true)];
+      assert.equal(on([], 'kill', { target, checks }).valid, true);
+      const { valid, doubts } = on([], 'partition', { target, checks });
+      assert.equal(valid, 'unknown');
+      assert.match(doubts.join(), /^no check of the system's answers counts, .* under the faults partition/);
     });
 
     it('should judge every claim under every fault on request', () => {
@@ -157,7 +216,14 @@ describe('verdicts', () => {
       });
       assert.equal(valid, 'unknown');
       assert.deepEqual(claims, [
-        { property: 'a promise', checker: 'b', valid: 'unknown', claimed: 'yes', untested: true },
+        {
+          property: 'a promise',
+          checker: 'b',
+          valid: 'unknown',
+          claimed: 'yes',
+          untested: true,
+          why: 'no client operation succeeded',
+        },
       ]);
       assert.deepEqual(doubts, ['no client operation succeeded, so no claim was tested']);
       assert.equal(
@@ -166,6 +232,30 @@ describe('verdicts', () => {
         'a violation counts all the same',
       );
     });
+  });
+
+  it('should be unknown if no operation succeeded after the first fault began', () => {
+    const from = (start: number) => judged({ plan: KILLS, faults: [{ ...fault(true), start }] });
+    assert.equal(from(0).valid, true);
+    assert.match(from(1).doubts.join(), /^no operation succeeded after the first fault began/);
+  });
+
+  it('should weigh a verdict by what its checker examined', async () => {
+    const weighed = async (valid: Validity, examined?: unknown) => {
+      const checker = { name: 'a', check: () => ({ valid, summary: 'as it was', problems: [], examined }) };
+      const result = await runChecker(checker, [], { logs: {}, timeoutMs: 1000 });
+      return `${result.valid}: ${result.summary}`;
+    };
+    const leaving = (matters: boolean) => ({ judged: 3, leftOut: [{ f: 'incr', count: 2, matters }] });
+    for (const valid of [true, false]) {
+      for (const examined of [undefined, { judged: 1 }, leaving(false)])
+        assert.equal(await weighed(valid, examined), `${valid}: as it was`);
+      assert.match(await weighed(valid, leaving(true)), /^unknown: .* left out: incr \(2\)\. Give these/);
+    }
+    const none = { judged: 0, what: 'reads', remedy: 'Read.' };
+    assert.equal(await weighed(true, none), 'unknown: There were no reads to judge. Read.');
+    assert.equal(await weighed(false, none), 'false: as it was');
+    assert.match(await weighed(true, { judged: NaN }), /^unknown: the checker failed: expected examined/);
   });
 
   it('should return unknown with the message of a checker that throws', async () => {
