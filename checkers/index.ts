@@ -61,6 +61,7 @@ export type { KeyPlaces, Locator, Move, MoveStep } from './key-life.ts';
 export type { DurabilityOptions } from './durability/checker.ts';
 export type { StalenessBound } from './bounded-staleness.ts';
 export type { Hold, HoldFindings, Overlap } from './holds.ts';
+export type { IsolationCheckerOptions } from './isolation/checker.ts';
 export type { Assumptions } from './isolation/graph/assumptions.ts';
 export type { IsolationOptions, IsolationResult } from './isolation/index.ts';
 export type { Level } from './isolation/levels.ts';

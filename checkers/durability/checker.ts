@@ -10,23 +10,25 @@
  * - unexpected ones: a read shows a value that no client had written, or whose write had failed,
  * - unread ones: no read began after their write and the last fault. The summary counts them, and they prove nothing.
  *
- * It needs no order of all operations. So it also judges systems that are not linearizable.
+ * It needs no order of all operations. So it also judges systems that are not linearizable. A history of
+ * transactions has its keys inside its values, and transactions.ts judges it.
  */
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
-import { isClient, pairCalls, type Call } from '../../harness/history/operation.ts';
+import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
+import { isClient, type Call, type History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
-import { byKey, entriesOf } from '../holds.ts';
+import { entriesOf } from '../holds.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import { addKeyLives, type Damage, type Locator } from '../key-life.ts';
 import { blame, labelledCalls } from '../workloads/blame.ts';
-import { count, leftOutOf } from '../weaker/client-calls.ts';
-import { Elements, elementsIn, unexpected } from '../workloads/elements.ts';
+import { count } from '../weaker/client-calls.ts';
+import { Elements, elementsIn, returnOf, unexpected } from '../workloads/elements.ts';
 import { finding, verdictOn } from '../workloads/findings.ts';
+import { workloadChecker, type WorkloadChecker } from '../workloads/known-functions.ts';
 import { perKey } from '../workloads/per-key.ts';
 import { lossesInRegister, valueOf } from './register.ts';
 import { lossesAmongSiblings } from './siblings.ts';
-import { explain, isRead, Value, type Loss, type LossFound, type Read } from './values.ts';
+import { judgeFinalReads } from './transactions.ts';
+import { examinedWrites, explain, isRead, Value, type Loss, type LossFound, type Read } from './values.ts';
 
 export interface DurabilityOptions {
   /**
@@ -38,7 +40,7 @@ export interface DurabilityOptions {
   readonly locate?: Locator;
 }
 
-const FUNCTIONS = ['write', 'delete', 'read'];
+const name = 'durability';
 
 /** The values that a read shows. */
 function shownBy(read: Read, siblings: boolean): readonly Json[] {
@@ -62,6 +64,10 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
   const last = reads.findLast(({ invoke }) => invoke.index > quietFrom);
   const losses = last === undefined ? [] : lossesIn(calls, values, last, siblings);
   const lossesOf = (kind: Loss): readonly LossFound[] => losses.filter((loss) => loss.kind === kind);
+  const { tested = [], unread = [] } = Object.groupBy(
+    calls.filter((call) => call.invoke.f !== 'read' && returnOf(call) < Infinity),
+    (call) => (last !== undefined && returnOf(call) < last.invoke.index ? 'tested' : 'unread'),
+  );
   return verdictOn(
     `${count(all.length, 'value')}, ${count(reads.length, 'read')}`,
     [
@@ -75,7 +81,8 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
         (value) => unexpected('Value', value),
       ),
     ],
-    { reads: reads.length },
+    { reads: reads.length, unread: unread.length },
+    examinedWrites(tested.length, unread),
   );
 }
 
@@ -98,65 +105,68 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-/** Counts acknowledged changes. One is tested if a read of its key began after it and after the entry `quietFrom`. */
-function coverageOf(calls: readonly Call[], quietFrom: number): { tested: number; unread: number } {
-  const coverage = { tested: 0, unread: 0 };
-  for (const own of byKey(calls)) {
-    const last = own.findLast(isRead)?.invoke.index ?? -1;
-    for (const { invoke, completion } of own) {
-      if (invoke.f === 'read' || completion?.type !== 'ok') continue;
-      coverage[last > quietFrom && last > completion.index ? 'tested' : 'unread']++;
-    }
-  }
-  return coverage;
+/** Index of the last entry of the nemesis. */
+function lastFault(history: History): number {
+  return history.findLast((entry) => !isClient(entry))?.index ?? -1;
 }
 
-function withUnread(verdict: Verdict, unread: number): Verdict {
+function checkKeys(
+  history: History,
+  context: CheckContext,
+  { siblings = false, locate }: DurabilityOptions,
+  harmless: readonly string[],
+): Verdict {
+  const quietFrom = lastFault(history);
+  const damages: Damage[] = [];
+  let unread = 0;
+  const keys = perKey({
+    name,
+    functions: ['write', 'delete', 'read'],
+    harmless,
+    judge(calls) {
+      const own = judge(calls, siblings, quietFrom);
+      for (const { kind = '' } of own.problems) damages.push({ key: calls[0].invoke.key ?? null, kind });
+      unread += Number(own.details?.['unread']);
+      return own;
+    },
+  });
+  const verdict = addKeyLives(keys.check(history, context) as Verdict, damages, {
+    ...context,
+    history,
+    locate,
+  });
   const note = unread === 0 ? '' : ` No final read tested ${count(unread, 'acknowledged value')}.`;
   return { ...verdict, summary: `${verdict.summary}${note}`, details: { ...verdict.details, unread } };
 }
 
+function checkTransactions(history: History, context: CheckContext, ignored: readonly string[]): Verdict {
+  // An operation that names neither a key nor a value, such as a probe of the commit protocol, writes nothing.
+  const bare = new Set(history.map(({ f }) => f));
+  for (const { type, f, key, value } of history) {
+    if (f === 'txn' || (type === 'invoke' && (key !== undefined || value !== null))) bare.delete(f);
+  }
+  return workloadChecker({
+    name,
+    functions: ['txn'],
+    harmless: [...ignored, ...bare],
+    judge: (calls) => judgeFinalReads(calls, lastFault(history)),
+  }).check(history, context) as Verdict;
+}
+
 /**
  * `durability`: false if the last read of a key lacks an acknowledged value, or if a read shows one that cannot be
- * there. `unknown` if no key was read after a write and after the last fault.
+ * there. `unknown` if no key was read after a write and after the last fault. It takes histories of `write`, `delete`
+ * and `read`, or of `txn`.
  */
-export function durability({ siblings = false, locate }: DurabilityOptions = {}): Checker {
-  return {
-    name: 'durability',
-    check(whole, context) {
-      // This operation changes nothing, and is for the checker `convergence`.
-      const history = whole.filter(({ f }) => f !== 'copies');
-      const quietFrom = history.findLast((entry) => !isClient(entry))?.index ?? -1;
-      const damages: Damage[] = [];
-      const keys = perKey({
-        name: 'durability',
-        functions: FUNCTIONS,
-        judge(calls) {
-          const own = judge(calls, siblings, quietFrom);
-          for (const { kind = '' } of own.problems) damages.push({ key: calls[0].invoke.key ?? null, kind });
-          return own;
-        },
-      });
-      const verdict = addKeyLives(keys.check(history, context) as Verdict, damages, {
-        ...context,
-        history,
-        locate,
-      });
-      const { known = [], others = [] } = Object.groupBy(pairCalls(history), ({ invoke: { f } }) =>
-        FUNCTIONS.includes(f) ? 'known' : 'others',
-      );
-      const { tested, unread } = coverageOf(known, quietFrom);
-      const remedy =
-        others.length > 0
-          ? `The checker knows the functions ${FUNCTIONS.join(', ')}.`
-          : 'Let the test end with a read of each key, after the last write and the last fault.';
-      const examined = {
-        judged: tested,
-        what: 'acknowledged writes with a final read',
-        leftOut: leftOutOf(others),
-        remedy,
-      };
-      return weighed({ ...withUnread(verdict, unread), examined });
-    },
-  };
+export function durability(options: DurabilityOptions = {}): WorkloadChecker {
+  const ignoring = (harmless: readonly string[]): WorkloadChecker => ({
+    name,
+    ignoring: (...more) => ignoring([...harmless, ...more]),
+    check: (history, context) =>
+      history.some(({ f }) => f === 'txn') && !harmless.includes('txn')
+        ? checkTransactions(history, context, harmless)
+        : checkKeys(history, context, options, harmless),
+  });
+  // This operation changes nothing, and is for the checker `convergence`.
+  return ignoring(['copies']);
 }

@@ -3,10 +3,11 @@
  * each key and those with siblings, are judged by the last successful read of the key. Earlier reads may be stale, as
  * many systems allow.
  */
-import type { Problem } from '../../harness/history/checker.ts';
+import type { Examined, Problem } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
+import { leftOutOf } from '../weaker/client-calls.ts';
 import { Element, returnOf } from '../workloads/elements.ts';
 import { blame, earlierWords, labelledCalls } from '../workloads/blame.ts';
 
@@ -41,6 +42,16 @@ export interface LossFound {
 
 export function isRead(call: Call): call is Read {
   return call.invoke.f === 'read' && call.completion?.type === 'ok';
+}
+
+/** The evidence: how many acknowledged writes a final read tested, and the calls that none tested. */
+export function examinedWrites(judged: number, unread: readonly Call[]): Examined {
+  return {
+    judged,
+    what: 'acknowledged writes with a final read',
+    leftOut: leftOutOf(unread, () => false),
+    remedy: 'Let the test end with a read of each key, after the last write and the last fault.',
+  };
 }
 
 /** Why the read is wrong, in words. */

@@ -1,29 +1,42 @@
 /** A checker for workloads: `isolation({ consistency: ['serializable'] })`. Each kind of anomaly is a problem. */
 import type { Checker, Examined, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
+import { listWords } from '../../harness/history/words.ts';
 import type { JsonObject } from '../../harness/json.ts';
 import { leftOutOf } from '../weaker/client-calls.ts';
 import { NOTHING_TO_JUDGE } from './doubts.ts';
+import type { Assumptions } from './graph/assumptions.ts';
 import { checkIsolation, type IsolationOptions, type IsolationResult } from './index.ts';
+import { weakerThan, type Level } from './levels.ts';
 import type { AnomalyExample } from './report.ts';
 import { pictureOf } from './picture.ts';
 import { stepsIn } from './recorder.ts';
+import { summaryOf } from './summary.ts';
 
 const FUNCTIONS = ['txn', 'init'];
 
-export function isolation(options: IsolationOptions = {}): Checker {
+export interface IsolationCheckerOptions extends IsolationOptions {
+  /**
+   * What the levels in question imply about the order of a register's values. It saves the search for that order.
+   * Weaker levels do not imply it, so the summary of a failure says nothing about them.
+   */
+  readonly implied?: Assumptions;
+  /** A sentence for the summary of a failure. */
+  readonly advice?: string;
+}
+
+export function isolation(options: IsolationCheckerOptions = {}): Checker {
+  const assume = { ...options.assume, ...options.implied };
   return {
     name: 'isolation',
     prefixClosed: true,
     applies: (history) => history.some(({ f }) => f === 'txn'),
     async check(history, { timeoutMs }) {
       const transactions = history.filter(({ f }) => FUNCTIONS.includes(f));
-      const result = await checkIsolation(transactions, { timeoutMs, ...options });
-      const { valid, summary, why, examined } = result;
-      const isIdle = why?.endsWith(NOTHING_TO_JUDGE) === true;
+      const result = await checkIsolation(transactions, { timeoutMs, ...options, assume });
       return {
-        valid,
-        summary: isIdle ? `${summary} ${examined.remedy ?? ''}` : summary,
+        valid: result.valid,
+        summary: sentencesOn(result, options).join(' ').trimEnd(),
         problems: problemsOf(result, transactions),
         examined: withLeftOut(result, history),
         details: { ...result } as unknown as JsonObject,
@@ -32,14 +45,25 @@ export function isolation(options: IsolationOptions = {}): Checker {
   };
 }
 
+function sentencesOn(result: IsolationResult, { implied, advice = '' }: IsolationCheckerOptions): string[] {
+  const { valid, summary, why, asked, levels, examined } = result;
+  if (valid !== false)
+    return [summary, why?.endsWith(NOTHING_TO_JUDGE) === true ? (examined.remedy ?? '') : ''];
+  if (implied === undefined) return [summary, advice];
+  const broken = asked.filter((level) => levels[level] === false);
+  return [summaryOf(broken, { ...result, strongest: [], violated: [], isComplete: false }), advice];
+}
+
 /**
- * Operations with other functions matter if they look like transactions. They also matter if a read shows a value
- * that no transaction wrote, because one of them may have written it.
+ * Operations with other functions matter if they look like transactions. If a read shows a value that no
+ * transaction wrote, all that have an argument matter, because one of them may have written it.
  */
 function withLeftOut({ examined, anomalies }: IsolationResult, history: History): Examined {
   const others = pairCalls(history.filter(({ f }) => !FUNCTIONS.includes(f)));
   const isUnexplained = anomalies.some(({ name }) => name === 'garbage-read');
-  const leftOut = leftOutOf(others, ({ invoke }) => isUnexplained || stepsIn(invoke.value).length > 0);
+  const leftOut = leftOutOf(others, ({ invoke: { value } }) =>
+    isUnexplained ? value !== null : stepsIn(value).length > 0,
+  );
   if (!leftOut.some(({ matters }) => matters)) return { ...examined, leftOut };
   return {
     ...examined,
@@ -49,20 +73,35 @@ function withLeftOut({ examined, anomalies }: IsolationResult, history: History)
 }
 
 /** The anomalies that are reasons for the verdict. If there are none, the level's own evidence. */
-function problemsOf({ valid, anomalies, violated }: IsolationResult, history: History): readonly Problem[] {
+function problemsOf(result: IsolationResult, history: History): readonly Problem[] {
+  const { valid, asked, anomalies, violated } = result;
   if (valid !== false) return [];
+  const explained = (
+    name: string,
+    count: number,
+    excludes: readonly Level[],
+    example: AnomalyExample,
+  ): Problem => {
+    const levels = listWords(brokenBy(excludes, asked));
+    const times = count === 1 ? '' : ` (${count} times)`;
+    const title = `${name}${times}${levels === '' ? '' : ` rules out ${levels}`}`;
+    return { ...problem(title, example), ...pictureOf(name, example, history, levels) };
+  };
   const forbidden = anomalies.filter(({ isForbidden }) => isForbidden);
   if (forbidden.length === 0) {
-    return violated.map(({ level, anomaly, example }) => ({
-      ...problem(`${anomaly} rules out ${level}`, example),
-      ...pictureOf(anomaly, example, history),
-    }));
+    return violated
+      .filter(({ level }) => brokenBy([level], asked).length > 0)
+      .map(({ level, anomaly, example }) => explained(anomaly, 1, [level], example));
   }
-  return forbidden.map(({ name, count, examples }) => {
+  return forbidden.map(({ name, count, excludes, examples }) => {
     const [shortest] = examples.toSorted((a, b) => a.transactions.length - b.transactions.length);
-    const title = count === 1 ? name : `${name} (${count} times)`;
-    return { ...problem(title, shortest), ...pictureOf(name, shortest, history) };
+    return explained(name, count, excludes, shortest);
   });
+}
+
+/** The levels in question that imply one of the excluded levels. */
+function brokenBy(excluded: readonly Level[], asked: readonly Level[]): readonly Level[] {
+  return asked.filter((level) => weakerThan(level).some((one) => excluded.includes(one)));
 }
 
 function problem(title: string, { explanation, transactions }: AnomalyExample): Problem {

@@ -125,7 +125,12 @@ export class Explainer {
     const isWrite = TYPES[kind] === 'ww';
     const relation =
       kind === WR ? this.#read(from, to) : isWrite ? this.#replaced(from, to) : this.#missed(from, to);
-    if (relation === undefined) return { ...named, ...this.#assumed(from, to, named.to) };
+    if (relation === undefined) {
+      return {
+        ...named,
+        ...((isWrite ? this.#followed(from, to, named) : undefined) ?? this.#assumed(from, to, named.to)),
+      };
+    }
     const key = this.#transactions.keys.at(relation.key);
     return { ...named, key, why: this.#words(kind, relation, named) };
   }
@@ -146,6 +151,24 @@ export class Explainer {
           type: 'realtime',
           why: `${earlier} had returned before ${later} was invoked`,
         };
+  }
+
+  /** A key that `to` read from `from`, and wrote afterwards. */
+  #followed(from: number, to: number, names: Names): Pick<DependencyEvidence, 'key' | 'why'> | undefined {
+    const { versions, keyOf } = this.#footprints;
+    const { steps, endStep, keys } = this.#transactions;
+    for (const read of this.#footprints.readsOf(to)) {
+      const version = versions.seen[read];
+      if (versions.writer[version] !== from) continue;
+      const key = keyOf[version];
+      for (let step = versions.readStep[read]; step < endStep.at(to); step++) {
+        if (steps.key.at(step) !== key || steps.f.at(step) !== WRITE) continue;
+        const [before, after] = [show(versions.valueOf(version)), show(this.#contents.valueOf(step))];
+        const why = `${names.to} read the ${before} that ${names.from} wrote to ${this.nameOf(key)}, and then wrote ${after}`;
+        return { key: keys.at(key), why };
+      }
+    }
+    return undefined;
   }
 
   /** A relation that only follows from what the user knows about the keys (assumptions.ts). */

@@ -50,6 +50,8 @@ export interface IsolationResult {
   readonly summary: string;
   /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
+  /** The levels that were checked. Empty if the question was about anomalies. */
+  readonly asked: readonly Level[];
   readonly kind: ObjectKind;
   readonly transactions: number;
   /** The committed transactions that read something. */
@@ -149,9 +151,10 @@ export function judgeTransactions(
   return {
     ...outcome,
     summary: summaryOf(
-      question.asked.filter((level) => verdicts[level] === valid),
+      question.asked.filter((level) => outcome.valid !== false || verdicts[level] === false),
       { ...outcome, isComplete: having('unknown').length === 0 },
     ),
+    asked: question.asked,
     kind,
     transactions: transactions.length,
     examined,

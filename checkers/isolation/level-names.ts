@@ -1,4 +1,5 @@
 /** Finds levels by their names: ours, Adya's, and others that Elle accepts. */
+import { UsageError } from '../../harness/errors.ts';
 import { levels, type Level } from './levels.ts';
 
 const ALIASES: Readonly<Record<string, Level>> = {
@@ -20,5 +21,14 @@ const ALIASES: Readonly<Record<string, Level>> = {
 
 /** The level with this name. Undefined if there is none. */
 export function levelNamed(name: string): Level | undefined {
-  return levels.find((level) => level === name) ?? ALIASES[name];
+  return levels.find((level) => level === name) ?? (Object.hasOwn(ALIASES, name) ? ALIASES[name] : undefined);
+}
+
+/** The level with this name. Throws a UsageError that lists the levels. `place` says where the name was given. */
+export function requireLevel(name: unknown, place: string): Level {
+  const level = typeof name === 'string' ? levelNamed(name) : undefined;
+  if (level !== undefined) return level;
+  throw new UsageError(
+    `${place}: ${JSON.stringify(name)} is no isolation level; expected one of ${levels.join(', ')}`,
+  );
 }

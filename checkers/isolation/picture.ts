@@ -44,11 +44,18 @@ const GIVEN = {
 /** Anomalies in which the transactions contradict each other, and no single one is wrong. */
 const MUTUAL = ['lost-update', 'incompatible-order', 'cyclic-versions', 'no-version-order'];
 
-export function pictureOf(name: string, example: AnomalyExample, history: History): Partial<Problem> {
+/** `levels`: the levels in question that the anomaly breaks, in words. Empty if the question is about anomalies. */
+export function pictureOf(
+  name: string,
+  example: AnomalyExample,
+  history: History,
+  levels: string,
+): Partial<Problem> {
   const { explanation, transactions, cycle } = example;
   const kind = kindOf(name);
   const meaning = MEANINGS[plainName(name)] ?? explanation;
-  const sentence = `${capitalized(kind)}: ${meaning}${GIVEN[orderIn(name)]}.`;
+  const broken = levels === '' ? '' : `; this breaks ${levels}`;
+  const sentence = `${capitalized(kind)}: ${meaning}${GIVEN[orderIn(name)]}${broken}.`;
   if (transactions.length === 0) return { kind, sentence };
   const calls = transactions.map(({ invoked }) => callAt(invoked, history));
   const isMutual = cycle.length > 0 || MUTUAL.includes(name);

@@ -2,6 +2,7 @@
 import { UsageError } from '../../harness/errors.ts';
 import { worst, type Validity } from '../../harness/history/checker.ts';
 import { impliedBy, isCycle, levelWithout, orderIn } from './anomalies.ts';
+import { requireLevel } from './level-names.ts';
 import { weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
 import type { Anomaly } from './report.ts';
 
@@ -48,7 +49,7 @@ export function questionOf(
 
 function ofLevels(consistency: readonly Level[], { nameOf, definitionOf }: Scale): Question {
   const asked = consistency.map((level) => {
-    const name = nameOf(level);
+    const name = nameOf(requireLevel(level, 'consistency'));
     if (name !== undefined) return name;
     throw new UsageError(
       `${level} cannot be judged, because the history has no times; ask for a level without them`,

@@ -21,8 +21,8 @@ import {
 export type ObjectKind = 'list-append' | 'rw-register' | 'closed-predicate';
 
 /** Names of steps in histories, and the kind of object that a write tells. */
-const READS = new Set<Json>(['r', 'read']);
-const WRITES = new Map<Json, ObjectKind>([
+export const READS = new Set<Json>(['r', 'read']);
+export const WRITES = new Map<Json, ObjectKind>([
   ['append', 'list-append'],
   ['w', 'rw-register'],
   ['write', 'rw-register'],
@@ -188,7 +188,7 @@ export function stepsIn(value: Json): readonly Step[] {
 }
 
 /** The steps of a transaction. Throws a UsageError if the entry holds none. */
-function stepsOf({ index, f, value }: Operation): readonly Step[] {
+export function stepsOf({ index, f, value }: Operation): readonly Step[] {
   if (Array.isArray(value) && value.every((item) => Array.isArray(item) && item.length > 1)) {
     return value as Step[];
   }

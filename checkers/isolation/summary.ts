@@ -17,7 +17,8 @@ interface Outcome {
 export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
   const { valid, why, anomalies } = outcome;
   if (valid === 'unknown') {
-    return `Undecided: ${why ?? ''}.${othersOf({ ...outcome, strongest: [], isComplete: false })}`;
+    const question = asked.length === 0 ? '' : ` The check was for ${listed(asked)}.`;
+    return `Undecided: ${why ?? ''}.${question}${othersOf({ ...outcome, strongest: [], isComplete: false })}`;
   }
   if (asked.length === 0) {
     const found = anomalies.filter(({ isForbidden }) => isForbidden).map(({ name }) => name);

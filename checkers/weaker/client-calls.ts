@@ -81,8 +81,8 @@ export function evidenceOf({
   return { process, text: `${asked}${answered}`, invoked, returned: returned ?? null };
 }
 
-/** Calls that a checker does not know, by function. One that failed did not happen, so it never matters. */
-export function leftOutOf(calls: readonly Call[], matters: (call: Call) => boolean = () => true): LeftOut[] {
+/** Calls that a checker did not judge, by function. One that failed did not happen, so it never matters. */
+export function leftOutOf(calls: readonly Call[], matters: (call: Call) => boolean): LeftOut[] {
   return [...Map.groupBy(calls, ({ invoke }) => invoke.f)].map(([f, own]) => ({
     f,
     count: own.length,

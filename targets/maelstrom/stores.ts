@@ -4,11 +4,11 @@
  * out.
  */
 import { z } from 'zod';
-import { type Level, isolation, isolationLevels } from '../../checkers/index.ts';
+import { type Level, isolationLevels } from '../../checkers/index.ts';
 import type { Json } from '../../harness/json.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { register } from '../workloads/register.ts';
-import { listAppend, rwRegister } from '../workloads/transactions.ts';
+import { type TransactionWorkload, listAppend, rwRegister } from '../workloads/transactions.ts';
 import { type Adjustable, VALUE, adjustable, listOf, workloadOf } from './workload.ts';
 
 const KEY_DOES_NOT_EXIST = 20;
@@ -47,14 +47,16 @@ function completed(steps: readonly Step[], read: z.ZodType<Json>): z.ZodType<Jso
   return z.tuple([first, ...rest]);
 }
 
-const STRICT = 'strict-serializable';
-const OPTIONS = z.strictObject({ consistency: z.enum(isolationLevels).default(STRICT) });
+const OPTIONS = z.strictObject({ consistency: z.enum(isolationLevels).default('strict-serializable') });
 
-function transactions(strict: Workload, read: z.ZodType<Json>): Adjustable<{ consistency?: Level }> {
+function transactions(
+  stock: TransactionWorkload,
+  read: z.ZodType<Json>,
+): Adjustable<{ consistency?: Level }> {
   return adjustable(OPTIONS, ({ consistency }) =>
     workloadOf({
-      ...withoutProgress(strict),
-      name: `txn-${strict.name}`,
+      ...withoutProgress(stock.with({})),
+      name: `txn-${stock.name}`,
       summary: `transactions over several keys; must satisfy ${consistency}`,
       requests: {
         txn: ({ value }) => ({
@@ -63,8 +65,8 @@ function transactions(strict: Workload, read: z.ZodType<Json>): Adjustable<{ con
           result: ['txn', completed(value as readonly Step[], read)],
         }),
       },
-      // The strict checkers assume orders of writes that weaker levels do not promise.
-      checkers: consistency === STRICT ? strict.checkers : [isolation({ consistency: [consistency] })],
+      // Maelstrom asks for the level alone. A totally available node need not pass its writes on.
+      checkers: stock.with({ consistency }).checkers.filter(({ name }) => name !== 'durability'),
     }),
   );
 }

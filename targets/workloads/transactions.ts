@@ -4,9 +4,13 @@
  *
  * The keys are in groups. A group is used for a while and then read as a whole. So lists stay short, and writes that
  * were lost are found.
+ *
+ * A weak isolation level lets every read miss a write. So durability is a check of its own, on the final reads.
  */
-import { isolation } from '../../checkers/index.ts';
-import { fromFunction, op, repeat, type Generator } from '../../harness/generator/index.ts';
+import { durability, isolation, type IsolationCheckerOptions, type Level } from '../../checkers/index.ts';
+import { requireLevel } from '../../checkers/isolation/level-names.ts';
+import { UsageError } from '../../harness/errors.ts';
+import { fromFunction, op, repeat, sequence, sleep, type Generator } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/json.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
@@ -38,8 +42,72 @@ function readAll(group: number): Generator {
 /** A separate group; the others are numbered from 0. */
 const PROGRESS = -1;
 
-function workloadOf(write: string): Pick<Workload, 'generator' | 'progressGenerator' | 'finalGenerator'> {
+export interface TransactionOptions {
+  /** The isolation level that must hold. Default: `strict-serializable`. */
+  readonly consistency?: Level;
+  /**
+   * Milliseconds for replicas to catch up before the final reads, at most 12,000. Default: 1,000, and none for
+   * `strict-serializable`.
+   */
+  readonly settleMs?: number;
+}
+
+export interface TransactionWorkload extends Workload {
+  /**
+   * The same workload with other options. Throws a UsageError for a wrong one.
+   *
+   * @example listAppend.with({ consistency: 'snapshot-isolation' })
+   */
+  with(options: TransactionOptions): Workload;
+}
+
+interface Kind {
+  readonly name: string;
+  readonly write: 'append' | 'w';
+  /** Completes "transactions that …". */
+  readonly does: string;
+  readonly txn: string;
+}
+
+const STRICT = 'strict-serializable';
+const SETTLE_MS = 1000;
+/** The final operations together may take 15 s. */
+const SETTLE_MS_MAX = 12_000;
+const ADVICE = "If the system promises less, give the workload its level: .with({ consistency: '<level>' }).";
+
+function checked(name: string, options: TransactionOptions): Required<TransactionOptions> {
+  const place = `options of the workload ${name}`;
+  if (
+    typeof options !== 'object' ||
+    Object.keys(options).some((key) => key !== 'consistency' && key !== 'settleMs')
+  ) {
+    throw new UsageError(`${place}: expected { consistency, settleMs }, got ${JSON.stringify(options)}`);
+  }
+  const consistency = requireLevel(options.consistency ?? STRICT, `${place}: consistency`);
+  const { settleMs = consistency === STRICT ? 0 : SETTLE_MS } = options;
+  if (Number.isFinite(settleMs) && settleMs >= 0 && settleMs <= SETTLE_MS_MAX)
+    return { consistency, settleMs };
+  throw new UsageError(
+    `${place}: settleMs: expected a number from 0 to ${SETTLE_MS_MAX}, got ${JSON.stringify(settleMs)}`,
+  );
+}
+
+/**
+ * Reads of registers do not show the order of the writes. Every level from read committed on implies that writes follow
+ * reads. Read uncommitted needs that assumption too, as in Maelstrom: without it, no history shows a write cycle.
+ */
+function orderOfWrites(consistency: Level): IsolationCheckerOptions {
+  const assume = { writesFollowReads: true };
+  return consistency === STRICT ? { assume, implied: { linearizableKeys: true } } : { assume };
+}
+
+function workloadOf(kind: Kind, options: TransactionOptions): Workload {
+  const { name, write, does, txn } = kind;
+  const { consistency, settleMs } = checked(name, options);
   return {
+    name,
+    summary: `transactions that ${does}; must satisfy ${consistency}, and nothing is lost`,
+    operations: { txn },
     generator: ({ concurrency }) =>
       onManyKeys(concurrency, (group) => ({ updates: transactions(write, group), reads: readAll(group) })),
     progressGenerator: () =>
@@ -48,32 +116,35 @@ function workloadOf(write: string): Pick<Workload, 'generator' | 'progressGenera
         readAll(PROGRESS),
         PROGRESS,
       ),
-    finalGenerator: ({ keys }) => readEveryKey(keys, (key) => readAll(numberOf(key))),
+    finalGenerator({ keys }) {
+      const reads = readEveryKey(keys, (key) => readAll(numberOf(key)));
+      return settleMs === 0 ? reads : sequence(sleep(settleMs), reads);
+    },
+    checkers: [
+      isolation({
+        consistency: [consistency],
+        ...(write === 'w' && orderOfWrites(consistency)),
+        ...(consistency === STRICT && { advice: ADVICE }),
+      }),
+      durability(),
+    ],
   };
 }
 
-export const listAppend: Workload = {
-  name: 'list-append',
-  summary: 'transactions that append to and read several lists; must be strictly serializable',
-  operations: {
-    txn: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
-  },
-  ...workloadOf('append'),
-  checkers: [isolation({ consistency: ['strict-serializable'] })],
-};
+function withOptions(kind: Kind): TransactionWorkload {
+  return { ...workloadOf(kind, {}), with: (options) => workloadOf(kind, options) };
+}
 
-export const rwRegister: Workload = {
+export const listAppend = withOptions({
+  name: 'list-append',
+  write: 'append',
+  does: 'append to and read several lists',
+  txn: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
+});
+
+export const rwRegister = withOptions({
   name: 'rw-register',
-  summary: 'transactions that write and read several registers; must be strictly serializable',
-  operations: {
-    txn: '{ value: [["r", key, null], ["w", key, value], …] } returns the steps, with the values read',
-  },
-  ...workloadOf('w'),
-  checkers: [
-    isolation({
-      consistency: ['strict-serializable'],
-      // Strict serializability implies both, and with them the order of the writes is known.
-      assume: { linearizableKeys: true, writesFollowReads: true },
-    }),
-  ],
-};
+  write: 'w',
+  does: 'write and read several registers',
+  txn: '{ value: [["r", key, null], ["w", key, value], …] } returns the steps, with the values read',
+});

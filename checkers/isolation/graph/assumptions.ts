@@ -17,7 +17,7 @@ import { NO_WRITER } from '../versions/versions.ts';
 
 /** What the user knows about the order of a register's values. */
 export interface Assumptions {
-  /** A transaction that reads a key and writes it replaces what it read. */
+  /** A transaction that reads a key and then writes it replaces what it read. */
   readonly writesFollowReads?: boolean;
   /** Each key by itself is sequentially consistent: no process sees it go back. */
   readonly sequentialKeys?: boolean;
@@ -31,7 +31,10 @@ export interface Assumptions {
 
 type Pair = readonly [earlier: number, later: number];
 
-/** The first version of a key that a transaction met, and the last one. */
+/**
+ * The first version of a key that a transaction met, and the last one. Only an external read counts: one that is the
+ * transaction's first step on the key. A read after its own write may show a version that came later.
+ */
 interface Touch {
   readonly transaction: number;
   readonly first: number;
@@ -95,14 +98,16 @@ function assumedPairs(
 /** For each key the transactions that met it, in order of invocation. */
 function touchesOf(transactions: Transactions, footprints: Footprints): Iterable<readonly Touch[]> {
   const byKey = new Map<number, Touch[]>();
-  const { seen } = footprints.versions;
+  const { seen, readStep } = footprints.versions;
   for (let transaction = 0; transaction < transactions.length; transaction++) {
     const own = new Map<number, Touch>();
+    const firstSteps = firstStepsOf(transactions, transaction);
     for (const read of footprints.readsOf(transaction)) {
       const version = seen[read];
-      if (!own.has(footprints.keyOf[version])) {
-        own.set(footprints.keyOf[version], { transaction, first: version, last: version });
-      }
+      const key = footprints.keyOf[version];
+      // A predicate read is no step on the keys that it sees.
+      const isExternal = readStep[read] <= (firstSteps.get(key) ?? Infinity);
+      if (isExternal && !own.has(key)) own.set(key, { transaction, first: version, last: version });
     }
     for (const version of footprints.writesOf(transaction)) {
       const key = footprints.keyOf[version];
@@ -115,6 +120,15 @@ function touchesOf(transactions: Transactions, footprints: Footprints): Iterable
     }
   }
   return byKey.values();
+}
+
+/** The transaction's first step on each key. */
+function firstStepsOf({ firstStep, endStep, steps }: Transactions, transaction: number): Map<number, number> {
+  const first = new Map<number, number>();
+  for (let step = endStep.at(transaction) - 1; step >= firstStep.at(transaction); step--) {
+    first.set(steps.key.at(step), step);
+  }
+  return first;
 }
 
 type Add = (earlier: number, later: number) => void;

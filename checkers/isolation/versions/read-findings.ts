@@ -22,7 +22,8 @@ export class ReadFindings {
     const what = `${show(value)} from ${this.#name(key)}`;
     if (step === NO_STEP) {
       const why = (): string => `T1 read ${what}, which no transaction ${this.#wrote}`;
-      findings.add('garbage-read', ['read-committed'], [reader], why);
+      // Even a dirty read shows only what some transaction wrote.
+      findings.add('garbage-read', ['read-uncommitted'], [reader], why);
       return;
     }
     const writer = steps.transaction.at(step);

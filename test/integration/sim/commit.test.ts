@@ -3,6 +3,7 @@
  * and a run repeats byte for byte.
  */
 import assert from 'node:assert/strict';
+import { durability } from '../../../checkers/index.ts';
 import { countOutcomes } from '../../../harness/history/operation.ts';
 import { assertKept } from '../../fixtures/kept-promises.ts';
 import { assertRepeatable } from '../../fixtures/repeatable.ts';
@@ -31,6 +32,13 @@ for (const [target, nemesis] of [
           });
           const { ok = 0 } = countOutcomes(history)[f] ?? {};
           assert.ok(ok > 10, `${ok} of ${f} succeeded`);
+          if (f !== 'txn') continue;
+          const { valid, details } = await durability().check(history, { logs: {}, timeoutMs: 60_000 });
+          assert.deepEqual(
+            [valid, details?.['unread']],
+            [true, 0],
+            'the final reads cover every written key',
+          );
         }
       });
     }

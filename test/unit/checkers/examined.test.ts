@@ -171,7 +171,7 @@ describe('what isolation examines', () => {
   it('should count the committed transactions that read', async () => {
     const unread = [...inTurn([append]), ...timedOut('txn', read([])[1])];
     assert.equal((await checkIsolation(history(...unread))).examined.judged, 0);
-    assert.match((await verdictOf(isolation(), unread)).summary, /nothing to judge\. Make sure/);
+    assert.match((await verdictOf(isolation(), unread)).summary, /nothing to judge\..* Make sure/);
     const { valid, examined } = await verdictOf(isolation(), [...unread, ...inTurn([read([1])])]);
     assert.deepEqual([valid, examined?.judged], [true, 1]);
   });

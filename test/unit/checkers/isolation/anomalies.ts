@@ -71,7 +71,7 @@ export const ANOMALIES: readonly Anomaly[] = [
   },
   {
     name: 'a read of a value that was never written',
-    forbiddenBy: ['read-committed'],
+    forbiddenBy: ['read-uncommitted'],
     history: (result) => concurrent([write('x', 1)], [read('x', result)]),
     wrong: 2,
     right: 1,

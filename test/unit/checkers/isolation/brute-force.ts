@@ -10,7 +10,7 @@
  */
 import { LEVELS, levels, type KnownOrder, type Level } from '../../../../checkers/isolation/levels.ts';
 import type { History } from '../../../../harness/history/operation.ts';
-import { committedIn, isKnownBefore, type Transaction } from './committed.ts';
+import { committedIn, inventsValue, isKnownBefore, type Transaction } from './committed.ts';
 import * as evidence from './reads.ts';
 import type { Read, Transactions } from './reads.ts';
 
@@ -134,7 +134,9 @@ export function bruteForce(history: History): Record<Level, boolean> {
   const examined = examine(transactions);
   // If uncommitted writes can be read, no read proves that a transaction with an unknown outcome committed.
   const certain = examine(transactions.filter(({ returned }) => returned < Infinity));
+  const invents = inventsValue(history);
   const holds = (level: Level) => {
+    if (invents) return false;
     const definition = DEFINITIONS[level.replace(/^(strong-session|strong|strict)-/, '')];
     if (!examined.are[definition.reads] || (definition.keepsUpdates && examined.losesUpdate)) return false;
     return hasLegalOrder(definition.reads === 'any' ? certain : examined, definition, LEVELS[level].order);

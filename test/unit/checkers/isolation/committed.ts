@@ -38,6 +38,17 @@ export function committedIn(history: History): Transaction[] {
   return transactions.filter(({ returned, steps }) => returned < Infinity || steps.some(isRead));
 }
 
+/** Whether a read shows a value that no transaction tried to write to its key. Even a dirty read cannot. */
+export function inventsValue(history: History): boolean {
+  const stepsOf = (type: string) =>
+    history.filter((entry) => entry.type === type).flatMap(({ value }) => value as Step[]);
+  const isWritten = (key: Json, element: Json) =>
+    stepsOf('invoke').some(([f, other, value]) => f !== 'r' && other === key && value === element);
+  return stepsOf('ok').some(
+    ([f, key, value]) => f === 'r' && [value ?? []].flat().some((element) => !isWritten(key, element)),
+  );
+}
+
 /** Whether the known order has one transaction before the other. */
 export function isKnownBefore(first: Transaction, second: Transaction, order: KnownOrder): boolean {
   if (order === 'none' || first.returned > second.invoked) return false;

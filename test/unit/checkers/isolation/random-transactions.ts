@@ -14,6 +14,8 @@ const COUNTS = [2, 3, 4, 5, 6, 6, 6];
 const PROCESSES_MAX = 4;
 const STEPS_MAX = 4;
 const KEYS_MAX = 3;
+/** No transaction writes this. */
+const INVENTED = -1;
 
 interface Planned {
   readonly process: number;
@@ -112,8 +114,9 @@ function execute(planned: readonly Planned[], random: Random): Map<Step, Json[]>
   return new Map(contents);
 }
 
-/** One element more or less. The other element may be of any transaction, even one that was aborted. */
+/** One element more or less. The other element may be of any transaction, even one that was aborted, or of none. */
 function mistaken(content: readonly Json[], key: Json, planned: readonly Planned[], random: Random): Json[] {
+  if (random.chance(0.05)) return [...content, INVENTED];
   const others = written(key, planned).filter((element) => !content.includes(element));
   return others.length === 0 || random.chance(0.5) ? content.slice(0, -1) : [...content, random.pick(others)];
 }

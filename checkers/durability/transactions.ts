@@ -1,0 +1,189 @@
+/**
+ * Durability in histories of transactions over lists or registers. Weak isolation levels let a read miss any write, so
+ * a store that loses acknowledged writes can satisfy them.
+ *
+ * Such levels also allow stale and dirty reads while clients work, so only the final read of each key is judged. That
+ * is the last transaction which reads the key without writing it. It must begin after the last fault, and no
+ * acknowledged write of the key may follow it. The checker `isolation` judges all other reads.
+ */
+import { UsageError } from '../../harness/errors.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { listWords, show } from '../../harness/history/words.ts';
+import { canonical, equal, type Json } from '../../harness/json.ts';
+import { entriesOf } from '../holds.ts';
+import { READS, stepsOf, WRITES } from '../isolation/recorder.ts';
+import { nameOfKey } from '../isolation/versions/read-findings.ts';
+import { count } from '../weaker/client-calls.ts';
+import { blame, earlierWords, labelledCalls } from '../workloads/blame.ts';
+import { returnOf } from '../workloads/elements.ts';
+import { finding, verdictOn } from '../workloads/findings.ts';
+import { examinedWrites } from './values.ts';
+
+/** A step of a transaction on one key. */
+interface Access {
+  readonly call: Call;
+  readonly value: Json;
+}
+
+interface Write extends Access {
+  /** The value that the same transaction had read or written just before. */
+  readonly replaced: Json | undefined;
+}
+
+interface Key {
+  readonly name: Json;
+  isList: boolean;
+  /** In order of invocation. */
+  readonly writes: Write[];
+  /** The latest step, and the last read by a committed transaction that does not write the key. */
+  latest?: Access;
+  lastRead?: Access;
+}
+
+/** An acknowledged write that the final read disregards. */
+interface Loss extends Access {
+  readonly key: Key;
+  readonly read: Access;
+}
+
+/** Number of keys without a final read that the summary names. */
+const NAMED_MAX = 5;
+
+/** Judges the transactions of a history. Reads that begin before the entry `quietFrom` can miss values. */
+export function judgeFinalReads(calls: readonly Call[], quietFrom: number): Verdict {
+  const keys = keysIn(calls).map((key) => judgeKey(key, quietFrom));
+  const losses = keys.flatMap((key) => key.losses);
+  const tested = keys.reduce((sum, key) => sum + key.tested, 0);
+  const unread = keys.flatMap((key) => key.unread);
+  const verdict = verdictOn(
+    `Final reads of ${count(keys.filter((key) => key.tested > 0).length, 'key')} tested ` +
+      count(tested, 'acknowledged write'),
+    [finding('lost', losses, explain)],
+    { unread: unread.length },
+    examinedWrites(tested, [...new Set(unread.map(({ call }) => call))]),
+  );
+  if (unread.length === 0) return verdict;
+  const names = keys.filter((key) => key.unread.length > 0).map(({ name }) => nameOfKey(name));
+  const named =
+    names.length > NAMED_MAX
+      ? [...names.slice(0, NAMED_MAX), count(names.length - NAMED_MAX, 'other key')]
+      : names;
+  const note = `No final read tested ${count(unread.length, 'acknowledged value')}, on ${listWords(named)}.`;
+  return { ...verdict, summary: `${verdict.summary} ${note}` };
+}
+
+function keysIn(calls: readonly Call[]): Key[] {
+  const keys = new Map<string, Key>();
+  for (const call of calls) {
+    const { invoke, completion } = call;
+    const entry = completion?.type === 'ok' ? completion : invoke;
+    const touched = stepsOf(entry).map(([f, name, value = null]) => {
+      // Keys of independent objects are separate.
+      const id = canonical([invoke.key ?? null, name]);
+      const key = keys.get(id) ?? { name, isList: false, writes: [] };
+      keys.set(id, key);
+      if (!READS.has(f)) addWrite(key, f, { call, value });
+      key.latest = { call, value };
+      return key;
+    });
+    if (entry === invoke) continue;
+    for (const key of touched) {
+      if (key.latest !== undefined && key.writes.at(-1)?.call !== call) key.lastRead = key.latest;
+    }
+  }
+  return [...keys.values()];
+}
+
+function addWrite(key: Key, f: Json, write: Access): void {
+  const kind = WRITES.get(f);
+  if (kind === undefined) {
+    throw new UsageError(
+      `operation ${write.call.invoke.index}: durability takes r, w and append, not ${show(f)}`,
+    );
+  }
+  key.isList = kind === 'list-append';
+  key.writes.push({ ...write, replaced: key.latest?.call === write.call ? key.latest.value : undefined });
+}
+
+function judgeKey(
+  key: Key,
+  quietFrom: number,
+): { name: Json; tested: number; unread: readonly Write[]; losses: readonly Loss[] } {
+  const { name, lastRead: read } = key;
+  const acknowledged = key.writes.filter(({ call }) => returnOf(call) < Infinity);
+  const isFinal =
+    read !== undefined &&
+    read.call.invoke.index > quietFrom &&
+    acknowledged.every(({ call }) => call.invoke.index < returnOf(read.call));
+  if (!isFinal) return { name, tested: 0, unread: acknowledged, losses: [] };
+  const { due = [], unread = [] } = Object.groupBy(acknowledged, ({ call }) =>
+    returnOf(call) < read.call.invoke.index ? 'due' : 'unread',
+  );
+  const lost = key.isList ? missingIn(read, due) : disregardedBy(read, due, key.writes);
+  return {
+    name,
+    tested: due.length,
+    unread,
+    losses: lost.map(({ call, value }) => ({ call, value, key, read })),
+  };
+}
+
+/** The appends that a list lacks. */
+function missingIn({ call, value }: Access, due: readonly Write[]): readonly Write[] {
+  if (value !== null && !Array.isArray(value)) {
+    throw new UsageError(
+      `operation ${call.invoke.index} read ${show(value)} from a list; expected a list of elements, or nil`,
+    );
+  }
+  const shown = new Set(((value ?? []) as readonly Json[]).map(canonical));
+  return due.filter((write) => !shown.has(canonical(write.value)));
+}
+
+/**
+ * The write that had certainly replaced the value of a register, if there is one. Concurrent writes may take effect in
+ * either order, and one without an answer at any later time.
+ */
+function disregardedBy(read: Access, due: readonly Write[], all: readonly Write[]): readonly Write[] {
+  const newest = due.at(-1);
+  if (newest === undefined) return [];
+  const sources = all.filter(({ call: { completion }, value }) => {
+    const wasUndone = completion?.type === 'fail' && completion.index < read.call.invoke.index;
+    return !wasUndone && equal(value, read.value);
+  });
+  if (sources.every(({ call }) => returnOf(call) < newest.call.invoke.index)) return [newest];
+  // If the value was written twice, or is also the initial one, it may have come back.
+  if (sources.length > 1 || read.value === null) return [];
+  const replaces = (write: Write): boolean =>
+    write !== sources[0] && write.replaced !== undefined && equal(write.replaced, read.value);
+  return due.filter(replaces).slice(-1);
+}
+
+function explain({ call, value, key, read }: Loss): Problem {
+  const [name, got] = [nameOfKey(key.name), show(read.value)];
+  const change = `${key.isList ? 'append' : 'write'} of ${show(value)} to ${name}`;
+  const why = key.isList ? 'The element is missing.' : 'No later or concurrent write explains that value.';
+  return {
+    title: `The ${change} was lost`,
+    explanation:
+      `The transaction at operation ${call.invoke.index} had committed the ${change}. The final read, at operation ` +
+      `${read.call.invoke.index}, began later and returned ${got}. ${why}`,
+    operations: entriesOf([call, read.call]),
+    ...blame(
+      'lost write',
+      read.call,
+      `missed the ${change}, which had been acknowledged ${earlierWords(call, read.call)}`,
+    ),
+    mismatch: {
+      expected: key.isList ? `a list with ${show(value)}` : `${show(value)} or a later value`,
+      got,
+    },
+    figures: [
+      labelledCalls(
+        'An acknowledged write, and the final read of its key',
+        [call, `${change} acknowledged`],
+        [read.call, `final read → ${got}`],
+      ),
+    ],
+  };
+}
