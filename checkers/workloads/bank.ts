@@ -13,16 +13,19 @@ import { isJsonObject, setElements, type JsonObject } from '../../harness/json.t
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
-import { answered, readsExamined, type Answered } from './elements.ts';
+import { answered, callsOf, readsExamined, returnOf, type Answered } from './elements.ts';
 import { finding, verdictOn } from './findings.ts';
 import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
+import { withBlankReads } from './blank-reads.ts';
 
 const ACCOUNTS_SHOWN = 8;
+/** Number of the first reads that vote on a total which the caller does not give. */
+const VOTERS = 15;
 
 export interface BankOptions {
-  /** The sum of all balances. Default: what the first completed read shows. */
+  /** The sum of all balances. Default: what most of the first reads show. */
   readonly total?: number;
   /** Whether balances may be negative. Default: false. */
   readonly negativeBalances?: boolean;
@@ -113,19 +116,43 @@ function wrongTotal(wrong: Statement, total: number, right: readonly Statement[]
   };
 }
 
+const agrees = ({ total, rounding }: Statement, other: number): boolean =>
+  Math.abs(total - other) <= rounding;
+
+/**
+ * The total with which the bank probably began. It decides which reads are blamed, and not whether any is. A read that
+ * ended before the first transfer began tells it. Otherwise the first reads vote, because any one of them may be torn.
+ * Later reads have no vote: once money is lost, they all agree on a wrong total.
+ */
+function likelyTotal(statements: readonly Statement[], transfers: readonly Call[]): number {
+  const voters = statements.toSorted((a, b) => returnOf(a.read) - returnOf(b.read)).slice(0, VOTERS);
+  if (voters.length === 0) return 0;
+  if (returnOf(voters[0].read) < (transfers.at(0)?.invoke.index ?? -1)) return voters[0].total;
+  const isDisturbed = ({ read }: Statement): boolean =>
+    transfers.some(
+      ({ invoke, completion }) =>
+        invoke.index < returnOf(read) && (completion?.index ?? Infinity) > read.invoke.index,
+    );
+  // In a tie, a read during a transfer is more likely the torn one.
+  const votes = voters.map(
+    (one) => voters.filter((other) => agrees(other, one.total)).length - (isDisturbed(one) ? 0.5 : 0),
+  );
+  return voters[votes.indexOf(Math.max(...votes))].total;
+}
+
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
   const statements = answered(calls, 'read').map(statementOf);
   const whole = statements.filter(({ blank }) => blank === undefined);
-  const first = whole.toSorted((a, b) => a.read.completion.index - b.read.completion.index).at(0);
-  const total = given ?? first?.total ?? 0;
+  const total = given ?? likelyTotal(whole, callsOf(calls, 'transfer'));
   const { wrong = [], right = [] } = Object.groupBy(whole, (each) =>
-    Math.abs(each.total - total) > each.rounding ? 'wrong' : 'right',
+    agrees(each, total) ? 'right' : 'wrong',
   );
   const totals = wrong.map((statement) => ({ statement, value: statement.total }));
   const accounts = (which: 'blank' | 'negative'): Flaw[] =>
     statements.flatMap(({ read, [which]: value }) => (value === undefined ? [] : [{ read, value }]));
+  const source = given === undefined ? ' by the first reads' : '';
   return verdictOn(
-    `${count(statements.length, 'read')}, total ${total}${given === undefined ? ' as in the first read' : ''}`,
+    `${count(statements.length, 'read')}, total ${total}${source}`,
     [
       finding('with another total', totals, ({ statement }) => wrongTotal(statement, total, right)),
       finding('without a balance', accounts('blank'), ({ read, value }) => ({
@@ -149,6 +176,6 @@ export function bank(options: BankOptions = {}): WorkloadChecker {
     functions: ['transfer', 'read'],
     // An audit moves no money. Banks that are built on sagas have one, for the checker `saga`.
     harmless: ['audit'],
-    judge: (calls) => judge(calls, options),
+    judge: (calls) => withBlankReads(calls, judge(calls, options)),
   });
 }

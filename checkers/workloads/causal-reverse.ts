@@ -31,6 +31,7 @@ import { finding, verdictOn } from './findings.ts';
 import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
+import { withBlankReads } from './blank-reads.ts';
 
 export interface CausalReverseOptions {
   /** Whether the order of a list that a read returns means nothing. Default: false. */
@@ -163,6 +164,6 @@ export function causalReverse(options: CausalReverseOptions = {}): WorkloadCheck
   return perKey({
     name: 'causal-reverse',
     functions: ['write', 'read'],
-    judge: (calls) => judge(calls, options),
+    judge: (calls) => withBlankReads(calls, judge(calls, options)),
   });
 }

@@ -27,6 +27,7 @@ import { finding, verdictOn } from './findings.ts';
 import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame } from './blame.ts';
+import { withBlankReads } from './blank-reads.ts';
 
 export interface CounterOptions {
   /** The sum at first. Default: 0. */
@@ -171,6 +172,6 @@ export function counter({ init = 0 }: CounterOptions = {}): WorkloadChecker {
   return perKey({
     name: 'counter',
     functions: [...Object.keys(SIGNS), 'read'],
-    judge: (calls) => judge(calls, init),
+    judge: (calls) => withBlankReads(calls, judge(calls, init)),
   });
 }

@@ -1,20 +1,20 @@
 /**
  * A set and a counter that are eventually consistent. Any `read` may be stale. When all updates and faults have ended,
  * and the nodes have had time to converge, each node gets a `final-read`, whose argument is the node's name. Every one
- * of these must be up to date. (`set` and `set-full` are content with one good read, and so miss a node that lags.)
+ * of these must be up to date. (`set` and `set-full` do not notice a node that no client reads.)
  */
-import type { Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { listWords, show } from '../../harness/history/words.ts';
-import type { Json } from '../../harness/json.ts';
+import { listWords } from '../../harness/history/words.ts';
 import { entriesOf } from '../holds.ts';
 import { count } from '../weaker/client-calls.ts';
-import { blame, earlierWords, labelledCalls } from './blame.ts';
+import { blame } from './blame.ts';
 import { numberIn } from './counter.ts';
-import { answered, callsOf, elementsIn, hasAnswer, returnOf, unexpected, type Answered } from './elements.ts';
+import { answered, callsOf, hasAnswer, returnOf, unexpected, type Answered } from './elements.ts';
+import { FinalReads } from './final-reads.ts';
 import { finding, undecided, verdictOn } from './findings.ts';
 import { workloadChecker, type Rules, type WorkloadChecker } from './known-functions.ts';
-import { membersOf, type Member } from './set-full.ts';
+import { ADDS, addsIn, membersOf, type Member } from './set-full.ts';
 
 export const FINAL_READ = 'final-read';
 
@@ -50,31 +50,6 @@ function onEveryNode(
 
 const END_WITH_READS = `Let the test end with a ${FINAL_READ} on every node.`;
 
-/** An element that a final read lacks, though an earlier call had proved that it is in the set. */
-interface Loss {
-  readonly value: Json;
-  readonly proof: Call;
-  readonly read: Answered;
-}
-
-function lost({ value, proof, read }: Loss): Problem {
-  const element = show(value);
-  const { f, index } = proof.invoke;
-  const [known, label] = isRead(proof)
-    ? ['read', `read with ${element}`]
-    : ['acknowledged', `${f} ${element}`];
-  return {
-    title: `Element ${element} did not reach every node`,
-    explanation:
-      `The ${f} at operation ${index} proved that it was in the set. ` +
-      `The final read at operation ${read.invoke.index} lacks it, though the nodes had time to converge.`,
-    operations: entriesOf([proof, read]),
-    ...blame('lost element', read, `missed ${element}, which had been ${known} ${earlierWords(proof, read)}`),
-    mismatch: { expected: `a set with ${element}`, got: 'one without it' },
-    figures: [labelledCalls(`Element ${element}`, [proof, label], [read, `read without ${element}`])],
-  };
-}
-
 const isRead = ({ invoke: { f } }: Call): boolean => f === 'read' || f === FINAL_READ;
 
 /** The time from the proof of an element to the last read that lacks it. */
@@ -90,7 +65,7 @@ function stableLatency(
 
 const SET = {
   name: 'eventual-set',
-  functions: ['add', 'broadcast', 'read', FINAL_READ],
+  functions: [...ADDS, 'read', FINAL_READ],
   harmless: ['topology'],
 };
 
@@ -99,24 +74,16 @@ const SET = {
  * acknowledged or read before, or if any read shows one that was not added. A read may show an element twice.
  */
 export const eventualSet: WorkloadChecker = onEveryNode(SET, (calls, finals) => {
-  const adds = calls.filter(({ invoke: { f } }) => f === 'add' || f === 'broadcast');
+  const adds = addsIn(calls);
   const latestFirst = calls.filter(isRead).filter(hasAnswer).reverse();
   const elements = membersOf(adds, latestFirst);
-  const shown = finals.map((read) => new Set(elementsIn(read).map((value) => elements.of(value))));
   const proved = elements.all().filter(({ proof }) => proof !== undefined);
-  const losses = proved.flatMap((member): Loss[] => {
-    const { value, proof } = member;
-    const read = finals.find(
-      ({ invoke }, place) => returnOf(proof) < invoke.index && !shown[place].has(member),
-    );
-    return proof === undefined || read === undefined ? [] : [{ value, proof, read }];
-  });
   const lastFinal = finals.at(-1)?.completion.index ?? -1;
   const strangers = elements.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   const verdict = verdictOn(
     `${count(proved.length, 'element')}, ${count(finals.length, 'final read')}`,
     [
-      finding('lost', losses, lost),
+      ...new FinalReads(elements, finals).findings(),
       finding('unexpected', strangers, (member) => unexpected('Element', member)),
     ],
     { elements: proved.length },

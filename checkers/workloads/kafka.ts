@@ -3,33 +3,32 @@
  *
  * - `send`, with the log as its key, takes a message and returns `[offset, message]`.
  * - `poll` takes `{ log: offset }`, and returns `{ log: [[offset, message], …] }` from these offsets on.
+ * - `final-poll` is a poll after the faults have ended and the nodes have had time to converge.
  * - `commit` takes `{ log: offset }`: the client has processed all messages up to and including that one.
  * - `list-committed` returns `{ log: offset }`, at which a new consumer starts.
  *
  * Offsets may have gaps, so only an offset at which some call has shown a message can be skipped. Nothing has to be
- * recent: a poll may end early, and a committed offset may be old. So a message counts as lost only if a poll has
- * passed over it. A first pass collects the offsets, and a second one looks them up by bisection.
+ * recent: a poll may end early, and a committed offset may be old. So `kafka` calls a message lost only if a poll
+ * has passed over it. A first pass collects the offsets, and a second one looks them up by bisection.
+ *
+ * That misses a node that drops the end of a log. So `kafka-kept` looks for each acknowledged message in the final
+ * polls. It is a checker of its own because a later poll can clear its suspicion, and so it cannot judge a prefix.
  */
 import { UsageError } from '../../harness/errors.ts';
-import type { Problem } from '../../harness/history/checker.ts';
+import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, Operation, ProcessId } from '../../harness/history/operation.ts';
 import { capitalized, show } from '../../harness/history/words.ts';
 import { isJsonObject, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { count } from '../weaker/client-calls.ts';
-import { blame } from './blame.ts';
-import {
-  answered,
-  callsOf,
-  Element,
-  Elements,
-  hasAnswer,
-  moments,
-  returnOf,
-  type Answered,
-} from './elements.ts';
-import { finding, verdictOn } from './findings.ts';
+import { blame, earlierWords } from './blame.ts';
+import { callsOf, Element, Elements, hasAnswer, moments, returnOf, type Answered } from './elements.ts';
+import { finding, undecided, verdictOn } from './findings.ts';
 import { workloadChecker, type WorkloadChecker } from './known-functions.ts';
+
+export const FINAL_POLL = 'final-poll';
+const POLLS = ['poll', FINAL_POLL];
+const FUNCTIONS = ['send', ...POLLS, 'commit', 'list-committed'];
 
 type Pair = readonly [offset: number, message: Json];
 
@@ -71,20 +70,24 @@ interface Sighting {
 class Message extends Element {
   first: Sighting | undefined;
   isPolled = false;
+  /** Whether a final poll returned it. */
+  isKept = false;
 }
 
 class Log {
   readonly messages = new Elements(Message);
   /** One of each kind for an offset, however many polls show it. */
   readonly anomalies = new Map<string, Anomaly>();
-  readonly #name: string;
+  readonly name: string;
+  /** The last final poll that found no further message. */
+  end: Call | undefined;
   readonly #byOffset = new Map<number, Sighting>();
   readonly #lastSent = new Map<ProcessId, { readonly offset: number; readonly call: Call }>();
   #sorted: readonly Sighting[] | undefined;
   #committed = -1;
 
   constructor(name: string) {
-    this.#name = name;
+    this.name = name;
   }
 
   send(call: Call): void {
@@ -106,6 +109,7 @@ class Log {
     for (const [offset, value] of pairs) {
       const message = this.messages.of(value);
       message.isPolled = true;
+      message.isKept ||= call.invoke.f === FINAL_POLL;
       this.#place({ offset, message, call });
       const why = message.whyAbsent(returnOf(call));
       if (why === undefined) continue;
@@ -175,17 +179,17 @@ class Log {
   }
 
   #at(offset: number): string {
-    return `offset ${offset} of log ${show(this.#name)}`;
+    return `offset ${offset} of log ${show(this.name)}`;
   }
 
   #report(kind: Anomaly['kind'], offset: number, culprit: Call, did: string, witness?: Call): void {
     const id = `${kind} ${offset}`;
-    if (!this.anomalies.has(id)) this.anomalies.set(id, { kind, value: this.#name, culprit, did, witness });
+    if (!this.anomalies.has(id)) this.anomalies.set(id, { kind, value: this.name, culprit, did, witness });
   }
 }
 
 function unreadable({ index, f, type, value }: Operation): UsageError {
-  const part = f === 'poll' && type === 'ok' ? '[[offset, message], …]' : 'offset';
+  const part = POLLS.includes(f) && type === 'ok' ? '[[offset, message], …]' : 'offset';
   const expected = f === 'send' ? '[offset, message]' : `{ log: ${part} }`;
   return new UsageError(`operation ${index}: expected ${expected} in a ${f}, got ${show(value)}`);
 }
@@ -204,7 +208,10 @@ function judgeLogs(calls: readonly Call[]): Log[] {
   };
 
   for (const call of callsOf(calls, 'send')) logOf(call.invoke.key).send(call);
-  const polls = answered(calls, 'poll').map((call) => ({ call, polled: byLog(call.completion, arePairs) }));
+  const polls = calls
+    .filter(({ invoke }) => POLLS.includes(invoke.f))
+    .filter(hasAnswer)
+    .map((call) => ({ call, polled: byLog(call.completion, arePairs) }));
   for (const { call, polled } of polls) for (const [log, pairs] of polled) log.poll(call, pairs);
   for (const { call, polled } of polls) {
     const asked = byLog(call.invoke, isOffset);
@@ -212,6 +219,8 @@ function judgeLogs(calls: readonly Call[]): Log[] {
       const offsets = pairs.map(([offset]) => offset);
       log.judgePoll(call, asked.get(log) ?? offsets[0], offsets);
     }
+    if (call.invoke.f !== FINAL_POLL) continue;
+    for (const log of asked.keys()) if ((polled.get(log) ?? []).length === 0) log.end = call;
   }
   for (const { call, isReturn } of moments(calls)) {
     if (call.invoke.f === 'commit' && !isReturn)
@@ -235,7 +244,7 @@ function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Pro
 export const kafka: WorkloadChecker = workloadChecker({
   name: 'kafka',
   prefixClosed: true,
-  functions: ['send', 'poll', 'commit', 'list-committed'],
+  functions: FUNCTIONS,
   judge(calls) {
     const logs = judgeLogs(calls);
     const found = Map.groupBy(
@@ -260,3 +269,53 @@ export const kafka: WorkloadChecker = workloadChecker({
     );
   },
 });
+
+/** An acknowledged message that no final poll returned, though one reached the end of its log. */
+interface Dropped {
+  readonly value: Json;
+  readonly log: Log;
+  readonly send: Call;
+  readonly end: Call;
+}
+
+function dropped({ value, log, send, end }: Dropped): Problem {
+  const message = `${show(value)}, acknowledged ${earlierWords(send, end)}`;
+  return {
+    title: `Message ${show(value)} of log ${show(log.name)} was lost`,
+    explanation:
+      `Its send at operation ${send.invoke.index} succeeded. After the nodes had time to converge, the log was polled ` +
+      `to its end (operation ${end.invoke.index}), and no final poll returned the message.`,
+    operations: entriesOf([send, end]),
+    ...blame('lost message', end, `reached the end of log ${show(log.name)} without ${message}`),
+  };
+}
+
+function judgeKept(calls: readonly Call[]): Verdict {
+  const lost: Dropped[] = [];
+  let [kept, unpolled] = [0, 0];
+  for (const log of judgeLogs(calls)) {
+    const { end } = log;
+    for (const { value, confirmed: send, isKept, isPolled } of log.messages.all()) {
+      if (send === undefined) continue;
+      if (isKept) kept += 1;
+      else if (end !== undefined && returnOf(send) < end.invoke.index) lost.push({ value, log, send, end });
+      else if (!isPolled) unpolled += 1;
+    }
+  }
+  const judged = kept + lost.length;
+  const remedy =
+    'Sends must succeed, and final polls must reach the end of each log. Look at their errors and latency.';
+  const checked = count(judged, 'acknowledged message');
+  const examined = { judged, what: 'acknowledged messages', remedy };
+  const verdict = verdictOn(checked, [finding('lost', lost, dropped)], { kept, unpolled }, examined);
+  if (verdict.valid === false || unpolled === 0) return verdict;
+  const title = `No poll returned ${count(unpolled, 'acknowledged message')}, and none reached the end of the log`;
+  return { ...undecided(title, remedy, verdict.details), examined };
+}
+
+/** `kafka-kept`: false if the final polls lack an acknowledged message. `unknown` if they ended before they could tell. */
+export const kafkaKept: Checker = {
+  ...workloadChecker({ name: 'kafka-kept', functions: FUNCTIONS, judge: judgeKept }),
+  // Runs that older versions stored have no final polls.
+  applies: (history) => history.some(({ f }) => f === FINAL_POLL),
+};

@@ -3,7 +3,7 @@
  * removes one. So an element is certainly there from the return of its add on, or from the return of the first read
  * that shows it. If a read that begins later lacks it, the element is
  *
- * - lost, if every read that shows it had ended before that read began,
+ * - lost or missing, if that read is a final one (final-reads.ts),
  * - stale otherwise: it came back. That is no violation unless the caller sets a limit, because many systems only
  *   promise that reads catch up at some time.
  *
@@ -18,20 +18,20 @@ import type { Call } from '../../harness/history/operation.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
-import {
-  answered,
-  callsOf,
-  Element,
-  Elements,
-  elementsIn,
-  returnOf,
-  unexpected,
-  type Answered,
-} from './elements.ts';
+import { answered, Element, Elements, elementsIn, returnOf, unexpected, type Answered } from './elements.ts';
 import { finding, verdictOn } from './findings.ts';
 import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
-import { blame, earlierWords, labelledCalls } from './blame.ts';
+import { blame } from './blame.ts';
+import { withBlankReads } from './blank-reads.ts';
+import { FinalReads, finalReads, missedBy } from './final-reads.ts';
+
+/** The functions that add an element. Maelstrom's word is `broadcast`. */
+export const ADDS = ['add', 'broadcast'];
+
+export function addsIn(calls: readonly Call[]): readonly Call[] {
+  return calls.filter(({ invoke: { f } }) => ADDS.includes(f));
+}
 
 export interface SetFullOptions {
   /**
@@ -49,17 +49,10 @@ interface Gap {
   readonly ns: number;
 }
 
-/**
- * What became of an element. `unread`: it was added, and no read began afterwards. `unconfirmed`: its add failed or
- * crashed, and no read shows it.
- */
-type Fate = 'found' | 'stale' | 'lost' | 'unexpected' | 'unread' | 'unconfirmed';
-
 /** An element of a set, with the reads that show it. */
 export class Member extends Element {
-  /** The read that shows it and returned first, and the one that returned last. */
+  /** The read that shows it and returned first. */
   firstShown: Answered | undefined;
-  #lastShown: Answered | undefined;
   /** A read that shows it twice. */
   doubled: Answered | undefined;
   /** Number of the last read that was taken. */
@@ -77,7 +70,6 @@ export class Member extends Element {
     if (!this.appear(read)) return;
     if (this.#streak === number) this.#streak += 1;
     if (returnOf(read) < returnOf(this.firstShown)) this.firstShown = read;
-    if (this.#lastShown === undefined || returnOf(read) > returnOf(this.#lastShown)) this.#lastShown = read;
   }
 
   /** The first call to prove that the element is in the set. */
@@ -93,44 +85,16 @@ export class Member extends Element {
     if (read.invoke.index < proof.completion.index) return undefined;
     return { proof, read, ns: read.invoke.time - proof.completion.time };
   }
-
-  fate(latestFirst: readonly Answered[]): Fate {
-    if (this.unexpectedIn !== undefined) return 'unexpected';
-    const gap = this.gap(latestFirst);
-    if (gap !== undefined) {
-      const isBack = this.#lastShown !== undefined && returnOf(this.#lastShown) > gap.read.invoke.index;
-      return isBack ? 'stale' : 'lost';
-    }
-    if (this.firstShown !== undefined) return 'found';
-    return this.confirmed === undefined ? 'unconfirmed' : 'unread';
-  }
 }
 
-function missing(member: Member, latestFirst: readonly Answered[]): Problem {
+function late(member: Member, latestFirst: readonly Answered[]): Problem {
   const gap = member.gap(latestFirst);
-  assert(gap !== undefined, 'an element is missing only from a read');
-  const { proof, read } = gap;
-  const element = `Element ${show(member.value)}`;
-  const isLost = member.fate(latestFirst) === 'lost';
-  const value = show(member.value);
-  const known = `${proof === member.confirmed ? 'added' : 'read'} ${earlierWords(proof, read)}`;
-  const proved = proof === member.confirmed ? `add ${value}` : `read with ${value}`;
+  assert(gap !== undefined, 'an element is overdue only in a read');
+  const missed = missedBy(gap.read, member, gap.proof, 'stale read');
   return {
-    title: isLost ? `${element} was lost` : `${element} was overdue`,
-    explanation:
-      `The ${proof.invoke.f} at operation ${proof.invoke.index} proved that it was in the set. ` +
-      `The read at operation ${read.invoke.index} began later and lacks it. ` +
-      (isLost
-        ? 'No later read shows it.'
-        : `That was ${gap.ns / 1e6} ms after the proof. Another read shows it.`),
-    operations: entriesOf([proof, read]),
-    ...blame(
-      isLost ? 'lost element' : 'stale read',
-      read,
-      `missed element ${value}, which had been ${known}`,
-    ),
-    mismatch: { expected: `a set with ${value}`, got: 'one without it' },
-    figures: [labelledCalls(element, [proof, proved], [read, `read without ${value}`])],
+    ...missed,
+    title: `Element ${show(member.value)} was overdue`,
+    explanation: `${missed.explanation} That was ${gap.ns / 1e6} ms after the proof. Another read shows it.`,
   };
 }
 
@@ -154,45 +118,57 @@ export function membersOf(adds: readonly Call[], latestFirst: readonly Answered[
   return elements;
 }
 
-/** Judges a set by its adds and by these reads, both in order of invocation. */
+/** Judges a set by its adds and by these reads, of which some are final. All are in order of invocation. */
 export function judgeSet(
   adds: readonly Call[],
   reads: readonly Answered[],
+  finals: readonly Answered[],
   { maxStalenessNs = Infinity }: SetFullOptions = {},
 ): Verdict {
   const latestFirst = reads.toReversed();
-  const members = membersOf(adds, latestFirst).all();
-  const fates = Map.groupBy(members, (member) => member.fate(latestFirst));
-  const [lost, stale, found] = [fates.get('lost') ?? [], fates.get('stale') ?? [], fates.get('found') ?? []];
+  const elements = membersOf(adds, latestFirst);
+  const members = elements.all();
+  const ending = new FinalReads(elements, finals);
+  const absent = new Set(ending.absences.map(({ element }) => element));
+  const {
+    strangers = [],
+    found = [],
+    unseen = [],
+  } = Object.groupBy(
+    members.filter((member) => !absent.has(member)),
+    ({ unexpectedIn, firstShown }) => {
+      if (unexpectedIn !== undefined) return 'strangers';
+      return firstShown === undefined ? 'unseen' : 'found';
+    },
+  );
+  const stale = found.filter((member) => member.gap(latestFirst) !== undefined);
   // A clock may be too coarse to tell two entries apart, so a limit of 0 goes by their order.
   const overdue = stale.filter(
     (member) => maxStalenessNs === 0 || (member.gap(latestFirst)?.ns ?? 0) > maxStalenessNs,
   );
-  const isRecovered = ({ confirmed }: Member): boolean => confirmed === undefined;
-  const counts = {
-    reads: reads.length,
-    elements: members.length,
-    found: found.length + stale.length,
-    recovered: found.filter(isRecovered).length + stale.filter(isRecovered).length,
-    stale: stale.length,
-    unread: fates.get('unread')?.length ?? 0,
-  };
-  const explainMissing = (member: Member): Problem => missing(member, latestFirst);
   return verdictOn(
     `${count(members.length, 'element')}, ${count(reads.length, 'read')}`,
     [
-      finding('lost', lost, explainMissing),
-      finding('unexpected', fates.get('unexpected') ?? [], (member) => unexpected('Element', member)),
+      ...ending.findings(),
+      finding('unexpected', strangers, (member) => unexpected('Element', member)),
       finding(
         'duplicated',
         members.filter(({ doubled }) => doubled !== undefined),
         duplicated,
       ),
-      finding('overdue', overdue, explainMissing),
+      finding('overdue', overdue, (member) => late(member, latestFirst)),
     ],
-    counts,
     {
-      judged: counts.found + lost.length,
+      reads: reads.length,
+      finalReads: finals.length,
+      elements: members.length,
+      found: found.length,
+      recovered: found.filter(({ confirmed }) => confirmed === undefined).length,
+      stale: stale.length,
+      unread: unseen.filter(({ confirmed }) => confirmed !== undefined).length,
+    },
+    {
+      judged: found.length + absent.size,
       what: 'elements',
       remedy:
         'An element is judged if a read shows it, or begins after its add succeeded. Let the test end with a read.',
@@ -200,11 +176,14 @@ export function judgeSet(
   );
 }
 
-/** `set-full`: false if elements are lost, duplicated or unexpected. `unknown` if no read shows an added element. */
+/** `set-full`: false if elements are lost, missing, duplicated or unexpected. `unknown` if no read tests an element. */
 export function setFull(options: SetFullOptions = {}): WorkloadChecker {
   return perKey({
     name: 'set-full',
-    functions: ['add', 'read'],
-    judge: (calls) => judgeSet(callsOf(calls, 'add'), answered(calls, 'read'), options),
+    functions: [...ADDS, 'read'],
+    judge(calls) {
+      const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
+      return withBlankReads(calls, judgeSet(adds, reads, finalReads(adds, reads), options));
+    },
   });
 }

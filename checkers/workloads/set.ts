@@ -1,16 +1,25 @@
 /**
- * A set that clients fill with `add` and read in the end. Only the last read counts, so the set may be as stale as it
- * likes before. The read must show each element whose add had succeeded before, once, and no element that was not
- * added. set-full.ts has the rules. An element whose add crashed may be there or not.
+ * A set that clients fill with `add` and read in the end. Only the final reads count, so the set may be as stale as it
+ * likes before. Each must show every element whose add had succeeded before, once, and no element that was not added.
+ * An element whose add crashed may be there or not. set-full.ts and final-reads.ts have the rules.
  */
-import { answered, callsOf } from './elements.ts';
+import { withBlankReads } from './blank-reads.ts';
+import { answered, returnOf } from './elements.ts';
+import { finalReads } from './final-reads.ts';
 import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
-import { judgeSet } from './set-full.ts';
+import { ADDS, addsIn, judgeSet } from './set-full.ts';
 
-/** `set`: false if the last read is wrong. `unknown` if there is none, or if it shows no added element. */
+/** `set`: false if a final read is wrong. `unknown` if there is none, or if none can show an added element. */
 export const set: WorkloadChecker = perKey({
   name: 'set',
-  functions: ['add', 'read'],
-  judge: (calls) => judgeSet(callsOf(calls, 'add'), answered(calls, 'read').slice(-1)),
+  functions: [...ADDS, 'read'],
+  judge(calls) {
+    const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
+    const found = new Set(finalReads(adds, reads));
+    // Jepsen judges the read that returned last, so that one always counts.
+    const end = reads.reduce((latest, read) => Math.max(latest, returnOf(read)), -1);
+    const finals = reads.filter((read) => found.has(read) || returnOf(read) === end);
+    return withBlankReads(calls, judgeSet(adds, finals, finals));
+  },
 });

@@ -3,7 +3,8 @@
  * and a final `drain` takes all that are left and returns them as a list.
  *
  * - An element is unexpected if it comes out though no client had begun to enqueue it, or though its enqueue failed.
- * - It is duplicated if it comes out more often than clients had begun to enqueue it.
+ * - It is duplicated if it comes out more often than clients had begun to enqueue it. A queue that delivers at least
+ *   once may do that.
  * - It is lost if it never comes out, though its enqueue had succeeded before a client found the queue empty. A drain
  *   finds that, and so does a dequeue that returns nil or fails because the queue is empty.
  *
@@ -13,6 +14,7 @@
 import assert from 'node:assert/strict';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
+import { equal, type Json } from '../../harness/json.ts';
 import { entriesOf } from '../holds.ts';
 import { show } from '../../harness/history/words.ts';
 import { count } from '../weaker/client-calls.ts';
@@ -30,6 +32,11 @@ import { finding, undecided, verdictOn } from './findings.ts';
 import type { WorkloadChecker } from './known-functions.ts';
 import { perKey } from './per-key.ts';
 import { blame, earlierWords } from './blame.ts';
+
+export interface TotalQueueOptions {
+  /** Whether the queue may deliver an element again. Default: false. */
+  readonly atLeastOnce?: boolean;
+}
 
 /** An element of a queue. If clients enqueue equal elements, these are one `Message`, and it counts them. */
 class Message extends Element {
@@ -57,14 +64,28 @@ class Message extends Element {
   }
 }
 
-/** Errors of a failed dequeue that say that the queue was empty. A failure without an error says so as well. */
-const EMPTY = /empty|exhausted/i;
+/** Words that add nothing to the reason of a failure, as in `{ "type": "empty" }` or `QueueEmptyError`. */
+const FILLER = /^(the|is|was|type|code|reason|message|error|exception|)$/;
+/** An empty response, or a pool that is exhausted, tells nothing about the queue. */
+const EMPTY = /^(empty|exhausted)$|queue (empty|exhausted)|empty queue/;
 
-function foundEmpty({ invoke: { f }, completion }: Call): boolean {
-  if (completion === undefined || f === 'enqueue') return false;
-  const { type, value, error = null } = completion;
-  if (type === 'ok') return f === 'drain' || value === null;
-  return type === 'fail' && f === 'dequeue' && (error === null || EMPTY.test(show(error)));
+function meansEmpty(reason: Json): boolean {
+  const words = JSON.stringify(reason).split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/);
+  return EMPTY.test(
+    words
+      .map((word) => word.toLowerCase())
+      .filter((word) => !FILLER.test(word))
+      .join(' '),
+  );
+}
+
+function foundEmpty({ invoke, completion }: Call): boolean {
+  if (completion === undefined || invoke.f === 'enqueue') return false;
+  const { type, value, error } = completion;
+  if (type === 'ok') return invoke.f === 'drain' || value === null;
+  // Some clients put the reason into the value. A failure without any reason is Jepsen's way to say "empty".
+  const reason = error ?? (equal(value, invoke.value) ? null : value);
+  return type === 'fail' && invoke.f === 'dequeue' && (reason === null || meansEmpty(reason));
 }
 
 /** Follows the history from entry to entry, and counts what goes in and out. */
@@ -116,7 +137,8 @@ function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
     title: `Element ${show(value)} was duplicated`,
     explanation:
       `The ${f} at operation ${index} returned it, though it had already come out as often as clients had begun to ` +
-      `enqueue it (${begunCount}).`,
+      `enqueue it (${begunCount}). If the queue may deliver an element again, say so with --at-least-once, or with ` +
+      'totalQueue.with({ atLeastOnce: true }).',
     operations: entriesOf([begun, surplus].filter((call) => call !== undefined)),
     ...blame(
       'duplicated element',
@@ -126,12 +148,13 @@ function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
   };
 }
 
-function judge(calls: readonly Call[]): Verdict {
+function judge(calls: readonly Call[], { atLeastOnce = false }: TotalQueueOptions): Verdict {
   const empty = calls.findLast(foundEmpty);
   const messages = follow(calls, empty?.invoke.index ?? -1);
   const sum = (numberOf: (message: Message) => number): number =>
     messages.reduce((total, message) => total + Math.max(0, numberOf(message)), 0);
   const due = messages.filter(({ dueCount, takenCount }) => dueCount > takenCount);
+  const repeated = messages.filter(({ surplus }) => surplus !== undefined);
   const unseen = takenUnseen(calls);
   const isLost = sum(({ dueCount, takenCount }) => dueCount - takenCount) > unseen;
   const counts = {
@@ -139,6 +162,7 @@ function judge(calls: readonly Call[]): Verdict {
     dequeued: sum(({ takenCount }) => takenCount),
     recovered: sum(({ takenCount, confirmedCount }) => takenCount - confirmedCount),
     missing: sum(({ confirmedCount, takenCount }) => confirmedCount - takenCount),
+    ...(atLeastOnce && { redelivered: repeated.length }),
   };
   const findings = [
     finding('lost', isLost ? due : [], (message) => lost(message, empty)),
@@ -147,11 +171,7 @@ function judge(calls: readonly Call[]): Verdict {
       messages.filter(({ unexpectedIn }) => unexpectedIn !== undefined),
       (message) => unexpected('Element', message),
     ),
-    finding(
-      'duplicated',
-      messages.filter(({ surplus }) => surplus !== undefined),
-      duplicated,
-    ),
+    finding('duplicated', atLeastOnce ? [] : repeated, duplicated),
   ];
   const { enqueued, dequeued, missing } = counts;
   const checked = `${count(enqueued, 'element')} enqueued, ${dequeued} dequeued, ${missing} missing`;
@@ -169,9 +189,20 @@ function judge(calls: readonly Call[]): Verdict {
   return { ...undecided(`${count(missing, 'element')} did not come out`, why, counts), examined };
 }
 
-/** `total-queue`: false if elements are lost, duplicated or unexpected. `unknown` if some may still be in the queue. */
-export const totalQueue: WorkloadChecker = perKey({
-  name: 'total-queue',
-  functions: ['enqueue', 'dequeue', 'drain'],
-  judge,
-});
+function checkerWith(options: TotalQueueOptions): WorkloadChecker {
+  return perKey({
+    name: 'total-queue',
+    functions: ['enqueue', 'dequeue', 'drain'],
+    judge: (calls) => judge(calls, options),
+  });
+}
+
+/**
+ * `total-queue`: false if elements are lost, duplicated or unexpected. `unknown` if some may still be in the queue.
+ *
+ * @example checkers: [totalQueue.with({ atLeastOnce: true })]
+ */
+export const totalQueue: WorkloadChecker & { with(options: TotalQueueOptions): WorkloadChecker } = {
+  ...checkerWith({}),
+  with: checkerWith,
+};

@@ -32,7 +32,7 @@ import {
 } from './workload.ts';
 
 /** Maelstrom waits 10 s. The wait and the reads together may take 15 s. */
-const OPTIONS = z.strictObject({ settleMs: z.number().min(0).max(12_000).default(10_000) });
+export const SETTLING = z.strictObject({ settleMs: z.number().min(0).max(12_000).default(10_000) });
 /** A read returns the whole set. After this many operations reads become rarer, so the history grows linearly. */
 const THINNED_AFTER = 3000;
 const DELTA_MAX = 5;
@@ -69,7 +69,7 @@ function addAndRead(f: string): Generator {
 const announceTopology = onThreads((thread) => thread === 0, untilOk(repeat(op('topology'))));
 
 export const broadcast = adjustable(
-  OPTIONS.extend({ topology: z.enum(TOPOLOGIES).default('grid') }),
+  SETTLING.extend({ topology: z.enum(TOPOLOGIES).default('grid') }),
   ({ topology, settleMs }) =>
     workloadOf({
       name: 'broadcast',
@@ -94,7 +94,7 @@ export const broadcast = adjustable(
     }),
 );
 
-export const gSet = adjustable(OPTIONS, ({ settleMs }) =>
+export const gSet = adjustable(SETTLING, ({ settleMs }) =>
   workloadOf({
     name: 'g-set',
     summary: 'a set that only grows; each element must reach all nodes',
@@ -109,9 +109,9 @@ export const gSet = adjustable(OPTIONS, ({ settleMs }) =>
   }),
 );
 
-function counter(name: string, least: number): Adjustable<z.input<typeof OPTIONS>> {
+function counter(name: string, least: number): Adjustable<z.input<typeof SETTLING>> {
   const add = op('add', (random) => least + random.int(DELTA_MAX - least + 1));
-  return adjustable(OPTIONS, ({ settleMs }) =>
+  return adjustable(SETTLING, ({ settleMs }) =>
     workloadOf({
       name,
       summary: `clients add numbers from ${least} to ${DELTA_MAX}; all nodes must arrive at the sum`,

@@ -1,27 +1,32 @@
 /**
  * Logs as in Kafka: clients send messages, poll them, commit what they have polled, and now and then start again at the
- * committed offsets. In the end, each log is polled from its beginning.
+ * committed offsets. After the faults, the nodes get time to converge, and then each client polls each log from its
+ * beginning to its end.
  *
  * The generator keeps the consumers' offsets, and the clients keep nothing. So each invocation names its offsets, and
  * the checker knows them even if the answer is lost.
  */
 import { z } from 'zod';
-import { kafka as logsAgree } from '../../checkers/index.ts';
+import { FINAL_POLL, kafka as logsAgree, kafkaKept } from '../../checkers/workloads/kafka.ts';
 import {
   type Generator,
   type GeneratorContext,
   type Step,
   type Thread,
   Wrapper,
-  concurrentKeys,
   fromFunction,
   isOperation,
   nothing,
   op,
+  phases,
+  reserve,
+  sequence,
+  sleep,
 } from '../../harness/generator/index.ts';
 import type { Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/json.ts';
-import { VALUE, listOf, workloadOf } from './workload.ts';
+import { SETTLING } from './eventual.ts';
+import { type Requests, VALUE, adjustable, listOf, workloadOf } from './workload.ts';
 
 /** Number of logs in use at a time. */
 const LOGS = 4;
@@ -102,7 +107,7 @@ class Consumers extends Wrapper {
 function drain(log: string, from: number): Generator {
   const polling: Generator = {
     next(context) {
-      const step = op('poll', { [log]: from }).next(context);
+      const step = op(FINAL_POLL, { [log]: from }).next(context);
       return isOperation(step) ? { ...step, next: polling } : step;
     },
     update(_context, { type, value }) {
@@ -112,6 +117,19 @@ function drain(log: string, from: number): Generator {
     },
   };
   return polling;
+}
+
+/**
+ * Every thread polls every log, because one node that returns a message is enough. The threads begin at different logs,
+ * so each log is reached early even if the nodes are slow.
+ */
+function drainAll(logs: readonly Json[], concurrency: number): Generator {
+  const threads = Array.from({ length: concurrency }, (_, thread): [number, Generator] => {
+    const first = Math.floor((thread * logs.length) / concurrency);
+    const own = [...logs.slice(first), ...logs.slice(0, first)];
+    return [1, sequence(...own.map((log) => drain(log as string, 0)))];
+  });
+  return reserve(threads, nothing);
 }
 
 /** Go writes an empty map as null. */
@@ -125,30 +143,40 @@ function byLog(part: z.ZodType<Json>): z.ZodType<Json> {
 const POLLED = byLog(listOf(z.tuple([z.int(), VALUE])));
 const COMMITTED = byLog(z.int());
 
-export const kafka = workloadOf({
-  name: 'kafka',
-  summary: 'append to and poll logs, and commit offsets; no message may be lost, moved or skipped',
-  operations: {
-    send: '{ key: log, value } returns [offset, value]',
-    poll: '{ value: { log: offset } } returns { log: [[offset, message], …] }',
-    commit: '{ value: { log: offset } } marks the messages up to these offsets as processed',
-    'list-committed': '{ value: [log, …] } returns { log: offset }',
-  },
-  generator: () => new Consumers(drafts, new Map()),
-  finalGenerator: ({ keys }) => concurrentKeys(1, keys, (log) => drain(log as string, 0)),
-  requests: {
-    send: ({ key, value }) => ({
-      type: 'send',
-      body: { key, msg: value },
-      result: ['offset', z.int().transform((offset) => [offset, value])],
-    }),
-    poll: ({ value }) => ({ type: 'poll', body: { offsets: value }, result: ['msgs', POLLED] }),
-    commit: ({ value }) => ({ type: 'commit_offsets', body: { offsets: value } }),
-    'list-committed': ({ value }) => ({
-      type: 'list_committed_offsets',
-      body: { keys: value },
-      result: ['offsets', COMMITTED],
-    }),
-  },
-  checkers: [logsAgree],
+const poll: Requests[string] = ({ value }) => ({
+  type: 'poll',
+  body: { offsets: value },
+  result: ['msgs', POLLED],
 });
+
+export const kafka = adjustable(SETTLING, ({ settleMs }) =>
+  workloadOf({
+    name: 'kafka',
+    summary: 'append to and poll logs, and commit offsets; no message may be lost, moved or skipped',
+    operations: {
+      send: '{ key: log, value } returns [offset, value]',
+      poll: '{ value: { log: offset } } returns { log: [[offset, message], …] }',
+      [FINAL_POLL]: 'a poll after the nodes had time to converge',
+      commit: '{ value: { log: offset } } marks the messages up to these offsets as processed',
+      'list-committed': '{ value: [log, …] } returns { log: offset }',
+    },
+    generator: () => new Consumers(drafts, new Map()),
+    finalGenerator: ({ keys, concurrency }) => phases(sleep(settleMs), drainAll(keys, concurrency)),
+    requests: {
+      send: ({ key, value }) => ({
+        type: 'send',
+        body: { key, msg: value },
+        result: ['offset', z.int().transform((offset) => [offset, value])],
+      }),
+      poll,
+      [FINAL_POLL]: poll,
+      commit: ({ value }) => ({ type: 'commit_offsets', body: { offsets: value } }),
+      'list-committed': ({ value }) => ({
+        type: 'list_committed_offsets',
+        body: { keys: value },
+        result: ['offsets', COMMITTED],
+      }),
+    },
+    checkers: [logsAgree, kafkaKept],
+  }),
+);

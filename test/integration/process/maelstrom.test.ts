@@ -80,11 +80,12 @@ describe("splitbrain test on Maelstrom's programs", () => {
     assert.deepEqual(await Promise.all(verdicts), ['pass', 'linearizable']);
   });
 
-  it('should pass logs on lin-kv, and catch them on lww-kv', async () => {
-    const verdicts = ['lin-kv', 'lww-kv'].map((store) =>
-      verdict(onStore(store), 'kafka', fault('kill', 'n1', 300)),
-    );
-    assert.deepEqual(await Promise.all(verdicts), ['pass', 'kafka']);
+  it('should pass logs on lin-kv, and catch them on lww-kv or without their ends', async () => {
+    const [correct, lossy, dropping] = await Promise.all([
+      ...['lin-kv', 'lww-kv'].map((store) => verdict(onStore(store), 'kafka', fault('kill', 'n1', 300))),
+      verdict([...onStore('lin-kv'), '3'], 'kafka'),
+    ]);
+    assert.deepEqual([correct, lossy.split(',')[0], dropping], ['pass', 'kafka', 'kafka-kept']);
   });
 
   for (const workloads of [

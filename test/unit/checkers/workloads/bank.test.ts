@@ -5,7 +5,7 @@ import { bank } from '../../../../checkers/index.ts';
 import type { BankOptions } from '../../../../checkers/index.ts';
 import type { Json } from '../../../../harness/json.ts';
 import { createRandom } from '../../../../harness/random.ts';
-import { alone } from '../histories.ts';
+import { alone, type Entry } from '../histories.ts';
 import { changed, performed, planned } from '../interleaved.ts';
 import { judged, verdictOf } from './any-history.ts';
 
@@ -13,13 +13,28 @@ const valid = (options: BankOptions, ...balances: readonly Json[]): unknown =>
   judged(bank(options), ...balances.flatMap((read) => alone(0, 'read', null, read))).valid;
 
 describe('bank', () => {
-  it('should reject another total than that of the first read, or than the given one', () => {
+  it('should reject another total than that of other reads, or than the given one', () => {
     assert.equal(valid({}, { a: 10, b: 0 }, { a: 4, b: 6 }), true);
     assert.equal(valid({}, { a: 10, b: 0 }, { a: 4, b: 7 }), false);
     assert.deepEqual(
       [10, 11].map((total) => valid({ total }, { a: 10, b: 0 })),
       [true, false],
     );
+  });
+
+  it('should blame the reads that are wrong, without being told the total', () => {
+    const reads = (...totals: readonly number[]): Entry[] =>
+      totals.flatMap((a) => alone(0, 'read', null, { a }));
+    const [begin, end] = alone(1, 'transfer', {});
+    const blamed = (...entries: readonly Entry[]): string[] => [
+      ...new Set(judged(bank(), ...entries).problems.map(({ title }) => title)),
+    ];
+    const right = ['Total of 95 instead of 100'];
+    assert.deepEqual(blamed(begin, end, ...reads(95, 95, 100, 100, 100)), right);
+    assert.deepEqual(blamed(begin, ...reads(95), end, ...reads(100)), right);
+    // The money is gone for good, so most reads are wrong.
+    assert.deepEqual(blamed(...reads(100), begin, end, ...reads(95, 95, 95)), right);
+    assert.deepEqual(blamed(begin, end, ...reads(...Array(10).fill(100), ...Array(50).fill(95))), right);
   });
 
   it('should reject a negative balance, unless the bank gives credit', () => {

@@ -19,7 +19,7 @@ describe('eventual-set', () => {
 
   it('should reject a node that lags in the end, even if a later read is complete', () => {
     const [{ kind, culprit, operations }] = judged(eventualSet, ...add(1), ...finals([], [1])).problems;
-    assert.deepEqual([kind, culprit, operations], ['lost element', 2, [0, 1, 2, 3]]);
+    assert.deepEqual([kind, culprit, operations], ['missing element', 2, [0, 1, 2, 3]]);
     assert.deepEqual(kinds(read([]), finals([1], [1, 1])), []);
   });
 

@@ -1,7 +1,8 @@
 /** Each violation of a log is named, and the same history passes once it is mended. */
 import assert from 'node:assert/strict';
 import { kafka } from '../../../../checkers/index.ts';
-import { alone, type Entry } from '../histories.ts';
+import { kafkaKept } from '../../../../checkers/workloads/kafka.ts';
+import { alone, history, type Entry } from '../histories.ts';
 import { judged } from './any-history.ts';
 
 const send = (process: number, message: string, end: number | 'fail' | 'info', key = 'k'): Entry[] => [
@@ -86,5 +87,32 @@ describe('kafka', () => {
       () => judged(kafka, ...alone(0, 'poll', {}, { k: [1] })),
       /operation 1: expected \{ log: \[\[/,
     );
+  });
+});
+
+describe('kafka-kept', () => {
+  const final = (from: number, ...pairs: string[]): Entry[] =>
+    poll(from, ...pairs).map(([process, type, , value]) => [process, type, 'final-poll', value]);
+  const valid = (...polls: Entry[][]): unknown => judged(kafkaKept, ...BEGINNING, ...polls.flat()).valid;
+
+  it('should reject a log whose end was dropped, even if it had been polled', () => {
+    const { problems } = judged(kafkaKept, ...BEGINNING, ...final(0, '1a', '3b'), ...final(4));
+    assert.deepEqual(
+      problems.map(({ title }) => title),
+      ['Message "c" of log "k" was lost'],
+    );
+    assert.equal(valid(poll(2, '3b', '5c'), final(0)), false);
+    assert.equal(valid(final(0, '1a', '3b'), final(4, '5c'), final(6)), true);
+  });
+
+  it('should be content if any node returns a message, and not miss one whose send crashed', () => {
+    assert.equal(valid(final(0), final(0, '1a', '3b', '5c')), true);
+    assert.equal(valid(send(1, 'd', 'info'), final(0, '1a', '3b', '5c'), final(6)), true);
+  });
+
+  it('should be unknown if the polls did not reach the end, and leave runs without final polls alone', () => {
+    assert.equal(valid(final(0, '1a', '3b')), 'unknown');
+    const applies = (...entries: Entry[]): unknown => kafkaKept.applies?.(history(...BEGINNING, ...entries));
+    assert.deepEqual([applies(), applies(...final(0))], [false, true]);
   });
 });

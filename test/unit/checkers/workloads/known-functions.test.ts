@@ -63,6 +63,17 @@ for (const [checker, before, proof] of WORKLOADS) {
   });
 }
 
+describe('a read that succeeded with nil', () => {
+  for (const [checker, before, proof] of WORKLOADS.filter(([, , [[, , f]]]) => f === 'read')) {
+    it(`should withhold the pass of ${checker.name} only if it is last`, () => {
+      const blank = alone(1, 'read', null, null);
+      assert.equal(judged(checker, ...before, ...proof, ...blank).valid, 'unknown');
+      const { valid, examined } = judged(checker, ...before, ...blank, ...proof);
+      assert.deepEqual([valid, examined?.leftOut], [true, [{ f: 'read', count: 1, matters: false }]]);
+    });
+  }
+});
+
 describe('a function that a checker does not know', () => {
   it('should keep a correct system from being blamed', () => {
     const [shown, gone] = [alone(1, 'read', null, [1]), alone(1, 'read', null, [])];

@@ -33,12 +33,6 @@ describe('set-full', () => {
     assert.deepEqual([back.valid, back.details?.['stale']], [true, 1]);
   });
 
-  it('should not call an element lost if a read that shows it may have come last', () => {
-    const shows = (end: Entry): Entry[] => [...add(1), [2, 'invoke', 'read'], ...read(), end];
-    assert.equal(valid(...shows([2, 'ok', 'read', [1]])), true);
-    assert.equal(valid(...shows([2, 'ok', 'read', []])), false);
-  });
-
   it('should reject stale reads if the caller sets a limit', () => {
     const entries = [...add(1), ...read(), ...read(), ...read(1)];
     const limited = (maxStalenessNs: number): unknown =>
@@ -93,6 +87,11 @@ describe('set-full', () => {
       (isLinearizable: boolean) =>
       (calls: Parameters<typeof succeeded>[0]): unknown => {
         const [adds, reads] = [notFailed(calls, 'add'), succeeded(calls, 'read')];
+        const added = calls.filter(({ invoke }) => invoke.f === 'add');
+        const isFinal = (one: (typeof reads)[number]): boolean =>
+          one === reads.at(-1) ||
+          (reads.every((other) => begun(other) < ended(one)) &&
+            added.every((other) => (ended(other) < Infinity ? ended(other) : begun(other)) < begun(one)));
         let isFound = false;
         for (const element of [0, 1, 2]) {
           const own = adds.filter(({ invoke }) => invoke.value === element);
@@ -101,7 +100,7 @@ describe('set-full', () => {
           const known = Math.min(...[...own, ...showing].map(ended));
           const blind = reads.filter((one) => !shows(one, element) && begun(one) > known);
           if (isLinearizable && blind.length > 0) return false;
-          if (blind.some((one) => showing.every((other) => ended(other) < begun(one)))) return false;
+          if (blind.some(isFinal)) return false;
           isFound ||= showing.length > 0;
         }
         return isFound || 'unknown';

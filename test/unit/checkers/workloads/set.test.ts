@@ -10,7 +10,7 @@ const read = (...elements: readonly Json[]): Entry[] => alone(1, 'read', null, e
 const valid = (...entries: readonly Entry[]): unknown => judged(set, ...entries).valid;
 
 describe('set', () => {
-  it('should judge by the last read only', () => {
+  it('should judge by the final reads only', () => {
     assert.equal(valid(...add(1), ...read(), ...add(2), ...read(1, 2)), true);
     assert.equal(valid(...add(1), ...read(1), ...add(2), ...read(2)), false);
   });

@@ -56,6 +56,26 @@ describe('total-queue', () => {
     for (const end of empty) assert.equal(valid(...enqueue('a'), ...end), false);
   });
 
+  it('should take a failure for an empty queue only if its reason says so, in the error or in the value', () => {
+    const after = (reason: Json): unknown[] => [
+      valid(...enqueue('a'), ...ending('fail', 'dequeue', reason)),
+      valid(...enqueue('a'), [2, 'invoke', 'dequeue'], [2, 'fail', 'dequeue', reason]),
+    ];
+    for (const reason of ['timeout', 503, ['timeout', 5], 'empty response', 'connection pool exhausted'])
+      assert.deepEqual(after(reason), ['unknown', 'unknown'], JSON.stringify(reason));
+    for (const reason of ['empty', 'exhausted', 'the queue is empty', 'EmptyQueueError', { type: 'empty' }])
+      assert.deepEqual(after(reason), [false, false], JSON.stringify(reason));
+  });
+
+  it('should allow redelivery on request, and nothing else', () => {
+    const atLeastOnce = (...entries: readonly Entry[]): unknown =>
+      judged(totalQueue.with({ atLeastOnce: true }), ...entries).valid;
+    const twice = [...enqueue('a', 'b'), ...dequeue('a'), ...dequeue('a')];
+    assert.deepEqual([valid(...twice, ...drain('b')), atLeastOnce(...twice, ...drain('b'))], [false, true]);
+    assert.equal(atLeastOnce(...twice, ...drain()), false);
+    assert.equal(atLeastOnce(...twice, ...drain('b', 'c')), false);
+  });
+
   it('should be unknown if crashed dequeues may have taken the elements', () => {
     assert.equal(valid(...enqueue('a'), ...ending('info', 'dequeue'), ...drain()), 'unknown');
     assert.equal(valid(...enqueue('a', 'b'), ...ending('info', 'dequeue'), ...drain()), false);

@@ -1,0 +1,27 @@
+/**
+ * Reads that succeeded with nil. Some clients mean "I do not know" by that, and others "the object is not there". The
+ * checkers of sets, counters and banks cannot judge such a read, so they report it as left out.
+ */
+import type { Verdict } from '../../harness/history/checker.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { answered, callsOf, hasAnswer, returnOf } from './elements.ts';
+
+const REMEDY =
+  'A last read succeeded with nil after a change, so the object may be gone. Record an empty object as [] or 0, ' +
+  'and a read without a result as failed.';
+
+/** The verdict on these calls, with their blank reads. One that follows a change and is last withholds a pass. */
+export function withBlankReads(calls: readonly Call[], verdict: Verdict): Verdict {
+  const blank = callsOf(calls, 'read').filter((read) => returnOf(read) < Infinity && !hasAnswer(read));
+  if (blank.length === 0 || verdict.examined === undefined) return verdict;
+  const changed = calls.reduce(
+    (first, call) => (call.invoke.f === 'read' ? first : Math.min(first, returnOf(call))),
+    Infinity,
+  );
+  const lastAnswered = answered(calls, 'read').at(-1)?.invoke.index ?? -1;
+  const matters =
+    verdict.valid === true &&
+    blank.some((read) => read.invoke.index > changed && returnOf(read) > lastAnswered);
+  const leftOut = [{ f: 'read', count: blank.length, matters }];
+  return { ...verdict, examined: { ...verdict.examined, leftOut, ...(matters && { remedy: REMEDY }) } };
+}

@@ -1,0 +1,134 @@
+/**
+ * The final reads of a set. Earlier reads may be stale, but each final read must show every element that was certainly
+ * in the set before it began. An element that no final read shows is lost. One that only some show is missing on the
+ * nodes of the others: the data still exists, and the mistake lies in replication.
+ */
+import type { Problem } from '../../harness/history/checker.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { listWords, nodeOf, show } from '../../harness/history/words.ts';
+import type { Json } from '../../harness/json.ts';
+import { entriesOf } from '../holds.ts';
+import { count } from '../weaker/client-calls.ts';
+import { blame, earlierWords, labelledCalls } from './blame.ts';
+import { elementsIn, returnOf, type Answered, type Element, type Elements } from './elements.ts';
+import { finding, type Finding } from './findings.ts';
+
+/** A pause of this length separates two phases of a test. */
+const PAUSE_NS = 1e9;
+
+/**
+ * The final reads of a history that does not mark them, in order of invocation. The read that began last is final, as
+ * in Jepsen. So is each node's last read, if it began after the last addition and belongs to the same phase.
+ *
+ * Without names of nodes, a later read may have asked the same node, which may have caught up. But if the test paused
+ * after its additions, the nodes had time for that. Then each process stands for a node.
+ */
+export function finalReads(adds: readonly Call[], reads: readonly Answered[]): readonly Answered[] {
+  const last = reads.at(-1);
+  if (last === undefined) return [];
+  const added = adds
+    .map(({ invoke, completion }) => (completion?.type === 'ok' ? completion : invoke))
+    .reduce(
+      (latest, entry) => (entry.index > latest.index ? entry : latest),
+      adds.at(0)?.invoke ?? last.invoke,
+    );
+  const hasSettled = last.invoke.time - added.time >= PAUSE_NS;
+  const readerOf = (read: Answered): unknown =>
+    nodeOf(read) ?? (hasSettled ? read.invoke.process : undefined);
+  const lastBegun = new Map(reads.map((read) => [readerOf(read), read.invoke.index]));
+  const isFinal = (read: Answered): boolean =>
+    read.invoke.index > added.index &&
+    last.invoke.time - read.completion.time < PAUSE_NS &&
+    read.completion.index > (lastBegun.get(readerOf(read)) ?? Infinity);
+  return reads.filter((read) => read === last || isFinal(read));
+}
+
+/** An element, with the first call to prove that it is in the set. */
+type Proved = Element & { readonly proof: Call | undefined };
+
+/** An element that final reads lack, though they began after its proof. */
+export interface Absence {
+  readonly value: Json;
+  readonly element: Element;
+  readonly proof: Call;
+  /** The last final read that lacks it. */
+  readonly read: Answered;
+  /** Number of the final reads that show it. */
+  readonly showing: number;
+}
+
+/** Compares the elements of a set with its final reads. */
+export class FinalReads {
+  readonly absences: readonly Absence[];
+  readonly #reads: readonly Answered[];
+  readonly #shown: readonly ReadonlySet<Element>[];
+
+  constructor(elements: Elements<Proved>, reads: readonly Answered[]) {
+    this.#reads = reads;
+    this.#shown = reads.map((read) => new Set(elementsIn(read).map((value) => elements.of(value))));
+    this.absences = elements.all().flatMap((element) => {
+      const { value, proof, unexpectedIn } = element;
+      const read = this.#lacking(element, proof).at(-1);
+      if (proof === undefined || read === undefined || unexpectedIn !== undefined) return [];
+      return [{ value, element, proof, read, showing: this.#shown.filter((one) => one.has(element)).length }];
+    });
+  }
+
+  findings(): readonly Finding[] {
+    const { lost = [], missing = [] } = Object.groupBy(this.absences, ({ showing }) =>
+      showing === 0 ? 'lost' : 'missing',
+    );
+    const explain = (absence: Absence): Problem => this.#explain(absence);
+    return [finding('lost', lost, explain), finding('missing', missing, explain)];
+  }
+
+  #lacking(element: Element, proof: Call | undefined): readonly Answered[] {
+    return this.#reads.filter(
+      ({ invoke }, place) => returnOf(proof) < invoke.index && !this.#shown[place].has(element),
+    );
+  }
+
+  #explain({ element, proof, read, showing }: Absence): Problem {
+    const missed = missedBy(read, element, proof, showing === 0 ? 'lost element' : 'missing element');
+    const name = `Element ${show(element.value)}`;
+    if (showing === 0) {
+      return {
+        ...missed,
+        title: `${name} was lost`,
+        explanation: `${missed.explanation} No final read shows it.`,
+      };
+    }
+    const lacking = this.#lacking(element, proof);
+    const nodes = [...new Set(lacking.flatMap((one) => nodeOf(one) ?? []))].sort();
+    const where = nodes.length > 0 ? `on ${listWords(nodes)}` : `in ${count(lacking.length, 'final read')}`;
+    const others = `${showing} of ${this.#reads.length} final reads ${showing === 1 ? 'shows' : 'show'} it`;
+    return {
+      ...missed,
+      title: `${name} is missing ${where}`,
+      explanation: `${missed.explanation} It is not lost: ${others}.`,
+      ...(nodes.length > 0 && { nodes }),
+    };
+  }
+}
+
+/** Explains a read that lacks an element, though it began after the proof. */
+export function missedBy(
+  read: Answered,
+  element: Element,
+  proof: Call,
+  kind: string,
+): Omit<Problem, 'title'> {
+  const value = show(element.value);
+  const { f, index } = proof.invoke;
+  const [known, label] =
+    proof === element.confirmed ? ['added', `${f} ${value}`] : ['read', `read with ${value}`];
+  return {
+    explanation:
+      `The ${f} at operation ${index} proved that it was in the set. ` +
+      `The read at operation ${read.invoke.index} began later and lacks it.`,
+    operations: entriesOf([proof, read]),
+    ...blame(kind, read, `missed element ${value}, which had been ${known} ${earlierWords(proof, read)}`),
+    mismatch: { expected: `a set with ${value}`, got: 'one without it' },
+    figures: [labelledCalls(`Element ${value}`, [proof, label], [read, `read without ${value}`])],
+  };
+}
