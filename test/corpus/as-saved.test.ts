@@ -4,13 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { runCommandLines } from '../e2e/command-lines.ts';
-import { describeCorpus, expectedRows } from './corpus.ts';
-
-/** Splits arguments like a shell. */
-function argumentsIn(line: string): string[] {
-  return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
-}
+import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
 
 describe('splitbrain check', function () {
   this.timeout(300_000);
@@ -18,18 +12,13 @@ describe('splitbrain check', function () {
     'should be checked with the recorded exit codes': async (directory) => {
       const rows = expectedRows('formats');
       assert.ok(rows.length > 0);
-      const lines = rows.map(({ file = '', arguments: given = '' }) => [
-        'check',
-        join(directory, 'formats', file),
-        ...argumentsIn(given),
-      ]);
-      const results = await runCommandLines(lines);
-      const wrong = results.flatMap(({ code, stdout, stderr }, row) => {
-        const { exit = '' } = rows[row];
-        if (exit.split('/').includes(String(code))) return [];
-        return [`${lines[row].join(' ')}: ${code} instead of ${exit}\n${`${stdout}${stderr}`.slice(0, 500)}`];
-      });
-      assert.ok(wrong.length === 0, wrong.join('\n'));
+      await requireExitCodes(
+        rows.map(({ file, arguments: args, exit }) => ({
+          path: join(directory, 'formats', file),
+          args,
+          exit,
+        })),
+      );
     },
   });
 });

@@ -2,9 +2,11 @@
  * The corpus: histories that other projects recorded, with verdicts. It is not part of this repository. On a machine
  * without it, the tests are skipped and counted, and a line says so.
  */
+import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { runCommandLines } from '../e2e/command-lines.ts';
 
 const PLACE = fileURLToPath(new URL('../../../shared/corpus/', import.meta.url));
 
@@ -22,6 +24,25 @@ export function expectedRows(folder: string): Record<string, string>[] {
     .filter((line) => line !== '')
     .map((line) => line.split('\t'));
   return rows.map((cells) => Object.fromEntries(names.map((name, column) => [name, cells[column] ?? ''])));
+}
+
+/** Splits arguments like a shell. */
+function argumentsIn(line: string): string[] {
+  return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
+}
+
+/** Asserts that `splitbrain check` ends each row with its exit code. `0/254` allows either. */
+export async function requireExitCodes(
+  rows: readonly Record<'path' | 'args' | 'exit', string>[],
+): Promise<void> {
+  const lines = rows.map(({ path, args }) => ['check', path, ...argumentsIn(args)]);
+  const results = await runCommandLines(lines);
+  const wrong = results.flatMap(({ code, stdout, stderr }, row) => {
+    const { exit } = rows[row];
+    if (exit.split('/').includes(String(code))) return [];
+    return [`${lines[row].join(' ')}: ${code} instead of ${exit}\n${`${stdout}${stderr}`.slice(0, 500)}`];
+  });
+  assert.ok(wrong.length === 0, wrong.join('\n'));
 }
 
 /** Without a corpus, the tests of this suite are pending. */

@@ -49,7 +49,7 @@ const tuples = (asked: string, read: string): string =>
     `:process 1 :type :ok :f :read :value ${read}`,
   );
 /** Has the field order and the spaces of our recorder, but is from another program. */
-const OURS = [...done(0, 'read', null), ...done(0, 'write', 1)]
+const OURS = [...done(0, 'read', null), ...done(0, 'write', 1), ...done(0, 'read', null, 1)]
   .map((entry, index) => `${JSON.stringify({ index, time: index, ...(entry as More) })}\n`)
   .join('');
 /** Writes and a read of one register, each value beside the name of its client. */
@@ -118,7 +118,8 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
   ],
   'fields as Go names them, and keywords as Python keeps them': [
     [
-      '{"Process":0,"Type":"invoke","F":"write","Value":1}\n{"Process":0,"Type":"ok","F":"write","Value":1}\n',
+      '{"Process":0,"Type":"invoke","F":"write","Value":1}\n{"Process":0,"Type":"ok","F":"write","Value":1}\n' +
+        '{"Process":0,"Type":"invoke","F":"read"}\n{"Process":0,"Type":"ok","F":"read","Value":1}\n',
       '--model register',
       0,
     ],
@@ -144,7 +145,8 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
   'processes and times with a fraction of nothing': [
     [
       '{"process": 1.0, "type": "invoke", "f": "write", "value": 2.0, "time": 0.0}\n' +
-        '{"process": 1.0, "type": "ok", "f": "write", "value": 2, "time": 0.5}\n',
+        '{"process": 1.0, "type": "ok", "f": "write", "value": 2, "time": 0.5}\n' +
+        json(...timed(done(1, 'read', null, 2), [1, 1.5])),
       '--model register',
       0,
       /times were read as seconds/,
@@ -478,17 +480,23 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json({ process: 0, type: 'invoke', f: 'write', value: 1 }),
       '--model register',
       2,
-      /no operation of a client completed/,
+      /There were no answers to judge/,
     ],
     [json({ process: 0, type: 'invoke', f: 'write', value: 1 }), '--consistency sessions', 2],
-    [json(...done(0, 'write', 1)), '--model register', 0],
+    [json(...done(0, 'write', 1)), '--model register', 2],
+    [json(...WRITE_READ), '--model register', 0],
   ],
   'a last line that its writer did not finish': [
-    [json(...WRITE_READ).slice(0, -9), '--model register', 0, /line 4 is torn/],
+    [
+      json(...WRITE_READ, ...done('b', 'read', null, 1)).slice(0, -9),
+      '--model register',
+      0,
+      /line 6 is torn/,
+    ],
     [
       edn(
-        ':process 0 :type :invoke :f :write :value 1',
-        ':process 0 :type :ok :f :write',
+        ':process 0 :type :invoke :f :read',
+        ':process 0 :type :ok :f :read',
         ':process 0 :type :invoke :f :read',
       ).slice(0, -9),
       '--model register',

@@ -24,6 +24,8 @@ const BANK = edn(':read', 'nil', '{0 60, 1 50}') + edn(':read', 'nil', '{0 55, 1
 const CREDIT = edn(':read', 'nil', '{:a 60, :b -5}');
 const FORK = edn(':read', '[[:r 0 nil] [:r 1 nil]]', '[[:r 0 1] [:r 1 nil]]');
 const REVERSED = edn(':write', '1') + edn(':write', '2') + edn(':read', 'nil', '[2 1]');
+const HITS = edn(':incr', '2') + edn(':get', 'nil', '2') + edn(':ping', 'nil');
+const NAMES = '--rename incr=add,get=read --ignore ping';
 const STALE = edn(':add', '1') + edn(':read', 'nil', '[]') + edn(':read', 'nil', '[1]');
 
 /** Content, arguments, exit code, and part of the output. */
@@ -66,6 +68,48 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
     [QUEUE + edn(':drain', 'nil', '[]'), '--checker total-queue', 1, /Element 2 was lost/],
     [QUEUE + edn(':drain', 'nil', '[2]'), '--checker total-queue', 0],
   ],
+  'queues that deliver again': [
+    [QUEUE + edn(':drain', 'nil', '[1 2]'), '--checker total-queue', 1, /say so with --at-least-once/],
+    [QUEUE + edn(':drain', 'nil', '[1 2]'), '--checker total-queue --at-least-once', 0],
+    [QUEUE + edn(':drain', 'nil', '[1]'), '--checker total-queue --at-least-once', 1, /Element 2 was lost/],
+    [
+      GOOD,
+      '--checker set --at-least-once',
+      254,
+      /no effect with --checker set, only with --checker total-queue/,
+    ],
+  ],
+  'functions with other names': [
+    [HITS, '--checker counter', 2, /left out: incr \(1\), get \(1\), ping \(1\)\..*--rename incr=/],
+    [HITS, '--checker counter --rename incr=add --rename :get=:read', 2, /left out: ping \(1\)\./],
+    [HITS, `--checker counter ${NAMES}`, 0, /\n {2}Judged: 1 reads?\. Left out: ping \(1\)\.\n/],
+    [
+      HITS,
+      `--checker counter ${NAMES} --json`,
+      0,
+      /"examined":\{"judged":1,.*"f":"ping","count":1,"matters":false/,
+    ],
+    [HITS, `--checker counter ${NAMES} --init 5`, 1],
+    [HITS, `--model counter ${NAMES}`, 0, /Left out: ping \(1\)/],
+    [HITS, '--model counter', 254, /does not know.*--rename/],
+    // This check runs in a thread.
+    [HITS, `--model counter --consistency sequential ${NAMES}`, 0, /Left out: ping \(1\)/],
+    [GOOD.replaceAll(':add', ':broadcast'), '--model set', 0],
+    [BAD.replaceAll(':add', ':broadcast'), '--model set', 1],
+  ],
+  'names that are wrong': [
+    [HITS, '--checker counter --rename incr', 254, /--rename: "incr" is no pair of names/],
+    [HITS, '--checker counter --rename incr=', 254, /--rename: "incr=" is no pair of names/],
+    [HITS, '--checker counter --rename incr=add,incr=read', 254, /incr cannot become both add and read/],
+    [
+      HITS,
+      '--checker counter --rename add=incr',
+      254,
+      /no operation is called "add"; the history has incr, get, ping/,
+    ],
+    [HITS, '--checker counter --rename incr=add --ignore incr', 254, /--ignore names incr too/],
+    [HITS, '--checker counter --ignore ,', 254, /--ignore: expected names of functions/],
+  ],
   'unique ids': [
     [edn(':generate', 'nil', '"a"') + edn(':generate', 'nil', '"b"'), '--checker unique-ids', 0],
     [edn(':generate', 'nil', '"a"') + edn(':generate', 'nil', '"a"'), '--checker unique-ids', 1],
@@ -88,7 +132,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
   'lost and stale values, with and without siblings': [
     [edn(':write', '1') + edn(':read', 'nil'), '--checker durability', 1, /Value 1 was lost/],
     [edn(':write', '1') + edn(':read', 'nil', '1'), '--checker durability', 0],
-    [edn(':write', '1'), '--checker durability', 2, /No acknowledged value was read/],
+    [edn(':write', '1'), '--checker durability', 2, /There were no acknowledged writes/],
     [edn(':write', '1', '[]') + edn(':read', 'nil', '[1]'), '--checker durability --siblings', 0],
     [edn(':write', '1', '[]') + edn(':read', 'nil', '[]'), '--checker durability --siblings', 1],
   ],
@@ -183,6 +227,6 @@ describe('splitbrain check --checker', () => {
 
   it('should list the checkers in its help', async () => {
     const { stdout } = await splitbrain(['check', '--help']);
-    assert.match(stdout, /Checkers for workloads, for --checker:\n {2}set {13}the last read shows/);
+    assert.match(stdout, /Checkers for workloads, for --checker:\n {2}set {13}every final read shows/);
   });
 });

@@ -82,7 +82,7 @@ describe('splitbrain check', () => {
   });
 
   it('should read standard input, compressed or not', () => {
-    const text = formatHistory(history(...alone(0, 'write', 1)), 'jsonl');
+    const text = formatHistory(history(...alone(0, 'write', 1), ...alone(0, 'read', null, 1)), 'jsonl');
     const launcher = join(ROOT, 'harness/cli/splitbrain.js');
     for (const input of [text, gzipSync(text)]) {
       const args = [launcher, 'check', '-', '--model', 'register'];

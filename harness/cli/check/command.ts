@@ -42,6 +42,8 @@ Examples:
   splitbrain check txns.edn --consistency snapshot-isolation  the same as a yes or no
   splitbrain check history.edn --checker set-full             a workload of Jepsen's, by the rules of its checker
   splitbrain check bank.json --checker bank --total 100       the same for a bank whose accounts hold 100 together
+  splitbrain check hits.edn --checker counter --rename incr=add,get=read
+                                                              a history with its own names for the functions
 
 Promises for --consistency:
 ${meaningsOf(consistencies)}
@@ -59,6 +61,9 @@ the answer names the strongest level that holds.
 Checkers for workloads, for --checker:
 ${meaningsOf(checkers)}
 
+A pass says what was judged and left out. A history is undecided if nothing in it could have shown a violation, or if
+the check had to leave out operations that could change its answer.
+
 Files are recognised by content, gzip or not. In directories and patterns, files without a history are skipped.
 
 Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecided, 254 bad usage or an unreadable file
@@ -68,6 +73,8 @@ function meaningsOf(names: readonly (Consistency | CheckerName)[]): string {
   const width = Math.max(...names.map(({ length }) => length));
   return names.map((name) => `  ${name.padEnd(width)}  ${QUESTIONS[name].meaning}`).join('\n');
 }
+
+const collect = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
 
 export function checkCommand(): Command {
   const names = formats.map(({ name }) => name).join(', ');
@@ -101,6 +108,16 @@ export function checkCommand(): Command {
           '(default: the field, or [key, value] if reads show it)',
       ).choices(['field', 'tuple', 'none']),
     )
+    .option(
+      '--rename <old=new>',
+      'read a function under another name, such as incr=add,get=read; repeatable',
+      collect,
+    )
+    .option(
+      '--ignore <functions>',
+      'leave out functions that change nothing, such as ping,compact; repeatable',
+      collect,
+    )
     .option('--only-key <value>', 'check only the operations of this key')
     .addOption(
       new Option('--order <by>', 'order the entries by their place in the file, or by their time')
@@ -115,8 +132,12 @@ export function checkCommand(): Command {
       '--max-staleness <duration>',
       'largest staleness that --consistency staleness (default: 0) or --checker set-full (default: no limit) allows',
     )
-    .option('--total <amount>', 'sum of all balances, for --checker bank (default: that of the first read)')
+    .option(
+      '--total <amount>',
+      'sum of all balances, for --checker bank (default: what most of the first reads show)',
+    )
     .option('--negative-balances', 'allow negative balances, for --checker bank')
+    .option('--at-least-once', 'allow an element to come out again, for --checker total-queue')
     .option('--group <size>', 'number of keys in each read, for --checker long-fork (default: not fixed)')
     .option('--unordered', 'ignore the order of lists that reads return, for --checker causal-reverse')
     .option('--siblings', 'reads return all concurrent values as a list, for --checker durability')
@@ -136,11 +157,12 @@ export function checkCommand(): Command {
 
 async function check(paths: readonly string[], given: CheckArguments): Promise<void> {
   const options = optionsOf(given);
-  const { model, timeoutMs } = options;
+  const { model, rename, ignore, timeoutMs } = options;
   const question = nameOf(options);
   if (model !== undefined) await requireModel(model);
   // Unless the user asks for something else, a run is checked by its own checkers.
-  const asRuns = model === undefined && (question === undefined || question === 'linearizable');
+  const asRuns =
+    (model ?? rename ?? ignore) === undefined && (question === undefined || question === 'linearizable');
   const { jobs, skipped } = await findJobs(paths, asRuns);
   if (skipped > 0) process.stderr.write(`splitbrain: ${files(skipped)} without a history skipped\n`);
   const isJson = given.json === true;

@@ -16,7 +16,7 @@ import type {
 } from '../../../checkers/index.ts';
 import { problemOf, summaryOf, wrongKeys } from '../../../checkers/linearizable/index.ts';
 import { show } from '../../history/words.ts';
-import { leadLines, type Problem, type Validity, type Verdict } from '../../history/checker.ts';
+import { leadLines, type Problem, type Verdict } from '../../history/checker.ts';
 import { formatDuration, NANOS_PER_MS } from '../../time.ts';
 
 const ROWS_SHOWN = 12;
@@ -37,12 +37,11 @@ export interface Words {
   evidence(): readonly string[];
 }
 
-/** The linearizability of a history. `valid` is `unknown` if nothing was there to check, whatever the result says. */
-export function linearizability(valid: Validity, result: LinearizableResult): Words {
+export function linearizability(result: LinearizableResult): Words {
   const wrong = wrongKeys(result);
   const measured = work(result);
   return {
-    summary: valid === result.valid ? summaryOf(result) : 'Not checked.',
+    summary: summaryOf(result),
     measured,
     brief: `(model ${result.model}, ${result.operations} operations, ${measured})`,
     evidence: () => [
@@ -213,7 +212,9 @@ function unwritten(reads: readonly OperationEvidence[]): string[] {
 const PROBLEMS_SHOWN = 5;
 
 /** The first problems that a checker for a workload found. */
-export function problems({ problems: all }: Verdict): readonly string[] {
+export function problems({ problems: found, summary }: Verdict): readonly string[] {
+  // The summary of a withheld verdict has already told its problem.
+  const all = found.filter(({ explanation }) => explanation !== summary);
   const more = all.length - PROBLEMS_SHOWN;
   return [
     ...all.slice(0, PROBLEMS_SHOWN).flatMap(told),

@@ -36,10 +36,12 @@ export const isolationQuestion: Question = {
       isTimed: !source.timeless,
       timeoutMs,
     });
-    return { valid: result.valid, result, notes: notesOn(result, init) };
+    return { valid: result.valid, examined: result.examined, result, notes: notesOn(result, init) };
   },
   words: ({ result }: Answer<IsolationResult>): Words => {
-    const { summary, transactions, tookMs, valid } = result;
+    const { examined, transactions, tookMs, valid } = result;
+    const isEmpty = valid === 'unknown' && examined.judged === 0;
+    const summary = isEmpty ? `${result.summary} ${examined.remedy ?? ''}` : result.summary;
     const count = `${transactions.toLocaleString('en')} ${transactions === 1 ? 'transaction' : 'transactions'}`;
     const measured = `${count}, ${formatDuration(tookMs)}`;
     const why = valid === 'unknown' ? summary : valid ? '' : titlesOf(reasonsFor(result));

@@ -10,17 +10,29 @@ import {
 import { didYouMean, UsageError } from '../../errors.ts';
 import { formatNamed } from '../../history/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../time.ts';
+import { nameOptionsOf } from './function-names.ts';
 import type { CheckOptions, QuestionName, SpecialOption } from './question.ts';
 import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from './questions.ts';
 import { requireWhole } from './source.ts';
 
 type PlainOptions =
-  'model' | 'init' | 'key' | 'onlyKey' | 'order' | 'checker' | 'negativeBalances' | 'unordered' | 'siblings';
+  | 'model'
+  | 'init'
+  | 'key'
+  | 'onlyKey'
+  | 'order'
+  | 'checker'
+  | 'negativeBalances'
+  | 'unordered'
+  | 'siblings'
+  | 'atLeastOnce';
 
 /** The options as the user typed them. */
 export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
   readonly consistency?: string;
   readonly anomalies?: string;
+  readonly rename?: readonly string[];
+  readonly ignore?: readonly string[];
   readonly wfrKeys?: boolean;
   readonly sequentialKeys?: boolean;
   readonly linearizableKeys?: boolean;
@@ -39,7 +51,7 @@ export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
 /** Reads the options. Throws a UsageError that names the option at fault, before any file is read. */
 export function optionsOf(given: CheckArguments): CheckOptions {
   const { model, init, key, onlyKey, order, checker, negativeBalances, unordered, siblings } = given;
-  const { format, algorithm, memory, witness, timeout, total, group } = given;
+  const { format, algorithm, memory, witness, timeout, total, group, atLeastOnce } = given;
   const asked = { ...questionIn(given), ...(checker !== undefined && { checker }) };
   refuseMisplaced(given, nameOf(asked) ?? 'linearizable');
   const maxStaleness = given.maxStaleness ?? (given.checker === undefined ? '0' : undefined);
@@ -48,6 +60,7 @@ export function optionsOf(given: CheckArguments): CheckOptions {
   if (init !== undefined) requireWhole('--init', init);
   return {
     ...asked,
+    ...nameOptionsOf(given.rename, given.ignore),
     ...defined({
       model,
       init,
@@ -57,6 +70,7 @@ export function optionsOf(given: CheckArguments): CheckOptions {
       negativeBalances,
       unordered,
       siblings,
+      atLeastOnce,
       algorithm,
       witness,
     }),
@@ -152,6 +166,7 @@ function orderIn(text: string): readonly number[] {
 const IS_GIVEN: Readonly<Record<SpecialOption, (given: CheckArguments) => boolean>> = {
   '--algorithm': ({ algorithm }) => algorithm !== undefined,
   '--anomalies': ({ anomalies }) => anomalies !== undefined,
+  '--at-least-once': ({ atLeastOnce }) => atLeastOnce !== undefined,
   '--group': ({ group }) => group !== undefined,
   '--init': ({ init }) => init !== undefined,
   '--key none': ({ key }) => key === 'none',

@@ -6,8 +6,8 @@
  */
 import type { Algorithm, Assumptions, Level, Progress } from '../../../checkers/index.ts';
 import { UsageError } from '../../errors.ts';
-import type { Validity } from '../../history/checker.ts';
-import { isClient, type History, type Operation } from '../../history/operation.ts';
+import type { Examined, Validity, Verdict } from '../../history/checker.ts';
+import type { History, Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/read.ts';
 import { formatDuration } from '../../time.ts';
 import type { Words } from './evidence.ts';
@@ -35,6 +35,7 @@ export type QuestionName = Consistency | CheckerName | 'isolation';
 export type SpecialOption =
   | '--algorithm'
   | '--anomalies'
+  | '--at-least-once'
   | '--group'
   | '--init'
   | '--key none'
@@ -85,6 +86,8 @@ export interface CheckOptions extends SourceOptions {
   /** Whether lists that reads return have no order. */
   readonly unordered?: boolean;
   readonly siblings?: boolean;
+  /** Whether a queue may deliver an element again. */
+  readonly atLeastOnce?: boolean;
 }
 
 /** What is known of a file once it is read. */
@@ -102,8 +105,12 @@ export interface CheckListener {
 }
 
 export interface Answer<Result = unknown> {
-  /** `unknown` also if no operation completed, whatever the result says. */
+  /** `unknown` also if the evidence is too thin, whatever the result says. */
   readonly valid: Validity;
+  /** What was judged and left out. Absent if the check was ended. */
+  readonly examined?: Examined | undefined;
+  /** Why the evidence does not support the result, and the remedy. Absent if it does. */
+  readonly withheld?: string;
   readonly result: Result;
 }
 
@@ -137,10 +144,8 @@ export interface Question {
   words(answer: Answer, witness: boolean): Words;
 }
 
-export const NOTHING_ANSWERED = 'no operation of a client completed, so there is nothing to judge';
-
 /** Reads the whole history, reports that, and checks it. `judge` says what the result means for the question. */
-export async function checkWhole<Result extends { readonly valid: Validity; readonly summary: string }>(
+export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary' | 'examined'>>(
   source: CheckSource,
   { onRead }: CheckListener,
   check: (history: History) => Result | Promise<Result>,
@@ -152,10 +157,7 @@ export async function checkWhole<Result extends { readonly valid: Validity; read
   const begun = performance.now();
   const result = await check(history);
   const tookMs = performance.now() - begun;
-  const valid = judge(result);
-  const isEmpty = valid === true && !history.some((entry) => isClient(entry) && entry.type === 'ok');
-  if (isEmpty) return { valid: 'unknown', result, summary: `Not checked: ${NOTHING_ANSWERED}.`, tookMs };
-  return { valid, result, summary: result.summary, tookMs };
+  return { valid: judge(result), examined: result.examined, result, summary: result.summary, tookMs };
 }
 
 /** Nanoseconds that clients take at least for each entry, on average. */

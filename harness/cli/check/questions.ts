@@ -19,11 +19,12 @@ import {
 import { loadModel } from '../../../checkers/models/load.ts';
 import { freshness } from '../../../checkers/weaker/staleness.ts';
 import { UsageError } from '../../errors.ts';
+import type { LeftOut } from '../../history/checker.ts';
+import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
 import { linearizability, sequential, sessions, staleness, twoAtomicity } from './evidence.ts';
 import {
   checkWhole,
-  NOTHING_ANSWERED,
   notesOnTimes,
   timedWords,
   type Answer,
@@ -36,6 +37,7 @@ import {
   type ReadFile,
   type TimedAnswer,
 } from './question.ts';
+import { withNameHint } from './function-names.ts';
 import { modelOf, withSource } from './source.ts';
 import { isolationQuestion } from './isolation-question.ts';
 import { workloadQuestions } from './workload-questions.ts';
@@ -69,13 +71,9 @@ const promises: Readonly<Record<Consistency, Question>> = {
         split: options.key !== 'none',
         ...(onProgress !== undefined && { onProgress }),
       });
-      // An empty history is linearizable by definition, whatever the system did.
-      const isEmpty = result.valid === true && result.keys.every(({ completed }) => completed === 0);
-      return isEmpty
-        ? { valid: 'unknown', result, notes: [NOTHING_ANSWERED] }
-        : { valid: result.valid, result };
+      return { valid: result.valid, examined: result.examined, result };
     },
-    words: ({ valid, result }: Answer<LinearizableResult>) => linearizability(valid, result),
+    words: ({ result }: Answer<LinearizableResult>) => linearizability(result),
   },
   sequential: {
     adjective: 'sequentially consistent',
@@ -196,10 +194,20 @@ export function checkFile(
           'use --consistency sequential',
       );
     }
-    const { notes = [], ...answer } = await question.check(source, options, listener);
+    const { notes = [], ...found } = await question.check(source, options, listener).catch(withNameHint);
+    const answer = weighedAnswer(found, source.leftOut());
     const all = [...notes, ...source.notes(answer, question.isAboutTransactions)];
     return { path, format, notes: all, ...askedBy(name, options, source.timeless), ...answer };
   });
+}
+
+/** The answer as far as its evidence supports it. `unread`: operations of the file that the check did not get. */
+function weighedAnswer(answer: Answer, unread: readonly LeftOut[]): Answer {
+  if (answer.examined === undefined) return answer;
+  const examined = { ...answer.examined, leftOut: [...unread, ...(answer.examined.leftOut ?? [])] };
+  const { valid, summary } = weighed({ valid: answer.valid, summary: '', problems: [], examined });
+  if (valid === answer.valid) return { ...answer, examined };
+  return { ...answer, valid, examined, withheld: summary, ...('summary' in answer && { summary }) };
 }
 
 /** The result for a file whose check was ended because it did not keep to the time limit. */

@@ -3,6 +3,7 @@
  * form, batch by batch, while the history is read.
  */
 import { UsageError } from '../../errors.ts';
+import type { LeftOut } from '../../history/checker.ts';
 import { isTransaction } from '../../history/entry-fields.ts';
 import { isClient, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/read.ts';
@@ -54,6 +55,8 @@ export interface Reading {
   of(batches: Batches): Batches;
   /** What the user should know about the conversion, one sentence each. Complete after the last entry. */
   readonly notes: readonly string[];
+  /** The operations that the check does not get. Complete after the last entry. */
+  readonly leftOut?: readonly LeftOut[];
 }
 
 const JEPSENS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
@@ -86,6 +89,10 @@ export class SilentReads implements Reading {
       this.#count += batch.length - telling.length;
       yield telling;
     }
+  }
+
+  get leftOut(): readonly LeftOut[] {
+    return this.#count === 0 ? [] : [{ f: 'read', count: this.#count, matters: false }];
   }
 
   get notes(): readonly string[] {

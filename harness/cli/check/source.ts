@@ -10,18 +10,19 @@ import { pathToFileURL } from 'node:url';
 import type { ModelSource } from '../../../checkers/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../errors.ts';
-import type { Validity } from '../../history/checker.ts';
+import type { LeftOut, Validity } from '../../history/checker.ts';
 import { onlyForm } from '../../history/edn-reader.ts';
 import type { Operation } from '../../history/operation.ts';
 import { withHistory, type FormatName, type HistoryStream, type ReadOptions } from '../../history/read.ts';
 import { canonical, type Json } from '../../json.ts';
 import { isPath } from '../../run/load-target.ts';
 import { isRunDirectory, RUN_FILES } from '../../store/directory.ts';
-import { Drains, Preview, SilentReads, Transactions, type Batches } from './readings.ts';
+import { FunctionNames, type NameOptions } from './function-names.ts';
+import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './readings.ts';
 import { Beginning } from './suspicions.ts';
 
 /** How to read a file. What is absent follows from the format, or from the entries. */
-export interface SourceOptions {
+export interface SourceOptions extends NameOptions {
   /** A built-in model's name, or a module of the user's own: `./model.ts`, `./model.ts#export`. */
   readonly model?: string;
   /** The checker for a workload that will read the history, if one will. It knows operations that no model has. */
@@ -57,6 +58,8 @@ export interface CheckSource {
   isTimed(): boolean;
   /** Whether the first operation of a client is a transaction. */
   holdsTransactions(): Promise<boolean>;
+  /** The operations that were read and not handed on. Complete after the last entry. */
+  leftOut(): readonly LeftOut[];
   /**
    * Notes for the user on how the file was read, one sentence each; complete after the last entry. Given the outcome
    * of the check, they also name the clients in it and the mistakes in the file that may explain a violation.
@@ -120,10 +123,12 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
   });
-  const readings =
-    checker === undefined
-      ? [new SilentReads(format, model, init), new Transactions(model), new Drains(model), beginning]
-      : [beginning];
+  const forModels = [new SilentReads(format, model, init), new Transactions(model), new Drains(model)];
+  const readings: readonly Reading[] = [
+    new FunctionNames(options, model),
+    ...(checker === undefined ? forModels : []),
+    beginning,
+  ];
   const all = readings.reduce<Batches>((batches, reading) => reading.of(batches), stream.operations);
   const operations = new Preview(
     options.onlyKey === undefined ? all : onlyKey(path, options.onlyKey, format, all),
@@ -139,6 +144,7 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
     operations,
     isTimed: () => stream.isTimed,
     holdsTransactions: () => operations.beginsWithTransaction(),
+    leftOut: () => readings.flatMap(({ leftOut = [] }) => leftOut),
     notes: (outcome, areTransactions = false) => [
       ...(outcome?.valid === false && !areTransactions ? beginning.suspicions() : []),
       ...stream.notes,

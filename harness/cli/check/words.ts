@@ -3,8 +3,10 @@
  * and a line about all.
  */
 import type { Validity } from '../../history/checker.ts';
+import { judgedWords, leftOutWords } from '../../history/examined.ts';
 import { STANDARD_INPUT } from '../../history/input.ts';
 import type { Rechecked } from '../recheck.ts';
+import type { Words } from './evidence.ts';
 import { files } from './files.ts';
 import { adjectiveOf, questionOf, type Checked } from './questions.ts';
 
@@ -19,15 +21,31 @@ function verdict(adjective: string, valid: Validity): string {
   return `${valid ? '' : 'NOT '}${adjective}`;
 }
 
+/** A result that its evidence does not support is not told. */
+function wordsOf(checked: Checked, witness: boolean): Words {
+  const { withheld } = checked;
+  const words = questionOf(checked).words(checked, witness);
+  if (withheld === undefined) return words;
+  return { ...words, summary: withheld, brief: `(${words.measured})  ${withheld}`, evidence: () => [] };
+}
+
+/** What a pass rests on: `Judged: 12 reads. Left out: ping (3).` Nothing for another verdict. */
+function grounds({ valid, examined }: Checked): readonly string[] {
+  if (valid !== true || examined === undefined) return [];
+  const { leftOut = [] } = examined;
+  return [`Judged: ${judgedWords(examined)}. Left out: ${leftOutWords(leftOut) || 'nothing'}.`];
+}
+
 /** One history with its evidence. `witness`: the user asked for an order of the operations. */
 export function atLength(checked: Checked, witness = false): string {
   const { valid, notes } = checked;
   const path = checked.path === STANDARD_INPUT ? 'standard input' : checked.path;
-  const words = questionOf(checked).words(checked, witness);
+  const words = wordsOf(checked, witness);
   return [
     `${path}: ${verdict(adjectiveOf(checked), valid)}`,
     `  ${words.summary}`,
     `  ${words.measured}`,
+    ...grounds(checked).map((line) => `  ${line}`),
     ...notes.map((note) => `  Note: ${note}`),
     ...words.evidence(),
   ].join('\n');
@@ -37,7 +55,8 @@ export function atLength(checked: Checked, witness = false): string {
 export function briefly(checked: Checked): string {
   const { path, valid } = checked;
   const adjective = adjectiveOf(checked);
-  return line(verdict(adjective, valid), path, questionOf(checked).words(checked, false).brief, adjective);
+  const what = [wordsOf(checked, false).brief, ...grounds(checked)].join('  ');
+  return line(verdict(adjective, valid), path, what, adjective);
 }
 
 /** One run of several, in a line. */

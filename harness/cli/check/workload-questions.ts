@@ -59,16 +59,20 @@ function sumAtFirst({ path, init = 0 }: CheckSource): number {
 }
 
 export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
-  set: asking('the last read shows each added element once, and no other', [], () => set),
+  set: asking('every final read shows each added element once, and no other', [], () => set),
   'set-full': asking(
-    'no element disappears for good, appears twice or from nowhere, or is late by more than --max-staleness',
+    'as set, and no earlier read shows an element twice, from nowhere, or later than --max-staleness',
     ['--max-staleness'],
     ({ maxStalenessNs }) => setFull(maxStalenessNs === undefined ? {} : { maxStalenessNs }),
   ),
   counter: asking('each read gives a sum that was possible while it ran', ['--init'], (_, source) =>
     counter({ init: sumAtFirst(source) }),
   ),
-  'total-queue': asking('what goes into a queue comes out, once', [], () => totalQueue),
+  'total-queue': asking(
+    'what goes into a queue comes out: once, or --at-least-once',
+    ['--at-least-once'],
+    ({ atLeastOnce = false }) => totalQueue.with({ atLeastOnce }),
+  ),
   'unique-ids': asking('no id is generated twice', [], () => uniqueIds),
   bank: asking(
     'each read gives balances with the same --total, and none is negative',

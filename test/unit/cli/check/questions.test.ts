@@ -126,14 +126,18 @@ describe('questions about a history', () => {
     });
     for (const answer of await Promise.all(answers)) assert.deepEqual(answer, ['unknown', true]);
     assert.equal(
-      (await check('sessions', file(twice))).valid,
+      (await check('sessions', file([...twice, ...alone(0, 'write', 2), ...alone(1, 'read', null, 2)])))
+        .valid,
       true,
       'values that no operation reads do not matter',
     );
   });
 
   it('should leave out reads that returned nil for an unknown value', async () => {
-    const path = file([...alone(0, 'write', 1), ...alone(0, 'read', null, null)], 'jepsen-json');
+    const path = file(
+      [...alone(0, 'write', 1), ...alone(0, 'read', null, 1), ...alone(0, 'read', null, null)],
+      'jepsen-json',
+    );
     const silent = await check('sessions', path, { init: '0' });
     assert.deepEqual([silent.valid, silent.notes.length], [true, 1]);
     assert.match(silent.notes.join(' '), /returned nil \(1\) were left out/);

@@ -1,0 +1,101 @@
+/**
+ * `--rename` and `--ignore`. Every test has its own words for its functions, and the checks know one word for each. The
+ * names are changed while the file is read, so every question gets them.
+ */
+import { didYouMean, messageOf, UsageError } from '../../errors.ts';
+import type { LeftOut } from '../../history/checker.ts';
+import { isClient, type Operation } from '../../history/operation.ts';
+import type { Batches, Reading } from './readings.ts';
+
+export interface NameOptions {
+  /** The name by which the check knows a function, by its name in the file. */
+  readonly rename?: ReadonlyMap<string, string>;
+  /** Functions that change nothing, and whose operations are left out. */
+  readonly ignore?: readonly string[];
+}
+
+/** Functions that an error names. */
+const NAMED_MAX = 12;
+
+/** Users copy keywords from EDN, which are read without their colon. */
+const nameIn = (text: string): string => text.trim().replace(/^:/, '');
+
+/** Reads the options, each of which may be repeated and may be a list. Throws a UsageError for a wrong one. */
+export function nameOptionsOf(renames: readonly string[] = [], ignored: readonly string[] = []): NameOptions {
+  const ignore = ignored.flatMap((text) => text.split(',')).map(nameIn);
+  if (ignore.includes(''))
+    throw new UsageError('--ignore: expected names of functions, such as ping,compact');
+  const rename = new Map<string, string>();
+  for (const item of renames.flatMap((text) => text.split(','))) {
+    const names = item.split('=').map(nameIn);
+    if (names.length !== 2 || names.includes('')) {
+      throw new UsageError(
+        `--rename: "${item}" is no pair of names; expected the name in the file and the new one, such as incr=add`,
+      );
+    }
+    const [from, to] = names;
+    const earlier = rename.get(from) ?? to;
+    if (earlier !== to) throw new UsageError(`--rename: ${from} cannot become both ${earlier} and ${to}`);
+    if (ignore.includes(from))
+      throw new UsageError(`--rename: --ignore names ${from} too; leave out one of the two`);
+    rename.set(from, to);
+  }
+  return { ...(rename.size > 0 && { rename }), ...(ignore.length > 0 && { ignore }) };
+}
+
+/** Renames and leaves out the operations of clients. Throws a UsageError if a function to rename does not occur. */
+export class FunctionNames implements Reading {
+  readonly notes = [];
+  readonly #given: ReadonlyMap<string, string>;
+  readonly #rename: ReadonlyMap<string, string>;
+  readonly #ignore: readonly string[];
+  /** Numbers of invocations, by the function's name in the file. */
+  readonly #counts = new Map<string, number>();
+
+  constructor({ rename = new Map(), ignore = [] }: NameOptions, model: string | undefined) {
+    this.#given = rename;
+    // The checkers of sets know Maelstrom's word themselves.
+    this.#rename = model === 'set' ? new Map([['broadcast', 'add'], ...rename]) : rename;
+    this.#ignore = ignore;
+  }
+
+  get leftOut(): readonly LeftOut[] {
+    return [...this.#counts].flatMap(([f, count]) =>
+      this.#ignore.includes(f) ? [{ f, count, matters: false }] : [],
+    );
+  }
+
+  of(batches: Batches): Batches {
+    return this.#rename.size + this.#ignore.length > 0 ? this.#convert(batches) : batches;
+  }
+
+  async *#convert(batches: Batches): Batches {
+    for await (const batch of batches) yield batch.flatMap((entry) => this.#take(entry) ?? []);
+    const absent = [...this.#given.keys()].find((f) => !this.#counts.has(f));
+    if (absent === undefined) return;
+    const all = [...this.#counts.keys()];
+    const named = [...all.slice(0, NAMED_MAX), ...(all.length > NAMED_MAX ? ['…'] : [])].join(', ');
+    throw new UsageError(
+      `--rename: no operation is called "${absent}"${didYouMean(absent, all)}; the history has ${named || 'none'}. ` +
+        'The name in the file comes first',
+    );
+  }
+
+  #take(entry: Operation): Operation | undefined {
+    if (!isClient(entry)) return entry;
+    const { f, type } = entry;
+    if (type === 'invoke') this.#counts.set(f, (this.#counts.get(f) ?? 0) + 1);
+    if (this.#ignore.includes(f)) return undefined;
+    const name = this.#rename.get(f);
+    return name === undefined ? entry : { ...entry, f: name };
+  }
+}
+
+/** Throws the error again. If a model refused a function, it gains the options that help, which models do not know. */
+export function withNameHint(error: unknown): never {
+  const f =
+    error instanceof UsageError ? /is a "(.+?)", which the model/.exec(error.message)?.[1] : undefined;
+  if (f === undefined) throw error;
+  const hint = `with --ignore ${f}; if it is one of these under another name, add --rename ${f}=<name>`;
+  throw new UsageError(`${messageOf(error)} ${hint}`, { cause: error });
+}

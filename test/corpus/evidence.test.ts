@@ -1,0 +1,43 @@
+/**
+ * Ordinary and recorded histories on which a verdict without evidence goes wrong: final reads that disagree, nothing to
+ * judge, functions that a checker leaves out. Each row has the arguments and the exit codes that are right.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { checkFile } from '../../harness/cli/check/questions.ts';
+import type { Verdict } from '../../harness/history/checker.ts';
+import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
+
+const KINDS = [
+  'set-final-reads',
+  'nothing-checked',
+  'left-out-false-alarm',
+  'timeout-as-empty',
+  'blames-wrong-read',
+  'elle',
+  'control',
+];
+
+describe('splitbrain check', function () {
+  this.timeout(300_000);
+  describeCorpus('ordinary and recorded histories', {
+    'should be checked with the recorded exit codes': async (directory) => {
+      const rows = ['ordinary', 'recorded']
+        .flatMap((folder) =>
+          expectedRows(folder).map((row) => ({ ...row, path: join(directory, folder, row.file) })),
+        )
+        .filter(({ kind }) => KINDS.includes(kind));
+      assert.deepEqual(new Set(rows.map(({ kind }) => kind)), new Set(KINDS));
+      await requireExitCodes(rows);
+    },
+    'should blame the torn first read of a bank, and no other': async (directory) => {
+      const { result } = await checkFile(join(directory, 'ordinary/bank-first-wrong.edn'), {
+        checker: 'bank',
+      });
+      assert.deepEqual(
+        (result as Verdict).problems.map(({ title, culprit }) => [title, culprit]),
+        [['Total of 95 instead of 100', 1]],
+      );
+    },
+  });
+});
