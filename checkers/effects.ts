@@ -12,6 +12,7 @@
  */
 import { canonical, isJsonObject, type Json } from '../harness/json.ts';
 import { pairCalls, type Call, type History } from '../harness/history/operation.ts';
+import { show } from '../harness/history/words.ts';
 import { byKey, UPDATES } from './holds.ts';
 
 /** A write that the resource accepted. */
@@ -27,6 +28,8 @@ export interface Effect {
 /** The result of a read. */
 export interface ReadOfResource {
   readonly ids: ReadonlySet<string>;
+  /** An id that the value has more than once. */
+  readonly repeated: string | undefined;
   readonly call: Call;
 }
 
@@ -37,6 +40,8 @@ export interface ResourceHistory {
   /** Each accepted write once, by version. A version occurs twice if the resource forgot a write. */
   readonly effects: readonly Effect[];
   readonly reads: readonly ReadOfResource[];
+  /** Number of updates whose outcome is unknown. */
+  readonly unsure: number;
 }
 
 function effectOf(value: Json, call: Call): Effect[] {
@@ -57,13 +62,24 @@ function resourceOf(calls: readonly Call[]): ResourceHistory {
   for (const call of done.filter(({ invoke: { f } }) => f === 'read')) {
     const found = call.completion?.value ?? null;
     if (!isJsonObject(found)) continue;
-    reads.push({ ids: new Set(listed(found['value']).map(canonical)), call });
+    const items = listed(found['value']);
+    const ids = new Set<string>();
+    const [repeated] = items.filter((id) => ids.size === ids.add(canonical(id)).size);
+    reads.push({ ids, repeated: items.length === ids.size ? undefined : show(repeated), call });
     for (const effect of listed(found['effects']).flatMap((told) => effectOf(told, call))) {
       const name = `${effect.version} ${effect.id}`;
       if (!effects.has(name)) effects.set(name, effect);
     }
   }
-  return { acknowledged, effects: [...effects.values()].sort((a, b) => a.version - b.version), reads };
+  const unsure = calls.filter(
+    ({ invoke: { f }, completion }) => UPDATES.includes(f) && (completion?.type ?? 'info') === 'info',
+  ).length;
+  return {
+    acknowledged,
+    effects: [...effects.values()].sort((a, b) => a.version - b.version),
+    reads,
+    unsure,
+  };
 }
 
 function listed(value: Json | undefined): readonly Json[] {

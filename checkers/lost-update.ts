@@ -6,7 +6,9 @@
  *
  * - an accepted write that was computed from another version than the one just before it,
  * - two writes that made the same version: the resource forgot a write that it had accepted,
- * - an acknowledged update that a later read does not show.
+ * - an acknowledged update that a later read does not show,
+ * - an update that a read shows twice,
+ * - more versions between acknowledged updates than updates with an unknown outcome can have made.
  *
  * An update that failed is no violation, nor is one with an unknown outcome that takes effect later or never.
  */
@@ -18,7 +20,8 @@ import { subjectOf } from '../harness/history/words.ts';
 import { resourcesOf, type Effect, type ReadOfResource, type ResourceHistory } from './effects.ts';
 import { entriesOf, LOCK_FUNCTIONS, nameOf, UPDATES } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
-import { reported, type Sketch } from './sketch.ts';
+import { reported, sketchCalls, type Sketch } from './sketch.ts';
+import { count } from './weaker/client-calls.ts';
 import { earlierWords } from './workloads/blame.ts';
 import { examinedBy, type Vocabulary } from './vocabulary.ts';
 
@@ -118,6 +121,47 @@ function missedProblem(effect: Effect, read: ReadOfResource, drawWrites: DrawWri
   };
 }
 
+/** The first read that shows an update twice. Later reads show the same. */
+function repeated({ reads }: ResourceHistory): Sketch[] {
+  const read = reads.find((each) => each.repeated !== undefined);
+  if (read === undefined) return [];
+  const { call, repeated: id } = read;
+  return [
+    {
+      title: `Update ${id} took effect twice`,
+      explanation: `Each update adds its id once, but a read of ${nameOf('resource', call.invoke)} shows ${id} again.`,
+      operations: entriesOf([call]),
+      kind: 'repeated update',
+      sentence: `${subjectOf(call)} showed update ${id} more than once.`,
+      ...sketchCalls('The read', [call, `read with ${id} twice`]),
+    },
+  ];
+}
+
+/** The first acknowledged update with more versions before it than clients can have made. */
+function unexplained({ acknowledged, unsure }: ResourceHistory): Sketch[] {
+  const made = acknowledged.toSorted((a, b) => a.version - b.version);
+  const at = made.findIndex(({ version }, position) => version - made[0].version - position > unsure);
+  if (at < 0) return [];
+  const [before, { id, version, call }] = [made[at - 1], made[at]];
+  return [
+    {
+      title: `Update ${id} made version ${version}, but clients did not write that often`,
+      explanation:
+        `At ${nameOf('resource', call.invoke)}, the acknowledged update before it made version ${before.version}. ` +
+        `The ${count(unsure, 'update')} with an unknown outcome cannot explain all versions that no client was told of.`,
+      operations: entriesOf([before.call, call]),
+      kind: 'version that no client made',
+      sentence: `The resource went from version ${before.version} to ${version} with too few updates in between.`,
+      ...sketchCalls(
+        'The two versions',
+        [call, `version ${version}`],
+        [[before.call, `version ${before.version}`]],
+      ),
+    },
+  ];
+}
+
 const askedAt = (read: ReadOfResource | undefined): number => read?.call.invoke.index ?? Infinity;
 const doneAt = ({ call }: Effect): number => call.completion?.index ?? Infinity;
 
@@ -129,6 +173,8 @@ function check(history: History): Verdict {
     ...overwritten(resource, drawWrites),
     ...forgotten(resource, drawWrites),
     ...missing(resource, drawWrites),
+    ...repeated(resource),
+    ...unexplained(resource),
   ]);
   const outcome = problems.length === 0 ? 'none was lost' : `${problems.length} problems`;
   return examinedBy(WORDS, history, effects, {

@@ -13,7 +13,7 @@
  * - A list that begins after an answer showed that the session is over does not show the node.
  * - Nor does a list that begins when the session must be over: some time after the last fault and the last sign of
  *   life.
- * - A name belongs to one session at a time, and a listed node was registered by the client of its session.
+ * - A name belongs to one session at a time, and is listed once. A listed node was registered by its session's client.
  *
  * The fifth rule needs a bound, because no operation reports the end of a session whose client disappears. The
  * bound is the longest duration of a session plus the time that a new leader may take to end it.
@@ -235,6 +235,22 @@ function missingProblem(registration: Registration, list: Listing): Sketch {
   };
 }
 
+/** Lists that show a name more than once. */
+function listedTwice({ lists }: Directory): Sketch[] {
+  return lists.flatMap(({ call, invoked, nodes }) =>
+    [...Map.groupBy(nodes, ({ name }) => name)]
+      .filter(([, { length }]) => length > 1)
+      .map(([name]) => ({
+        title: `${name} was listed twice`,
+        explanation: `A name belongs to one node, but a list of ${nameOf('directory', invoked)} has ${name} again.`,
+        operations: entriesOf([call]),
+        kind: 'name listed twice',
+        sentence: `${subjectOf(call)} showed "${name}" more than once.`,
+        ...sketchCalls('The list', [call, `list with "${name}" twice`]),
+      })),
+  );
+}
+
 /** Names that two sessions had at once. */
 function shared({ registrations }: Directory): Sketch[] {
   return [...Map.groupBy(registrations, ({ name }) => name).values()].flatMap((own) => {
@@ -295,6 +311,7 @@ function check(history: History, goneWithinMs: number): Verdict {
       ...wronglyListed(directory, sessions),
       ...missing(directory),
       ...shared(directory),
+      ...listedTwice(directory),
     ]),
   ];
   const details = { sessions: all.length, over, registered, lists, problems: problems.length };

@@ -62,6 +62,26 @@ describe('lost updates', () => {
     assert.equal(verdict(failed, unknown, update(2, 3, 'b', 0, 1), read(4, ['b'], [['b', 0]])).valid, true);
   });
 
+  it('should reject a read that shows an update twice', () => {
+    const { problems } = verdict(update(0, 1, 'a', 0, 1), read(2, ['a', 'a']));
+    assert.deepEqual(
+      problems.map(({ title }) => title),
+      ['Update "a" took effect twice'],
+    );
+    assert.equal(verdict(update(0, 1, 'a', 0, 1), read(2, ['a'])).valid, true);
+  });
+
+  it('should reject more versions than updates with an unknown outcome can have made', () => {
+    const ending = (type: 'fail' | 'info'): Timed[] => [
+      [2, 2, 'invoke', 'update'],
+      [3, 2, type, 'update'],
+    ];
+    const first = update(0, 1, 'a', 6, 7);
+    assert.equal(verdict(first, ending('info'), update(4, 3, 'b', 8, 9)).valid, true);
+    assert.equal(verdict(first, ending('fail'), update(4, 3, 'b', 8, 9)).valid, false);
+    assert.equal(verdict(first, ending('info'), update(4, 3, 'b', 9, 10)).valid, false);
+  });
+
   it('should name the updates that were overwritten', () => {
     const { problems } = verdict(update(0, 1, 'a', 0, 1), update(2, 2, 'b', 1, 2), update(4, 3, 'c', 0, 3));
     assert.equal(problems[0]?.title, 'Update c overwrote what it had not read');

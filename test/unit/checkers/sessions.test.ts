@@ -307,6 +307,15 @@ describe('sessions', () => {
     assert.deepEqual(problems[0].operations, [2, 3, 4, 5]);
   });
 
+  it('should reject a list that shows a name twice', () => {
+    const { problems } = verdict(register(0, 1, '1'), list(20, ['a', '1'], ['a', '1']));
+    assert.deepEqual(
+      problems.map(({ title }) => title),
+      ['a was listed twice'],
+    );
+    assert.equal(verdict(register(0, 1, '1'), list(20, ['a', '1'])).valid, true);
+  });
+
   it('should be unknown without registrations or lists', () => {
     assert.equal(verdict(list(0)).valid, 'unknown');
     assert.equal(verdict(register(0, 1, '1')).valid, 'unknown');
