@@ -164,8 +164,8 @@ export class Explainer {
       for (let step = versions.readStep[read]; step < endStep.at(to); step++) {
         if (steps.key.at(step) !== key || steps.f.at(step) !== WRITE) continue;
         const [before, after] = [show(versions.valueOf(version)), show(this.#contents.valueOf(step))];
-        const why = `${names.to} read the ${before} that ${names.from} wrote to ${this.nameOf(key)}, and then wrote ${after}`;
-        return { key: keys.at(key), why };
+        const seen = `the ${before} that ${names.from} wrote to ${this.nameOf(key)}`;
+        return { key: keys.at(key), why: `${names.to} read ${seen}, and then wrote ${after}` };
       }
     }
     return undefined;

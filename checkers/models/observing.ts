@@ -3,8 +3,9 @@
  * alone has an order whatever the system did. A read, a compare-and-set, a dequeue or an acquire can be refused.
  *
  * Users' models do not say which of their operations are of which kind, so this file tries it out. An operation
- * observes if the model refuses it in one of a few states, or refuses it with another answer. That costs a few steps
- * for each operation, and none for those that the model declares `pure` or `blind`. The count may be too low.
+ * observes if the model refuses it in one of a few states, or refuses it with another answer. Operations that the
+ * model declares `pure` or `blind` need no trial. A trial costs more than a monitor spends on an operation, so a
+ * function whose first trials all agree gets no more. The count of a long history is therefore an estimate.
  */
 import type { Examined } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/json.ts';
@@ -20,18 +21,33 @@ interface Operations {
 
 /** Number of operations from whose steps the states for the trials are taken. */
 const WALKED_MAX = 64;
+/** Number of agreeing trials that settle a function. */
+const AGREED_MIN = 32;
 /** An answer that no object gives. It is a list, because models of collections accept nothing else. */
 const STRANGE: Json = ['never written'];
 
 /** Number of completed operations that observe the object. Throws a ModelError. */
 export function countObserving(model: Model, init: Json | undefined, operations: Operations): number {
   let states: readonly unknown[] | undefined;
+  /** For each function the outcome of its first trial, and how many agreed with it. -Infinity once one did not. */
+  const trials = new Map<string, { readonly observes: boolean; agreed: number }>();
   let count = 0;
   for (let place = 0; place < operations.length; place++) {
     const operation = operations.operation(place);
     if (operation.result === undefined || isDeclared(model, 'blind', operation)) continue;
-    if (isDeclared(model, 'pure', operation)) count++;
-    else if (canBeRefused(model, (states ??= statesFor(model, init, operations)), operation)) count++;
+    if (isDeclared(model, 'pure', operation)) {
+      count++;
+      continue;
+    }
+    const known = trials.get(operation.f);
+    // "Nothing observes" withholds the verdict, so it never rests on a sample.
+    const isSure = known !== undefined && known.agreed >= AGREED_MIN && count > 0;
+    const observes = isSure
+      ? known.observes
+      : canBeRefused(model, (states ??= statesFor(model, init, operations)), operation);
+    if (known === undefined) trials.set(operation.f, { observes, agreed: 1 });
+    else known.agreed += observes === known.observes ? 1 : -Infinity;
+    if (observes) count++;
   }
   return count;
 }

@@ -104,6 +104,13 @@ describe('what checks against a model examine', () => {
     });
   }
 
+  it('should find the one transaction that observes after many that do not', async () => {
+    const writes = Array.from({ length: 100 }, (_, value) => ['txn', [['w', 'x', value]]]);
+    const entries = history(...inTurn([...writes, ['txn', [['r', 'x', 99]]]]));
+    const { examined } = await checkLinearizable(entries, { model: bare(models['multi-register']) });
+    assert.equal(examined.judged, 1);
+  });
+
   it('should have no verdict if all reads timed out', async () => {
     const entries = [...inTurn([['write', 1]]), ...timedOut('read')];
     const { valid, summary } = await verdictOf(linearizable('register'), entries);
