@@ -7,31 +7,35 @@
  */
 import type { ClientFactory, Completion } from '../../harness/client/client.ts';
 import { isJsonObject } from '../../harness/json.ts';
+import { waryCalls } from '../wary-calls.ts';
 
 /** Time for one attempt to read. */
 const ATTEMPT_MS = 1000;
 /** Longest pause between two attempts. */
 const BACK_OFF_MS = 50;
 
-export const registerClient: ClientFactory = (context) => ({
-  async invoke({ f, key = null, value }, timeoutMs): Promise<Completion> {
-    const deadline = context.now() + timeoutMs;
-    const isRead = f === 'read';
-    const body = isRead ? { key } : { key, value };
-    const { nodes } = context;
-    const first = Math.max(0, nodes.indexOf(context.node));
-    for (let attempt = 0; ; attempt++) {
-      const node = nodes[(first + attempt) % nodes.length];
-      const leftMs = Math.max(1, deadline - context.now());
-      const reply = await context.call(node, f, body, isRead ? Math.min(leftMs, ATTEMPT_MS) : leftMs);
-      if (reply.kind === 'answer') {
-        const answer = isJsonObject(reply.body) ? reply.body : {};
-        return { type: 'ok', value: isRead ? (answer.value ?? null) : value, node };
+export const registerClient: ClientFactory = (context) => {
+  const call = waryCalls(context);
+  return {
+    async invoke({ f, key = null, value }, timeoutMs): Promise<Completion> {
+      const deadline = context.now() + timeoutMs;
+      const isRead = f === 'read';
+      const body = isRead ? { key } : { key, value };
+      const { nodes } = context;
+      const first = Math.max(0, nodes.indexOf(context.node));
+      for (let attempt = 0; ; attempt++) {
+        const node = nodes[(first + attempt) % nodes.length];
+        const leftMs = Math.max(1, deadline - context.now());
+        const reply = await call(node, f, body, isRead ? Math.min(leftMs, ATTEMPT_MS) : leftMs);
+        if (reply.kind === 'answer') {
+          const answer = isJsonObject(reply.body) ? reply.body : {};
+          return { type: 'ok', value: isRead ? (answer.value ?? null) : value, node };
+        }
+        const { error } = reply;
+        if (reply.kind === 'lost' && !isRead) return { type: 'info', error, node };
+        if (context.now() + BACK_OFF_MS >= deadline) return { type: 'fail', error, node };
+        await context.sleep(context.random.between(0, BACK_OFF_MS));
       }
-      const { error } = reply;
-      if (reply.kind === 'lost' && !isRead) return { type: 'info', error, node };
-      if (context.now() + BACK_OFF_MS >= deadline) return { type: 'fail', error, node };
-      await context.sleep(context.random.between(0, BACK_OFF_MS));
-    }
-  },
-});
+    },
+  };
+};

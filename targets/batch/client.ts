@@ -11,18 +11,26 @@ import { RemoteFiles } from '../dfs/remote.ts';
 import { inOrder } from '../node-order.ts';
 import type { JobStatus } from './protocol.ts';
 
+/** For how long a client waits for all jobs to end, before it is content with the oldest. */
+const BACKLOG_MS = 5000;
+
 type Call = (path: string, body: JsonObject) => Promise<Reply>;
 
 export const client: ClientFactory = (context) => {
   const [master] = context.nodes.toSorted(inOrder);
   let inputs = 0;
+  let drainingSince: number | undefined;
   return {
     async invoke({ f, key, value }, timeoutMs): Promise<Completion> {
       const deadline = context.now() + timeoutMs;
       const call: Call = (path, body) => callWhenUp(context, master, path, body, deadline - context.now());
       const id = key as string;
       try {
-        if (f === 'drain') return completionOf(await drain(call), master);
+        if (f === 'drain') {
+          drainingSince ??= context.now();
+          const waitMs = context.now() - drainingSince < BACKLOG_MS ? 0 : timeoutMs / 2;
+          return { type: 'ok', value: await drain(call, waitMs), node: master };
+        }
         if (f === 'result')
           return { type: 'ok', value: await resultOf(call, id, timeoutMs / 2), node: master };
         const { lines, ...settings } = value as JsonObject;
@@ -42,12 +50,20 @@ function outputOf(id: string): string {
   return `/output/${id}`;
 }
 
-async function drain(call: Call): Promise<Reply> {
+/**
+ * Returns null if no job is running. A backlog grows with the number of clients, so no time is enough for every one.
+ * But the master runs the oldest job first: if that ends within `waitMs`, the backlog shrinks, and is returned. A job
+ * that is stuck becomes the oldest, and stays so.
+ */
+async function drain(call: Call, waitMs: number): Promise<JsonObject | null> {
   const reply = await call('_/status', {});
   if (reply.kind !== 'answer') throw new Error(reply.error);
   const { running } = reply.body as { running: string[] };
-  if (running.length > 0) throw new Error(`${running[0]} is running`);
-  return { kind: 'answer', body: null };
+  if (running.length === 0) return null;
+  const [id, ...left] = running;
+  const oldest = waitMs > 0 ? await call('job', { id, waitMs }) : undefined;
+  if (oldest?.kind === 'answer' && (oldest.body as JobStatus).state !== 'running') return { left };
+  throw new Error(`${id} is running`);
 }
 
 async function resultOf(call: Call, id: string, waitMs: number): Promise<JsonObject> {

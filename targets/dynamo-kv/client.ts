@@ -3,7 +3,8 @@
  * sends the context along, and so replaces exactly these values. Its result is the list of the values that it replaced.
  *
  * Any node can answer. The client changes its node every second, and after a failure. If clients stayed where they had
- * an answer, all would gather at the node that was never down, and wait there when it fails.
+ * an answer, all would gather at the node that was never down, and wait there when it fails. A request passes over
+ * nodes that are down or silent.
  */
 import {
   completionOf,
@@ -11,7 +12,9 @@ import {
   type ClientFactory,
   type Completion,
 } from '../../harness/client/client.ts';
+import type { Reply } from '../../harness/cluster/cluster.ts';
 import { canonical, equal, type Json, type JsonObject } from '../../harness/json.ts';
+import { waryCalls } from '../wary-calls.ts';
 
 /** For how long the client asks the same node. */
 const STAY_MS = 1000;
@@ -29,19 +32,31 @@ const NOTHING: Seen = { values: [], context: null };
 
 export const client: ClientFactory = (context) => {
   const seen = new Map<string, Seen>();
+  const call = waryCalls(context);
   let { node } = context;
   let leaving = context.now() + STAY_MS;
+  const request = async (f: string, body: JsonObject, timeoutMs: number): Promise<Reply> => {
+    const deadline = context.now() + timeoutMs;
+    const near = context.near ?? context.nodes;
+    if (context.now() >= leaving) {
+      node = context.random.pick(near);
+      leaving = context.now() + STAY_MS;
+    }
+    const others = near.filter((other) => other !== node);
+    for (;;) {
+      const reply = await call(node, f, body, deadline - context.now());
+      const isGone = reply.kind === 'refused' && reply.unreachable === true;
+      if (!isGone || others.length === 0 || context.now() >= deadline) return reply;
+      [node] = others.splice(context.random.int(others.length), 1);
+    }
+  };
   return {
     async invoke({ f, key = null, value }, timeoutMs): Promise<Completion> {
       if (f === 'copies') return copies(context, key, timeoutMs);
       const name = canonical(key);
       const before = seen.get(name) ?? NOTHING;
       const body = f === 'write' ? { key, value, context: before.context } : { key };
-      if (context.now() >= leaving) {
-        node = context.random.pick(context.near ?? context.nodes);
-        leaving = context.now() + STAY_MS;
-      }
-      const reply = await context.call(node, f, body, timeoutMs);
+      const reply = await request(f, body, timeoutMs);
       if (reply.kind !== 'answer') {
         leaving = 0;
         return completionOf(reply, node);

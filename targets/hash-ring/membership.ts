@@ -3,7 +3,8 @@
  * has little else than changes of members.
  *
  * A change takes a while, and meanwhile the old members still count. So a node that has a leader reports those, and
- * leaves it to the leader to report the change.
+ * leaves it to the leader to report the change. The nodes answer one after another, so a follower's log may be longer
+ * than the leader's was. Therefore the report of a leader at work outranks all others.
  */
 import type { Membership } from '../../harness/cluster/membership.ts';
 import { isJsonObject } from '../../harness/json.ts';
@@ -20,6 +21,7 @@ export const membership: Membership = {
     const members = reply.body.members as readonly NodeId[];
     const epoch = Number(lastIndex);
     if (settled === true) return { members, pending: false, epoch };
+    if (role === 'leader') return { members, pending: true, epoch: Infinity };
     const isLed = role === 'follower' && leader !== null;
     return isLed ? { members, pending: false, epoch: epoch - 1 } : { members, pending: true, epoch };
   },

@@ -7,6 +7,7 @@ import type { ClientContext, ClientFactory } from '../../harness/client/client.t
 import type { JsonObject } from '../../harness/json.ts';
 import { LogClient, type Requests } from '../replicated-log/client.ts';
 import { LeaderSearch, type Attempts } from '../replicated-log/leader-search.ts';
+import { waryCalls } from '../wary-calls.ts';
 import { CONFIGURATION, isConfiguration, shardOf, type Configuration } from './configuration.ts';
 import { MOVED } from './shard-machine.ts';
 
@@ -19,7 +20,9 @@ class ShardSearch implements Requests {
   #configuration: Configuration = { epoch: 0, shards: [{ group: 'group-1', since: 0 }] };
 
   constructor(context: ClientContext) {
-    this.#context = context;
+    // All groups run on the same nodes, so the searches for their leaders share what they know of silent ones. A copy
+    // of the context would not see the members change.
+    this.#context = Object.create(context, { call: { value: waryCalls(context) } }) as ClientContext;
   }
 
   async request(path: string, body: JsonObject, deadline: number): Promise<Attempts> {

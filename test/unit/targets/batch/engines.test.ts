@@ -222,6 +222,20 @@ describe('batch engines', () => {
       assert.equal(logged({ event: 'job', job: 'next' }).length, 1);
       assert.match(endOf(await actor('drain')), /next is running/);
     });
+
+    it('should drain a long backlog by its oldest job, and never one that stands still', async () => {
+      await run('sort');
+      for (const worker of WORKERS) await world.cluster.pause(worker);
+      for (const id of ['a', 'b', 'c', 'd', 'e', 'f'])
+        await ask('submit', { id, name: 'sort', input: '/output/sort', output: `/${id}`, deadlineMs: null });
+      const client = world.actor();
+      for (let turn = 0; turn < 3; turn++) {
+        assert.match(endOf(await client('drain')), /a is running/);
+        await world.sleep(3000);
+      }
+      for (const worker of WORKERS) await world.cluster.resume(worker);
+      assert.deepEqual(valueOf(await client('drain')), { left: ['b', 'c', 'd', 'e', 'f'] });
+    });
   });
 
   describe('dataflow', () => {

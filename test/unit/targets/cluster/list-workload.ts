@@ -30,6 +30,7 @@ export function callIn(
 ): Promise<Reply> {
   if (!fabric.isUp(node))
     return Promise.resolve({ kind: 'refused', error: 'connection refused', details: {} });
+  if (path === '_/status') return Promise.resolve({ kind: 'answer', body: fabric.status(node) });
   return new Promise((resolve) => {
     fabric.after(timeoutMs, () => resolve({ kind: 'lost', error: 'timed out' }));
     fabric.call(node, path, body).then(
