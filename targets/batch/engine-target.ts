@@ -1,9 +1,20 @@
 /** What both engines are as targets: the same cluster, the same jobs and the same promises. */
 import { progress } from '../../checkers/index.ts';
-import type { Target } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe } from '../claims.ts';
+import { canonical } from '../../harness/json.ts';
+import type { Need, Target } from '../../harness/run/target.ts';
+import { logged, noNodeFails, progressOf, safe } from '../claims.ts';
 import { batch } from '../workloads/batch.ts';
 import { client } from './client.ts';
+
+const taskRepeated: Need = {
+  unmet: 'no task had a second attempt',
+  remedy: 'run longer',
+  isMet(run) {
+    const begun = logged(run, 'attempt').filter(({ state }) => state === 'running');
+    const tasks = begun.map(({ job, stage, task }) => canonical([job, stage, task]));
+    return new Set(tasks).size < tasks.length;
+  },
+};
 
 export const engineTarget: Omit<Target, 'name' | 'summary' | 'nodeModule'> = {
   nodes: 5,
@@ -14,7 +25,8 @@ export const engineTarget: Omit<Target, 'name' | 'summary' | 'nodeModule'> = {
   workloads: [batch],
   checkers: [progress],
   claims: [
-    safe('a result equals that of a sequential run, and is committed once', 'batch-result'),
+    safe('a result equals that of a sequential run, and is committed once', 'batch-result', taskRepeated),
+    safe('a result equals that of a sequential run', 'batch-result'),
     noNodeFails,
     progressOf('cluster'),
   ],

@@ -1,13 +1,30 @@
 /** A distributed cache in front of a store as a target, with broken variants of both. */
 import { progress } from '../../checkers/index.ts';
+import { canonical } from '../../harness/json.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
 import { cached } from '../workloads/index.ts';
 import { MAX_STALENESS_MS } from '../workloads/cached.ts';
 import { client } from './client.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+/** The first node (placement.ts). A read that another node completes came from a cache. */
+const STORE = 'n1';
+
+const cachedValueReplaced: Need = {
+  unmet: 'no key was written after a cache server had served it',
+  remedy: 'run longer',
+  isMet({ history }) {
+    const served = new Set<string>();
+    for (const { type, f, key = null, node } of history) {
+      if (type === 'ok' && f === 'read' && node !== STORE) served.add(canonical(key));
+      if (type === 'ok' && f === 'write' && served.has(canonical(key))) return true;
+    }
+    return false;
+  },
+};
 
 export default defineTarget({
   name: 'cache',
@@ -23,8 +40,9 @@ export default defineTarget({
   workloads: [cached],
   checkers: [progress],
   claims: [
-    safe('bounded staleness', 'staleness'),
-    safe('no acknowledged write is lost, and no stale value remains', 'durability'),
+    safe('bounded staleness', 'staleness', cachedValueReplaced),
+    safe('no acknowledged write is lost, and no stale value remains', 'durability', cachedValueReplaced),
+    safe('no acknowledged write is lost', 'durability'),
     noNodeFails,
     progressOf('cluster'),
   ],

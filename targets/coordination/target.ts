@@ -3,8 +3,11 @@
  * of servers and clients.
  */
 import { agreement, electionSafety, progress } from '../../checkers/index.ts';
+import { canonical, equal, isJsonObject } from '../../harness/json.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget, type Variant } from '../../harness/run/target.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
+import { checked, noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../claims.ts';
+import { lockClaims, writerWaited } from '../guarded-resource/claims.ts';
 import { minorityOfServers } from '../guarded-resource/roles.ts';
 import { election, lock, optimistic, readWriteLock, sessions, watches, znodes } from '../workloads/index.ts';
 import { client as nameOrder } from './broken/name-order.ts';
@@ -13,12 +16,25 @@ import { client } from './client.ts';
 
 const nodeModule = moduleBeside(import.meta.url, './node');
 
-/** An old disk loses acknowledged votes and entries, and with them every promise that depends on them. */
-const SAFE = { except: ['files'] } as const;
+const variant = variantsBeside(import.meta.url);
 
-function variant(name: string, mistake: string, caughtBy: string): Variant {
-  return { nodeModule: moduleBeside(import.meta.url, `./broken/${name}`), mistake, caughtBy };
-}
+const leaderChanged: Need = {
+  unmet: 'observers saw no second leader of an election',
+  remedy: 'run longer',
+  isMet(run) {
+    const seen = succeeded(run, 'leader').filter(
+      ({ value }) => isJsonObject(value) && value['token'] !== null,
+    );
+    const elections = Map.groupBy(seen, ({ key = null }) => canonical(key));
+    return [...elections.values()].some((own) => own.some(({ value }) => !equal(value, own[0].value)));
+  },
+};
+
+const sessionEnded: Need = {
+  unmet: 'no session was seen to end',
+  remedy: 'run longer',
+  isMet: (run) => Number(checked(run, 'sessions')?.details?.['over']) > 0,
+};
 
 export default defineTarget({
   name: 'coordination',
@@ -33,30 +49,17 @@ export default defineTarget({
   workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches],
   checkers: [electionSafety, agreement, progress],
   claims: [
-    { property: 'mutual exclusion of holders', checker: 'mutual-exclusion', under: SAFE },
-    { property: 'fencing tokens increase and are obeyed', checker: 'fencing', under: SAFE },
-    { property: 'no lost update at the resource', checker: 'lost-update', under: SAFE },
-    { property: 'no lock is lost for ever', checker: 'eventual-release', under: SAFE },
-    { property: 'no writes while readers hold the lock', checker: 'reader-isolation', under: SAFE },
-    { property: 'observers never see an earlier leader again', checker: 'leader-observations', under: SAFE },
-    { property: 'a linearizable tree', checker: 'linearizable', under: SAFE },
-    { property: 'numbers of sequential nodes increase', checker: 'sequential-order', under: SAFE },
-    { property: 'ephemeral nodes last as long as their session', checker: 'sessions', under: SAFE },
-    { property: 'watches report the first change, once', checker: 'watches', under: SAFE },
-    { property: 'one leader a term', checker: 'election-safety', under: SAFE },
-    { property: 'one command an index', checker: 'agreement', under: SAFE },
-    // A node whose disk fails or returns wrong data stops with a message. That is how it keeps the promises
-    // above.
-    {
-      property: 'no node fails',
-      checker: 'log-patterns',
-      under: { except: ['disk', 'bit-flip', 'descriptors', 'files'] },
-    },
-    {
-      property: 'progress of a healthy majority',
-      checker: 'progress',
-      under: { except: ['bit-flip', 'files'] },
-    },
+    ...lockClaims,
+    safe('no writes while readers hold the lock', 'reader-isolation', writerWaited),
+    safe('observers never see an earlier leader again', 'leader-observations', leaderChanged),
+    safe('a linearizable tree', 'linearizable'),
+    safe('numbers of sequential nodes increase', 'sequential-order'),
+    safe('ephemeral nodes last as long as their session', 'sessions', sessionEnded),
+    safe('watches report the first change, once', 'watches'),
+    safe('one leader a term', 'election-safety'),
+    safe('one command an index', 'agreement'),
+    noNodeFails,
+    progressOf('majority'),
   ],
   variants: {
     'previous-session': {

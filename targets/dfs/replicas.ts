@@ -148,17 +148,17 @@ export class Replicas {
     const start = offset - (offset % BLOCK_BYTES);
     const end = Math.min(replica.length, Math.ceil((offset + length) / BLOCK_BYTES) * BLOCK_BYTES);
     const bytes = await this.#context.disk.read(fileOf(id), { offset: start, length: end - start });
-    if (bytes?.length !== end - start) return this.#foundDamage(id, start);
+    if (bytes?.length !== end - start) return this.#foundDamage(id, start, 'length');
     for (let at = start; at < end; at += BLOCK_BYTES) {
       const block = bytes.subarray(at - start, at - start + BLOCK_BYTES);
-      if (!this.isIntact(block, checksums[at / BLOCK_BYTES])) return this.#foundDamage(id, at);
+      if (!this.isIntact(block, checksums[at / BLOCK_BYTES])) return this.#foundDamage(id, at, 'checksum');
     }
     if (bytes.length === replica.length) this.damaged.delete(id);
     return bytes.subarray(offset - start, offset - start + length);
   }
 
-  #foundDamage(id: ChunkId, offset: number): null {
-    if (!this.damaged.has(id)) this.#context.log.warn('replica-damaged', { id, offset });
+  #foundDamage(id: ChunkId, offset: number, cause: 'length' | 'checksum'): null {
+    if (!this.damaged.has(id)) this.#context.log.warn('replica-damaged', { id, offset, cause });
     this.damaged.add(id);
     return null;
   }

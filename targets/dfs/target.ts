@@ -1,12 +1,21 @@
 /** The distributed file system as a target, with its broken variants. */
 import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
+import { checked, logged, noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
 import { records } from '../workloads/records.ts';
 import { client } from './client.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+const corruptionMet: Need = {
+  unmet: 'no chunk server read a corrupted block',
+  remedy: 'add bit-flip to --nemesis, or run longer',
+  // A crash alone can leave a replica too short. A server that checks nothing passes the corruption on.
+  isMet: (run) =>
+    logged(run, 'replica-damaged').some(({ cause }) => cause === 'checksum') ||
+    checked(run, 'record-integrity')?.valid === false,
+};
 
 export default defineTarget({
   name: 'dfs',
@@ -18,12 +27,15 @@ export default defineTarget({
   mayMiss: () => 0,
   // Appends fill several chunks even in a short test. Whole files keep their large chunks.
   options: { fullBytes: 2048 },
+  // Most bits hit a chunk that is not read in time, so bits flip on all nodes.
+  nemesis: 'partition,kill,pause,bit-flip:running@all',
   client,
   workloads: [records],
   checkers: [progress],
   claims: [
     // A corrupt record is also a lost one. The first broken claim names a failure, so the cause comes first.
-    safe('corruption is never returned', 'record-integrity'),
+    safe('corruption is never returned', 'record-integrity', corruptionMet),
+    safe('a read has only whole records that were appended', 'record-integrity'),
     safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
     noNodeFails,
     progressOf('cluster'),

@@ -4,13 +4,26 @@
  * command that shows it.
  */
 import { progress } from '../../checkers/index.ts';
+import { PROGRESS } from '../../harness/history/progress.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
+import { noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../claims.ts';
 import { siblings } from '../workloads/index.ts';
 import { client } from './client.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+const writtenDuringFault: Need = {
+  unmet: 'no write succeeded during a fault',
+  remedy: 'choose faults with --nemesis, or run longer',
+  isMet(run) {
+    const writes = succeeded(run, 'write');
+    return run.faults.some(
+      ({ family, start, end = Infinity }) =>
+        family !== PROGRESS && writes.some(({ time }) => time > start && time < end),
+    );
+  },
+};
 
 export default defineTarget({
   name: 'dynamo-kv',
@@ -26,7 +39,8 @@ export default defineTarget({
   checkers: [progress],
   claims: [
     safe('no acknowledged write is lost', 'durability'),
-    safe('replicas become equal after a fault', 'convergence'),
+    safe('replicas become equal after a fault', 'convergence', writtenDuringFault),
+    safe('replicas become equal', 'convergence'),
     noNodeFails,
     { ...progressOf('cluster'), property: 'progress while at most two nodes are missing' },
   ],

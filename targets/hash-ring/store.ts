@@ -11,7 +11,7 @@
  *
  * When all keys are read, the next members can replace the old ones (group.ts).
  */
-import type { JsonObject } from '../../harness/json.ts';
+import type { Json, JsonObject } from '../../harness/json.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { minorityOfOwners } from '../abd-register/owners.ts';
 import { Registers, type OwnerRequest } from '../abd-register/registers.ts';
@@ -29,6 +29,8 @@ export class Store extends Registers {
   readonly #placement: Placement;
   /** Number of keys that this node has moved. */
   #moved = 0;
+  /** The last change during which a client wrote here. */
+  #metEpoch = 0;
 
   constructor(context: NodeContext, replica: Replica, placement: Placement) {
     super(context, replica, (key) => placement.ownersOf(key));
@@ -43,6 +45,15 @@ export class Store extends Registers {
     const dropped = this.replica.retain(owns);
     this.context.log.info('view-adopted', { ...view, dropped });
     this.context.failPoint('view-adopted');
+  }
+
+  override write(key: string, value: Json): Promise<void> {
+    const { epoch, next } = this.#placement.view;
+    if (next !== null && epoch !== this.#metEpoch) {
+      this.#metEpoch = epoch;
+      this.context.log.info('move-met', { epoch });
+    }
+    return super.write(key, value);
   }
 
   protected override async askOwners(request: OwnerRequest): Promise<readonly JsonObject[] | undefined> {

@@ -7,7 +7,15 @@ import { moduleBeside } from '../../harness/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { registerClient } from '../abd-register/client.ts';
 import { minorityOfOwners } from '../abd-register/owners.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import {
+  CHANGE_MEMBERS,
+  dataMoved,
+  membersChanged,
+  noNodeFails,
+  progressOf,
+  safe,
+  variantsBeside,
+} from '../claims.ts';
 import { readWrite } from '../workloads/index.ts';
 import { locate } from './locate.ts';
 import { membership } from './membership.ts';
@@ -22,14 +30,17 @@ export default defineTarget({
   mayMiss: minorityOfOwners,
   client: registerClient,
   membership,
+  nemesis: 'partition,kill,pause,membership',
   workloads: [
     { ...readWrite, checkers: [withKeyLives(linearizable(models.register), locate), durability({ locate })] },
   ],
   checkers: [placement, progress, interruption],
   claims: [
-    safe('linearizable, also while data moves', 'linearizable'),
+    safe('linearizable, also while data moves', 'linearizable', dataMoved(CHANGE_MEMBERS)),
+    safe('linearizable', 'linearizable'),
     safe('no acknowledged write is lost', 'durability'),
-    safe('keys are placed by consistent hashing, alike on every node', 'placement'),
+    safe('keys are placed by consistent hashing, alike on every node', 'placement', membersChanged),
+    safe('every node places keys alike', 'placement'),
     noNodeFails,
     progressOf('majority'),
   ],

@@ -5,7 +5,8 @@
 import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { noNodeFails, progressOf, variantsBeside } from '../claims.ts';
+import { lockClaims } from '../guarded-resource/claims.ts';
 import { lock, optimistic } from '../workloads/index.ts';
 import { client as leaseAfterPause } from './broken/lease-after-pause.ts';
 import { client } from './service.ts';
@@ -23,14 +24,7 @@ export default defineTarget({
   client,
   workloads: [lock, optimistic],
   checkers: [progress],
-  claims: [
-    safe('mutual exclusion of holders', 'mutual-exclusion'),
-    safe('fencing tokens increase and are obeyed', 'fencing'),
-    safe('no lost update at the resource', 'lost-update'),
-    safe('no lock is lost for ever', 'eventual-release'),
-    noNodeFails,
-    progressOf('cluster'),
-  ],
+  claims: [...lockClaims, noNodeFails, progressOf('cluster')],
   variants: {
     'unconditional-release': variant(
       'unconditional-release',

@@ -43,6 +43,10 @@ export class Balancer {
   /** Spreads new requests over these backends, unless the list is old. */
   use(members: Members): void {
     if (members.epoch <= this.#members.epoch) return;
+    for (const backend of this.#members.backends.filter((node) => !members.backends.includes(node))) {
+      const requests = this.#loads.loadOf(backend);
+      if (requests > 0) this.#context.log.info('draining', { epoch: members.epoch, backend, requests });
+    }
     this.#members = members;
     logPlacement(this.#context.log, members.epoch, new HashRing(members.backends));
     this.#spread();

@@ -3,14 +3,34 @@
  */
 import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
+import {
+  CHANGE_MEMBERS,
+  logged,
+  membersChanged,
+  noNodeFails,
+  progressOf,
+  safe,
+  variantsBeside,
+} from '../claims.ts';
 import { hotKeys } from '../workloads/index.ts';
 import { EPSILON } from '../workloads/hot-keys.ts';
 import { client } from './client.ts';
 import { membership } from './membership.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+const busyBackendLeft: Need = {
+  unmet: 'no backend was removed while it had requests',
+  remedy: CHANGE_MEMBERS,
+  isMet(run) {
+    // A backend that is draining can be added again before it has left.
+    const lists = new Map(logged(run, 'backends').map(({ epoch, members }) => [epoch, members as string[]]));
+    return logged(run, 'draining').some(({ epoch, backend }) =>
+      [epoch, Number(epoch) + 1].some((each) => lists.get(each)?.includes(backend as string) === false),
+    );
+  },
+};
 
 export default defineTarget({
   name: 'load-balancer',
@@ -23,12 +43,19 @@ export default defineTarget({
   options: { epsilon: EPSILON },
   client,
   membership,
+  // A backend can only leave while both balancers run, so the other faults are mild. A leaver also joins again.
+  nemesis: 'kill:one,pause:one,membership:leave',
   workloads: [hotKeys],
   checkers: [progress],
   claims: [
     safe('no backend gets much more than its share of the requests', 'load-balance'),
-    safe('a backend finishes its requests before it leaves', 'load-balance'),
-    safe('balancers place keys alike, and a change of members moves as few as possible', 'placement'),
+    safe('a backend finishes its requests before it leaves', 'load-balance', busyBackendLeft),
+    safe(
+      'balancers place keys alike, and a change of members moves as few as possible',
+      'placement',
+      membersChanged,
+    ),
+    safe('balancers place keys alike', 'placement'),
     noNodeFails,
     progressOf('cluster'),
   ],

@@ -5,7 +5,8 @@
 import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe } from '../claims.ts';
+import { noNodeFails, progressOf } from '../claims.ts';
+import { lockClaims } from '../guarded-resource/claims.ts';
 import { minorityOfServers } from '../guarded-resource/roles.ts';
 import { lock } from '../workloads/index.ts';
 import { client as halfQuorum } from './broken/half-quorum.ts';
@@ -24,17 +25,9 @@ export default defineTarget({
   client,
   workloads: [lock],
   checkers: [progress],
-  claims: [
-    // Holds for clients that observe the end of their lease, if clocks run at the same rate. No fault here
-    // changes the rate of monotonic clocks.
-    safe('mutual exclusion of holders', 'mutual-exclusion'),
-    // This follows from the tokens alone and needs no clock.
-    safe('fencing tokens increase and are obeyed', 'fencing'),
-    safe('no lost update at the resource', 'lost-update'),
-    safe('no lock is lost for ever', 'eventual-release'),
-    noNodeFails,
-    progressOf('majority'),
-  ],
+  // Mutual exclusion holds for clients that observe the end of their lease, if clocks run at the same rate. No fault
+  // here changes the rate of monotonic clocks. Fencing follows from the tokens alone and needs no clock.
+  claims: [...lockClaims, noNodeFails, progressOf('majority')],
   variants: {
     'no-elapsed': {
       nodeModule,

@@ -2,14 +2,40 @@
  * Sagas as a target: an orchestrator, three services, and broken variants of both.
  */
 import { progress } from '../../checkers/index.ts';
+import { pairCalls } from '../../harness/history/operation.ts';
+import { canonical } from '../../harness/json.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
+import { logged, noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
 import { transfer, trip, tripByEvents } from '../workloads/index.ts';
 import { OPENING_BALANCE } from '../workloads/transfer.ts';
 import { client } from './client.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+const compensated: Need = {
+  unmet: 'no step was compensated',
+  remedy: 'run longer',
+  isMet: (run) => logged(run, 'step').some(({ kind }) => kind === 'undone'),
+};
+
+const readDuringTransfer: Need = {
+  unmet: 'no read overlapped a transfer between its accounts',
+  remedy: 'run longer, with several clients',
+  isMet({ history }) {
+    // A read that a lock turns away counts too.
+    // Calls come in order of invocation, so a call overlaps an earlier one if that ends after it begins.
+    const ends = new Map<string, number>();
+    for (const { invoke, completion } of pairCalls(history)) {
+      if (completion === undefined || (invoke.f !== 'read' && invoke.f !== 'transfer')) continue;
+      const other = invoke.f === 'read' ? 'transfer' : 'read';
+      const [own, rivals] = [invoke.f, other].map((f) => canonical([f, invoke.key ?? null]));
+      if (invoke.index < (ends.get(rivals) ?? 0)) return true;
+      ends.set(own, Math.max(completion.index, ends.get(own) ?? 0));
+    }
+    return false;
+  },
+};
 
 export default defineTarget({
   name: 'saga',
@@ -25,8 +51,9 @@ export default defineTarget({
   workloads: [trip, tripByEvents, transfer],
   checkers: [progress],
   claims: [
-    safe('every saga is done or compensated as a whole, and each effect happens once', 'saga'),
-    safe('sagas with semantic locks are isolated', 'bank'),
+    safe('every saga is done or compensated as a whole, and each effect happens once', 'saga', compensated),
+    safe('each effect of a saga happens once', 'saga'),
+    safe('sagas with semantic locks are isolated', 'bank', readDuringTransfer),
     noNodeFails,
     progressOf('cluster'),
   ],

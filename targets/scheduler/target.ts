@@ -1,12 +1,22 @@
 /** The scheduler as a target: a task queue on three Raft nodes, its claims, and its broken variants. */
 import { agreement, electionSafety, progress } from '../../checkers/index.ts';
+import type { Audit } from '../../checkers/scheduler/records.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { defineTarget, type Need } from '../../harness/run/target.ts';
+import { noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../claims.ts';
 import { jobs } from '../workloads/jobs.ts';
 import { client } from './client.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+const retriedJobDone: Need = {
+  unmet: 'no job was done after several attempts',
+  remedy: 'run longer',
+  isMet: (run) =>
+    succeeded(run, 'audit').some(({ value }) =>
+      (value as Audit).jobs.some(({ state, attempts }) => state === 'done' && attempts.length > 1),
+    ),
+};
 
 export default defineTarget({
   name: 'scheduler',
@@ -21,7 +31,7 @@ export default defineTarget({
   checkers: [electionSafety, agreement, progress],
   claims: [
     safe('no accepted job is lost', 'jobs-kept'),
-    safe('a job that is done has exactly one effect', 'job-effects'),
+    safe('a job that is done has exactly one effect', 'job-effects', retriedJobDone),
     safe('jobs start after their dependencies', 'job-dependencies'),
     safe('jobs start by priority', 'job-priority'),
     safe("jobs are on time by the queue's clock", 'job-timing'),

@@ -18,6 +18,8 @@ export const KEY_REQUESTS = ['read', 'contains', 'write', 'cas', 'append', 'add'
 export class ShardGroup extends Group {
   /** Set by `createMachine`, which runs before the fields of this class get values, so it must not get one here. */
   declare protected machineOfShards: ShardMachine;
+  /** The last epoch in which a client asked this replica for a shard that moves. */
+  #metEpoch = 0;
 
   protected override createMachine(): StateMachine {
     const { group, groups, sharding } = this.context;
@@ -46,7 +48,9 @@ export class ShardGroup extends Group {
       throw new Refusal('the body must have a "key", and the "epoch" of the configuration as a number');
     this.requireLeadership();
     const shards = this.machineOfShards;
-    const isHere = shards.serves(shardOf(key, shards.configuration.shards.length), epoch);
+    const shard = shardOf(key, shards.configuration.shards.length);
+    const isHere = shards.serves(shard, epoch);
+    if (!isHere) this.#noteMove(shard);
     // The state machine decides. This look at it only saves log entries, while clients wait for a shard.
     const outcome: Json = isHere
       ? await storeHandlers({
@@ -56,6 +60,14 @@ export class ShardGroup extends Group {
       : { ok: false, error: MOVED };
     const { error } = outcome as Partial<JsonObject>;
     return error === MOVED ? { ok: false, error, configuration: shards.configuration } : outcome;
+  }
+
+  /** Logs once an epoch that a client asked for a shard which this group gives up or awaits. */
+  #noteMove(shard: number): void {
+    const { configuration, frozen, awaited } = this.machineOfShards;
+    if (configuration.epoch === this.#metEpoch || ![...frozen, ...awaited].includes(shard)) return;
+    this.#metEpoch = configuration.epoch;
+    this.context.log.info('move-met', { epoch: configuration.epoch });
   }
 
   protected override heard(from: NodeId, notice: Notice): void {

@@ -5,7 +5,7 @@ import { agreement, electionSafety, interruption, progress } from '../../checker
 import { withKeyLives } from '../../checkers/key-life.ts';
 import { moduleBeside } from '../../harness/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
+import { dataMoved, noNodeFails, progressOf, safe, variantsBeside } from '../claims.ts';
 import { append, kv } from '../workloads/index.ts';
 import { client } from './client.ts';
 import { locate } from './locate.ts';
@@ -34,7 +34,12 @@ export default defineTarget({
   })),
   checkers: [electionSafety, agreement, progress, interruption],
   claims: [
-    safe('linearizable, also while shards move', 'linearizable'),
+    safe(
+      'linearizable, also while shards move',
+      'linearizable',
+      dataMoved('run longer, or at a higher --rate'),
+    ),
+    safe('linearizable', 'linearizable'),
     safe('one leader a term in each group', 'election-safety'),
     safe('one command an index in each group', 'agreement'),
     noNodeFails,

@@ -3,10 +3,17 @@
  * transactions, and each run is checked for atomic commitment.
  */
 import { atomicCommitment } from '../../checkers/index.ts';
+import type { WorkloadChecker } from '../../checkers/workloads/known-functions.ts';
 import { op, sequence } from '../../harness/generator/index.ts';
+import type { Checker } from '../../harness/history/checker.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { bank, listAppend, rwRegister } from '../workloads/index.ts';
 import { attempts } from '../workloads/rivals.ts';
+
+/** `in-doubt` changes nothing. A checker that knows all functions of its workload must be told so. */
+function ignoringInDoubt(checker: Checker & Partial<WorkloadChecker>): Checker {
+  return checker.ignoring?.('in-doubt') ?? checker;
+}
 
 function untilDecided(workload: Workload): Workload {
   return {
@@ -20,7 +27,7 @@ function untilDecided(workload: Workload): Workload {
       return sequence(attempts(op('in-doubt')), ...(final === undefined ? [] : [final]));
     },
     // This checker comes first, because it names the transaction that went wrong.
-    checkers: [atomicCommitment, ...workload.checkers],
+    checkers: [atomicCommitment, ...workload.checkers.map(ignoringInDoubt)],
   };
 }
 

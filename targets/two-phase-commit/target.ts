@@ -22,6 +22,7 @@ export default defineTarget({
   claims: [
     safe('all participants decide alike', 'atomic-commitment'),
     safe('strict serializability', 'isolation'),
+    safe('no committed write is lost', 'durability'),
     safe('money is neither made nor lost', 'bank'),
     noNodeFails,
     progressOf('cluster'),

@@ -53,12 +53,15 @@ async function verdictOf(target: string, more: Partial<Scenario> = {}): Promise<
 
 describe('simulated runs of locks', () => {
   const claimed = ({ claims }: Judgement): unknown[] =>
-    claims.map(({ checker, valid, claimed }) => [checker, valid, claimed]);
+    claims
+      .filter(({ untested }) => !untested)
+      .map(({ checker, valid, claimed }) => [checker, valid, claimed]);
 
   for (const target of ['lease-lock', 'redlock']) {
     it(`should find that every claim holds: ${target}`, async () => {
       const names = [
         'mutual-exclusion',
+        'fencing',
         'fencing',
         'lost-update',
         'eventual-release',
