@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { isPath } from '../run/load-target.ts';
-import { RECOVERY_LIMIT_MS } from '../run/recovery.ts';
+import { usualRecoveryMs } from '../run/recovery.ts';
 import type { Testbed } from '../explore/testbed.ts';
 import type { SearchSpace } from '../explore/swarm.ts';
 import { UsageError } from '../errors.ts';
@@ -142,8 +142,7 @@ async function spaceOf(target: string, testbed: Testbed, options: ExploreOptions
     timeLimitMs: duration('--time-limit', options.timeLimit),
     operationTimeoutMs: duration('--operation-timeout', operationTimeout),
     progressLimitMs: Math.max(...limits),
-    // The progress phase asks for more than recovery does.
-    ...(limits.includes(0) ? { recoveryLimitMs: RECOVERY_LIMIT_MS } : {}),
+    recoveryLimitMs: usualRecoveryMs(duration('--operation-timeout', operationTimeout)),
     ...(options.claims === undefined ? {} : { claims: options.claims }),
   };
 }

@@ -12,7 +12,7 @@ import type { NodeId } from '../node/program.ts';
 import { nodeNames, nodesOn } from '../run/cluster-nodes.ts';
 import { type Ground, type NemesisPart, sparesWanted } from '../run/nemesis-spec.ts';
 import { canProveProgress } from '../run/progress.ts';
-import { RECOVERY_LIMIT_MS } from '../run/recovery.ts';
+import { usualRecoveryMs } from '../run/recovery.ts';
 import type { TestPlan } from '../run/results.ts';
 import type { GivenFault } from '../run/schedule.ts';
 import type { Target, Workload } from '../run/target.ts';
@@ -151,8 +151,8 @@ function recoveryOf(options: TestOptions): Pick<TestPlan, 'recoveryLimitMs' | 's
   const { recoveryLimit: text, schedule } = options;
   const operationTimeoutMs = duration('--operation-timeout', options.operationTimeout);
   if (text !== undefined && parseDuration(text) === 0) return {};
-  const usualMs = Math.max(RECOVERY_LIMIT_MS, 2 * operationTimeoutMs);
-  const recoveryLimitMs = text === undefined ? usualMs : duration('--recovery-limit', text);
+  const recoveryLimitMs =
+    text === undefined ? usualRecoveryMs(operationTimeoutMs) : duration('--recovery-limit', text);
   if (recoveryLimitMs < 2 * operationTimeoutMs)
     throw new UsageError(
       `--recovery-limit: expected at least twice the --operation-timeout of ${options.operationTimeout}, got "${text}"`,

@@ -187,7 +187,10 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
     ...(localClients === undefined ? {} : { localClients }),
   };
   const scenario = parseScenario(value, file, { faults: 'schedule' });
-  return simulated || history === undefined ? scenario : asRecorded(scenario, history);
+  if (simulated || history === undefined) return scenario;
+  // Only a workload's generator can go on until the system has recovered, or has failed to.
+  const isStuck = waitsIn(history).some(({ value }) => value.stuck !== undefined);
+  return isStuck ? scenario : asRecorded(scenario, history);
 }
 
 /**
@@ -195,9 +198,8 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
  * system to recover, the faults and the time limit get the times that they had, so that the operations meet them again.
  */
 export function asRecorded(scenario: Scenario, history: History): Scenario {
-  const { rate: _rate, stallMs: _stall, recoveryLimitMs, ...rest } = scenario;
-  const waits = waitsIn(history);
-  const last = waits.at(-1);
+  const { rate: _rate, stallMs: _stall, recoveryLimitMs: _limit, ...rest } = scenario;
+  const last = waitsIn(history).at(-1);
   const endNs =
     last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);
   const operations = operationsOf(history, scenario.concurrency, endNs);
@@ -209,7 +211,5 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     if (start === undefined) return [];
     return [{ id, start: start / NANOS_PER_MS, end: Math.min(stop / NANOS_PER_MS, timeLimitMs), plan }];
   });
-  // Only a workload's generator can go on until the system has recovered, or has failed to.
-  const isStuck = waits.some(({ value }) => value.stuck !== undefined) && recoveryLimitMs !== undefined;
-  return isStuck ? scenario : { ...rest, timeLimitMs, faults, operations };
+  return { ...rest, timeLimitMs, faults, operations };
 }

@@ -17,6 +17,7 @@ import {
   type SimSettings,
 } from '../cluster/sim/options.ts';
 import { needsOf, type FaultFamily } from '../cluster/fault.ts';
+import { stallMsOf } from '../history/stalls.ts';
 import type { JsonObject } from '../json.ts';
 import type { NodeId } from '../node/program.ts';
 import { createRandom, type Random } from '../random.ts';
@@ -51,6 +52,7 @@ export interface SearchSpace {
   readonly timeLimitMs: number;
   readonly operationTimeoutMs: number;
   readonly progressLimitMs: number;
+  /** Absent: the nemesis never waits for the system to recover. */
   readonly recoveryLimitMs?: number;
   /** `all`: every claim is judged under every fault. */
   readonly claims?: 'all';
@@ -97,7 +99,18 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     rate,
     settings: sequence === undefined ? drawSettings(space, nodes, random.fork('settings')) : usual(space),
     faults,
+    ...recoveryFor(faults, space),
   };
+}
+
+/** A stall is longer than every fault, so the nemesis never cuts a fault short that strikes alone. */
+function recoveryFor(
+  faults: readonly ScheduledFault[],
+  { recoveryLimitMs, operationTimeoutMs }: SearchSpace,
+): Pick<Scenario, 'recoveryLimitMs' | 'stallMs'> {
+  if (recoveryLimitMs === undefined) return {};
+  const intervalMs = faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
+  return { recoveryLimitMs, stallMs: stallMsOf({ intervalMs, operationTimeoutMs }) };
 }
 
 /** As many nodes beyond the first ones as the drawn faults need. */
@@ -119,24 +132,15 @@ function ofSpace(
   space: SearchSpace,
 ): Pick<
   Scenario,
-  | 'target'
-  | 'variant'
-  | 'timeLimitMs'
-  | 'operationTimeoutMs'
-  | 'progressLimitMs'
-  | 'recoveryLimitMs'
-  | 'claims'
-  | 'final'
+  'target' | 'variant' | 'timeLimitMs' | 'operationTimeoutMs' | 'progressLimitMs' | 'claims' | 'final'
 > {
-  const { target, variant, timeLimitMs, operationTimeoutMs, progressLimitMs, recoveryLimitMs, claims } =
-    space;
+  const { target, variant, timeLimitMs, operationTimeoutMs, progressLimitMs, claims } = space;
   return {
     target,
     ...(variant === undefined ? {} : { variant }),
     timeLimitMs,
     operationTimeoutMs,
     progressLimitMs,
-    ...(recoveryLimitMs === undefined ? {} : { recoveryLimitMs }),
     ...(claims === undefined ? {} : { claims }),
     final: true,
   };

@@ -84,8 +84,7 @@ export class Stalls {
       this.#succeed(f, time);
     } else if (isError(entry) || !this.#mayFail.includes(f)) {
       this.#fail(undefined, invoked, time);
-      // The checker `stats` reports a function that never succeeds.
-      if (this.#succeeded.has(f)) this.#fail(f, invoked, time);
+      this.#fail(f, invoked, time);
     }
     return invoked;
   }

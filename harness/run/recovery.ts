@@ -17,16 +17,19 @@ import { NANOS_PER_MS, formatDuration } from '../time.ts';
 import type { Nemesis } from './nemesis.ts';
 import type { TestPlan } from './results.ts';
 
-/** Default time that a system gets to serve again. It is generous, because a busy machine must not fail a run. */
-export const RECOVERY_LIMIT_MS = 60_000;
 /** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
 const PROLONGED_MAX = 2;
-/** Share of the recovery limit for a system that has never served, and for watching a function that mostly errs. */
+/** Share of the recovery limit for what has never succeeded, and for watching a function that mostly errs. */
 const SHORT_SHARE = 0.25;
 /** A function that has mostly erred is cleared by this many successes, and twice as many successes as errors. */
 const SAMPLE = 20;
 /** A wait is looked at after every event, and at least this often. */
 const LOOK_NS = 1000 * NANOS_PER_MS;
+
+/** Default time that a system gets to serve again. It is generous, because a busy machine must not fail a run. */
+export function usualRecoveryMs(operationTimeoutMs: number): number {
+  return Math.max(60_000, 2 * operationTimeoutMs);
+}
 
 export interface RecoveryOptions {
   readonly plan: TestPlan;
@@ -57,6 +60,8 @@ export class Recovery {
   readonly #tallies: Tallies = new Map();
   /** When each function was last invoked, and when any was. */
   readonly #tried = new Map<string | undefined, number>();
+  /** Functions that did not succeed even in a wait, and never before. The run is no pass, but may still fail. */
+  readonly #hopeless = new Set<string | undefined>();
   #waiting: Waiting | undefined;
   #resumed = 0;
   #isOver = false;
@@ -108,7 +113,7 @@ export class Recovery {
     const { plan, nemesis, say } = this.#options;
     const isLast = now >= this.endNs;
     if (!isLast && plan.stallMs === undefined) return;
-    const stall = this.#stalls.present.find((each) => this.#isTried(each.f, now));
+    const stall = this.#present(now).at(0);
     if (stall === undefined && !(isLast && nemesis.records.length > 0)) return;
     const stalled = isLast || stall === undefined ? undefined : Math.max(stall.since, this.#resumed);
     this.#waiting = { stalled, tallies: new Map() };
@@ -121,13 +126,21 @@ export class Recovery {
     if (isNemesisIdle && this.#options.nemesis.inForce.length === 0) waiting.healed ??= now;
     const { healed } = waiting;
     if (healed === undefined) return;
-    const stuck = this.#stuck(waiting, now, healed);
     const isShortOver = now - healed >= SHORT_SHARE * this.#limitNs;
+    if (isShortOver)
+      for (const { f } of this.#present(now))
+        if (f !== undefined && this.#tallies.get(f)?.ok === 0) this.#hopeless.add(f);
+    const stuck = this.#stuck(waiting, now, healed);
     if (stuck === undefined) {
       if (waiting.stalled !== undefined || isShortOver || !this.#hasSuspect(waiting, now))
         this.#end(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
       this.#end(waiting, now, { healed, stuck });
+  }
+
+  /** The stalls that are worth waiting for. */
+  #present(now: number): Streak[] {
+    return this.#stalls.present.filter(({ f }) => this.#isTried(f, now) && !this.#hopeless.has(f));
   }
 
   /** As in `Wait`. Undefined if the system has recovered, or if clients do not try. */
@@ -137,16 +150,16 @@ export class Recovery {
       if (now - healed < this.#stallNs) return [];
       return this.#isTried(undefined, now) && this.#stalls.open.length > 0 ? [] : undefined;
     }
-    const stuck = this.#stalls.present.flatMap(({ f }) =>
-      f !== undefined && this.#isTried(f, now) ? [f] : [],
-    );
+    const stuck = this.#present(now).flatMap(({ f }) => f ?? []);
     return stuck.length > 0 ? stuck : undefined;
   }
 
-  /** Faults may explain why a function has mostly erred. Only some time without faults can tell. */
+  /** Faults may explain why a function has mostly erred, or never succeeded. Only some time without them can tell. */
   #hasSuspect({ tallies }: Waiting, now: number): boolean {
     return [...this.#tallies].some(([f, whole]) => {
-      if (whole.errors < Math.max(SAMPLE, whole.ok) || !this.#isTried(f, now)) return false;
+      if (!this.#isTried(f, now) || this.#hopeless.has(f)) return false;
+      if (whole.ok === 0) return true;
+      if (whole.errors < Math.max(SAMPLE, whole.ok)) return false;
       const { ok = 0, errors = 0 } = tallies.get(f) ?? {};
       return ok < Math.max(SAMPLE, 2 * errors);
     });

@@ -46,11 +46,11 @@ describe('evidence on the command line', () => {
     const { code, text } = await run(dead, 'test ailing --runtime sim --seed 1');
     assert.equal(code, 1, text);
     assert.match(text, /No operation succeeded for 60 s, though all faults were healed/);
-    const search = 'explore ailing --nemesis kill:all --seeds 3 --time-limit 8s --jobs 1 --no-shrink';
+    const search = 'explore ailing --nemesis kill:all --seeds 8 --time-limit 8s --jobs 1 --no-shrink';
     assert.equal((await run(dead, search)).code, 1);
     const healthy = await run({}, search);
     assert.equal(healthy.code, 0, healthy.stdout);
-    assert.match(healthy.text, /Tested "linearizable" in 3 runs/);
+    assert.match(healthy.text, /Tested "linearizable" in 8 runs/);
   });
 
   it('should name the line at which the handler of a real node threw', async () => {
