@@ -2,7 +2,7 @@
  * Keeps the system working while it is attacked. Faults overlap, so a system that needs some seconds to recover may
  * never serve again, and every further fault tests nothing. So when the clients stall, the nemesis heals everything and
  * waits until they are served again. The rest of the schedule and the time limit then move by the time that was lost.
- * The faults that struck during the stall are not repeated, which leaves the system about that long in peace.
+ * The faults that struck during the stall are not repeated. The system gets that time to serve in peace.
  *
  * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults.
  *
@@ -17,8 +17,6 @@ import { NANOS_PER_MS, formatDuration } from '../time.ts';
 import type { Nemesis } from './nemesis.ts';
 import type { TestPlan } from './results.ts';
 
-/** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
-const PROLONGED_MAX = 2;
 /** Share of the recovery limit for what has never succeeded, and for watching a function that mostly errs. */
 const SHORT_SHARE = 0.25;
 /** A function that has mostly erred is cleared by this many successes, and twice as many successes as errors. */
@@ -53,6 +51,8 @@ interface Waiting {
 export class Recovery {
   /** Time by which the waits so far have moved the schedule. */
   delayNs = 0;
+  /** No fault begins before this time, not even one that is overdue. */
+  peaceNs = 0;
   readonly #options: RecoveryOptions;
   readonly #stalls: Stalls;
   readonly #stallNs: number;
@@ -82,8 +82,8 @@ export class Recovery {
 
   /** The time limit with its prolongation. */
   get endNs(): number {
-    const plannedNs = Math.round(this.#options.plan.timeLimitMs * NANOS_PER_MS);
-    return plannedNs + Math.min(this.delayNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
+    const { timeLimitMs, prolongMs = 0 } = this.#options.plan;
+    return Math.round(timeLimitMs * NANOS_PER_MS + Math.min(this.delayNs, prolongMs * NANOS_PER_MS));
   }
 
   add(entry: Operation): void {
@@ -175,6 +175,7 @@ export class Recovery {
     if (goesOn) this.delayNs += now - stalled;
     this.#waiting = undefined;
     this.#resumed = now;
+    this.peaceNs = now + this.#stallNs;
     this.#isOver = !goesOn || now >= this.endNs;
     record({ ...wait, limit: this.endNs });
     if (!this.#isOver)

@@ -161,7 +161,7 @@ export function partsIn(
 export function scheduleGenerator(
   schedule: readonly ScheduledFault[],
   triggers?: Timing['triggers'],
-  recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0 },
+  recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, peaceNs: 0 },
 ): Generator {
   return new Scheduled(schedule, [], { triggers, recovery });
 }
@@ -169,7 +169,7 @@ export function scheduleGenerator(
 /** What moves faults away from their planned times. */
 interface Timing {
   readonly triggers: Pick<Triggers, 'due'> | undefined;
-  readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number };
+  readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number; readonly peaceNs: number };
 }
 
 /** A fault that has begun, and its end in nanoseconds. */
@@ -234,12 +234,14 @@ class Scheduled implements Generator {
    * The earliest operation. Of two at the same time, the start of a fault comes before the end of another: a handover.
    */
   #next(): Due | undefined {
-    const { delayNs } = this.#timing.recovery;
+    const { delayNs, peaceNs } = this.#timing.recovery;
     const known: Due[] = [
       ...this.#waiting.flatMap((fault) => {
         const at = this.#startOf(fault);
         if (at === undefined) return [];
-        return [{ at: at + delayNs, begins: true, fault, end: endOf(fault, at) + delayNs }];
+        return [
+          { at: Math.max(at + delayNs, peaceNs), begins: true, fault, end: endOf(fault, at) + delayNs },
+        ];
       }),
       ...this.#begun.map((begun) => ({ at: begun.end, begins: false, ...begun })),
     ];

@@ -31,7 +31,7 @@ async function tested(
   change = (target: Target): Partial<Target> => target,
 ) {
   const prepared = await prepare(TARGET, { ...DEFAULTS, ...options });
-  const plan = { ...prepared.plan, seed: '1', runId: '', started: '', command: '' };
+  const plan = { ...prepared.plan, seed: '1' };
   const scenario = scenarioOf({ ...plan, schedule: scheduleFor({ ...prepared, plan }) }, 'the plan');
   const found = await findTestbed(TARGET);
   const testbed = { ...found, target: { ...found.target, ...change(found.target), options: ailment } };
