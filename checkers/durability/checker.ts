@@ -135,7 +135,10 @@ function checkKeys(
     history,
     locate,
   });
-  const note = unread === 0 ? '' : ` No final read tested ${count(unread, 'acknowledged value')}.`;
+  const note =
+    unread === 0 || verdict.valid === 'unknown'
+      ? ''
+      : ` No final read tested ${count(unread, 'acknowledged value')}.`;
   return { ...verdict, summary: `${verdict.summary}${note}`, details: { ...verdict.details, unread } };
 }
 
