@@ -77,22 +77,53 @@ export function equal(a: Json, b: Json): boolean {
  * plain JSON this is several times faster than writing and parsing; other values take that path.
  */
 export function received(value: Json): Json {
-  if (typeof value !== 'object' || value === null) {
-    return typeof value !== 'number' || Number.isFinite(value) ? value : null;
-  }
+  return copyOf(value) ?? null;
+}
+
+/** Undefined for a value that JSON leaves out, such as a function. */
+function copyOf(value: unknown): Json | undefined {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+  // Adding 0 turns -0 into 0.
+  if (typeof value === 'number') return Number.isFinite(value) ? value + 0 : null;
+  if (typeof value !== 'object') return value === undefined ? undefined : copyByText(value);
   if (Array.isArray(value)) {
-    return (value as readonly Json[]).map((item) => received(item));
+    const items: Json[] = [];
+    for (const item of value) items.push(copyOf(item) ?? null);
+    return items;
   }
   const prototype: unknown = Object.getPrototypeOf(value);
-  // Assigning a property of this name would set the copy's prototype.
-  const plain = (prototype === Object.prototype || prototype === null) && !Object.hasOwn(value, '__proto__');
-  if (!plain) return JSON.parse(JSON.stringify(value)) as Json;
-  const source: Partial<JsonObject> = value as JsonObject;
+  if (prototype !== Object.prototype && prototype !== null) return copyByText(value);
   const copy: Record<string, Json> = {};
   // Faster than iterating over a list of names. Plain objects inherit no enumerable properties.
-  for (const name in source) {
-    const property = source[name];
-    if (property !== undefined) copy[name] = received(property);
+  for (const name in value) {
+    // Assigning a property named __proto__ would set the copy's prototype.
+    if (name === '__proto__' || name === 'toJSON') return copyByText(value);
+    const property = copyOf((value as Record<string, unknown>)[name]);
+    if (property !== undefined) copy[name] = property;
   }
   return copy;
+}
+
+function copyByText(value: unknown): Json | undefined {
+  const text = JSON.stringify(value) as string | undefined;
+  return text === undefined ? undefined : (JSON.parse(text) as Json);
+}
+
+/** The most bytes that a character (`\u0000`) and a number (`-0.0000012345678901234567`) take in JSON text. */
+const BYTES_MAX = { character: 6, number: 25 };
+
+/** An upper bound for `textBytes` of a received value. It is much cheaper, because it makes no text. */
+export function textBytesAtMost(value: Json): number {
+  if (typeof value === 'string') return 2 + BYTES_MAX.character * value.length;
+  if (typeof value !== 'object' || value === null) return BYTES_MAX.number;
+  let bytes = 2;
+  if (isJsonObject(value))
+    for (const name in value) bytes += textBytesAtMost(name) + textBytesAtMost(value[name]) + 2;
+  else for (const item of value) bytes += textBytesAtMost(item) + 1;
+  return bytes;
+}
+
+/** The length of the value as JSON text in UTF-8. */
+export function textBytes(value: Json): number {
+  return new TextEncoder().encode(JSON.stringify(value)).length;
 }

@@ -2,10 +2,9 @@
  * Describes mistakes in a user's target together with the line to fix. An error has a stack that names the line. A
  * function that returned a wrong value leaves no stack, so the debugger is asked where the function is defined.
  */
-import { findSourceMap } from 'node:module';
 import { inspect } from 'node:util';
 import { UsageError, messageOf } from './errors.ts';
-import { type CodePlace, pathOf, placeName, userPlaceIn } from './stack.ts';
+import { type CodePlace, placeName, sourceOf, userPlaceIn } from './stack.ts';
 
 /** The global name under which the debugger finds the function. */
 const SUBJECT = 'splitbrainSubject';
@@ -78,7 +77,9 @@ function placeOf(code: object): CodePlace | undefined {
             ?.value as
             | { readonly scriptId: string; readonly lineNumber: number; readonly columnNumber: number }
             | undefined;
-          if (location !== undefined) place = sourceOf(files.get(location.scriptId) ?? '', location);
+          const script = files.get(location?.scriptId ?? '');
+          if (location !== undefined && script?.startsWith('file:') === true)
+            place = { function: '', ...sourceOf(script, location) };
         },
       );
     });
@@ -87,16 +88,4 @@ function placeOf(code: object): CodePlace | undefined {
     session.disconnect();
   }
   return place;
-}
-
-/** The place in the original source, if the file was compiled. Debugger and source maps count lines from 0. */
-function sourceOf(
-  file: string,
-  { lineNumber, columnNumber }: { readonly lineNumber: number; readonly columnNumber: number },
-): CodePlace | undefined {
-  if (!file.startsWith('file:')) return undefined;
-  const source = findSourceMap(file)?.findEntry(lineNumber, columnNumber);
-  return source !== undefined && 'originalSource' in source
-    ? { function: '', file: pathOf(source.originalSource), line: source.originalLine + 1 }
-    : { function: '', file: pathOf(file), line: lineNumber + 1 };
 }

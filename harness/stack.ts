@@ -2,6 +2,7 @@
  * Finds the file and line of a call or an error from the stack. The code of a target runs between frames of the
  * harness and of Node.js, and only the target's own line helps its author.
  */
+import { findSourceMap } from 'node:module';
 import { sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -35,9 +36,28 @@ export function stackHere(): CodePlace[] {
   Error.stackTraceLimit = before.limit;
   return stack.map((site) => ({
     function: site.getFunctionName() ?? '',
-    file: pathOf(site.getFileName() ?? ''),
-    line: site.getLineNumber() ?? 0,
+    ...sourceOf(site.getFileName() ?? '', {
+      lineNumber: (site.getLineNumber() ?? 0) - 1,
+      columnNumber: (site.getColumnNumber() ?? 0) - 1,
+    }),
   }));
+}
+
+/** A place in a script as the debugger and source maps give it. Both count from 0. */
+export interface ScriptLocation {
+  readonly lineNumber: number;
+  readonly columnNumber?: number;
+}
+
+/** The place in the original source, if the script was compiled or bundled. */
+export function sourceOf(
+  script: string,
+  { lineNumber, columnNumber = 0 }: ScriptLocation,
+): Pick<CodePlace, 'file' | 'line'> {
+  const source = findSourceMap(script)?.findEntry(lineNumber, columnNumber);
+  return source !== undefined && 'originalSource' in source
+    ? { file: pathOf(source.originalSource), line: source.originalLine + 1 }
+    : { file: pathOf(script), line: lineNumber + 1 };
 }
 
 /**
@@ -61,7 +81,7 @@ export function pathOf(file: string): string {
   return file.startsWith('file:') ? fileURLToPath(file) : file;
 }
 
-export function isOfNode({ file }: CodePlace): boolean {
+export function isOfNode({ file }: Pick<CodePlace, 'file'>): boolean {
   return file.startsWith('node:');
 }
 

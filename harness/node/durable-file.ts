@@ -68,7 +68,9 @@ export class DurableFile {
       if (pieces.length === 0) return synced?.bytes;
       const { size = 0, bytes = new Uint8Array() } = synced ?? {};
       const from = Math.max(0, offset - size);
-      return Buffer.concat([bytes, Buffer.concat(pieces).subarray(from, from + length - bytes.length)]);
+      const parts = [bytes, Buffer.concat(pieces).subarray(from, from + length - bytes.length)];
+      // A small Buffer shares its `buffer` with others, which a program would not notice in the simulator.
+      return Buffer.from(new Uint8Array(Buffer.concat(parts)).buffer);
     });
   }
 
@@ -89,6 +91,7 @@ export class DurableFile {
     const { pieces, commit } = this.#batch;
     if (pieces.length > 0 && commit === undefined)
       throw new Error(`replace of ${this.#path} with appends unsynced: sync first`);
+    const content = Buffer.from(bytes);
     // Later appends belong behind the new content.
     this.#batch = emptyBatch();
     await this.#inTurn(() =>
@@ -96,7 +99,7 @@ export class DurableFile {
         await this.#gate.enter('replace', this.#path);
         await this.#close();
         await withFile(this.#temporaryPath, 'w', async (file) => {
-          await file.writeFile(bytes);
+          await file.writeFile(content);
           await file.sync();
         });
         await rename(this.#temporaryPath, this.#path);
@@ -133,8 +136,7 @@ export class DurableFile {
     if (unsynced.length === 0 || this.#failure !== undefined || this.#gate.isFull) return;
     const torn = unsynced.subarray(0, random.int(unsynced.length + 1));
     const size = this.#handle === undefined ? sizeOf(this.#path) : this.#size;
-    const lastSector = Math.floor((size + torn.length - 1) / SECTOR_BYTES) * SECTOR_BYTES;
-    if (random.chance(EMPTY_SECTOR_PROBABILITY)) torn.fill(0, Math.max(0, lastSector - size));
+    perhapsEmptyLastSector(torn, size, random);
     writeAt(this.#path, torn, size);
   }
 
@@ -195,12 +197,22 @@ export class DurableFile {
     try {
       await task();
     } catch (error) {
-      this.#failure = new Error(`${this.#path} is out of use until a restart: ${String(error)}`, {
-        cause: error,
-      });
+      this.#failure = outOfUse(this.#path, error);
       throw this.#failure;
     }
   }
+}
+
+/** The error of every operation on a file after this failure. It keeps the failure's `code`, such as ENOSPC. */
+export function outOfUse(file: string, failure: unknown): Error {
+  const error = new Error(`${file} is out of use until a restart: ${String(failure)}`, { cause: failure });
+  return Object.assign(error, { code: (failure as NodeJS.ErrnoException).code });
+}
+
+/** Empties the last sector of a torn write by chance. `offset` is the place of the write in its file. */
+export function perhapsEmptyLastSector(torn: Uint8Array, offset: number, random: Random): void {
+  const lastSector = Math.floor((offset + torn.length - 1) / SECTOR_BYTES) * SECTOR_BYTES;
+  if (random.chance(EMPTY_SECTOR_PROBABILITY)) torn.fill(0, Math.max(0, lastSector - offset));
 }
 
 /** The bytes that the file has in this range, and the size of the whole file. */

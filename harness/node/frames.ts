@@ -36,6 +36,9 @@ export interface Frame {
 /** Maximum length of a frame, in bytes after the length field. The largest messages are Raft snapshots. */
 export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Maximum size of the body of a client's request. */
+export const REQUEST_BYTES_MAX = 8 * 1024 * 1024;
+
 const NOTHING = Buffer.alloc(0);
 
 /** Offsets of a frame's parts. */
@@ -50,13 +53,13 @@ export class DamagedFrame extends Error {
 
 /** Encodes a frame. Throws a RangeError if it is longer than `FRAME_BYTES_MAX`. */
 export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffer {
-  const text = JSON.stringify(body);
+  // A value that JSON leaves out arrives as null, as it does in a list.
+  const text = (JSON.stringify(body) as string | undefined) ?? 'null';
   const textEnd = AT.body + Buffer.byteLength(text);
-  const end = bytes === undefined ? textEnd : textEnd + 1 + bytes.length;
-  const length = end - AT.checksum;
-  requireFitting(length);
-  const frame = Buffer.allocUnsafe(end);
-  frame.writeUInt32BE(length, 0);
+  const size = frameSize(textEnd - AT.body, bytes);
+  requireFitting(size);
+  const frame = Buffer.allocUnsafe(size);
+  frame.writeUInt32BE(size - AT.checksum, 0);
   frame.writeUInt8(kind, AT.kind);
   frame.write(text, AT.body, 'utf8');
   if (bytes !== undefined) frame.set(bytes, frame.writeUInt8(0, textEnd));
@@ -64,8 +67,14 @@ export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffe
   return frame;
 }
 
-/** Throws a RangeError if no frame can be this long. */
-export function requireFitting(length: number): void {
+/** The size of a whole frame with this much JSON text and this binary part. */
+export function frameSize(textBytes: number, bytes?: Uint8Array): number {
+  return AT.body + textBytes + (bytes === undefined ? 0 : 1 + bytes.length);
+}
+
+/** Throws a RangeError if no frame can have this size. */
+export function requireFitting(size: number): void {
+  const length = size - AT.checksum;
   if (length > FRAME_BYTES_MAX)
     throw new RangeError(`a message of ${length} bytes exceeds ${FRAME_BYTES_MAX}`);
 }
@@ -87,9 +96,8 @@ export function decodeFrame(frame: Buffer): Frame {
   const zero = frame.indexOf(0, AT.body);
   const body = JSON.parse(frame.toString('utf8', AT.body, zero < 0 ? frame.length : zero)) as Json;
   if (zero < 0) return { kind, body };
-  // Not a Buffer, whose `slice` would behave differently from the one that simulated nodes get.
-  const { buffer, byteOffset, length } = frame.subarray(zero + 1);
-  return { kind, body, bytes: new Uint8Array(buffer, byteOffset, length) };
+  // A plain copy, as simulated nodes get. A Buffer has another `slice`, and a view has other data in its `buffer`.
+  return { kind, body, bytes: new Uint8Array(frame.subarray(zero + 1)) };
 }
 
 /**

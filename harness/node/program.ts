@@ -50,8 +50,8 @@ export interface ByteRange {
  * Durable files of this node, in one flat directory.
  *
  * Appends are buffered. When the node dies, unsynced data is lost, except that a torn part may remain, even with
- * zeros at its end. Every operation can reject, because the disk is full or fails. After a sync was rejected, the
- * content of the file is unknown, and a later sync may resolve although the earlier data is lost.
+ * zeros at its end. Every operation can reject, because the disk is full or fails. After a sync, a replacement or a
+ * removal has failed, the content of the file is unknown, and every operation on it rejects until the node restarts.
  */
 export interface NodeDisk {
   /**

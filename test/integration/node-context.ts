@@ -1,5 +1,6 @@
-/** Range reads, binary messages and functions. Every runtime must pass these tests. */
+/** What a program sees of its context and its own modules. Every runtime must pass these tests. */
 import assert from 'node:assert/strict';
+import { inspect } from 'node:util';
 import { moduleBeside } from '../../harness/module-url.ts';
 
 export const CONTEXT_PLAN = {
@@ -14,6 +15,10 @@ export function testContext(cluster) {
     const reply = await call(path, body);
     assert.equal(reply.kind, 'answer', reply.error);
     return reply.body;
+  };
+  const restart = async () => {
+    await cluster().kill('n1');
+    await cluster().restart('n1');
   };
 
   it('should read every range of synced and unsynced bytes, and refuse an impossible one', async () => {
@@ -31,6 +36,50 @@ export function testContext(cluster) {
     for (const message of [{ text: 'none' }, { text: 'empty', bytes: '' }, { text: 'a\0ü', bytes: large }])
       assert.deepEqual(await ask('echo', message), message);
     assert.match((await call('oversize')).error, /exceeds 16777216/);
+  });
+
+  it('should refuse a JSON message and a request that are one byte too long', async () => {
+    await ask('send-text', { frameBytes: 2 ** 24 });
+    assert.match((await call('send-text', { frameBytes: 2 ** 24 + 1 })).error, /16777217 bytes exceeds/);
+    const bodyOf = (bytes) => ({ text: `ü${'x'.repeat(bytes - 13)}` });
+    await ask('odd', bodyOf(2 ** 23));
+    const { kind, error } = await call('odd', bodyOf(2 ** 23 + 1));
+    assert.deepEqual([kind, error], ['refused', 'the body exceeds 8388608 bytes']);
+  });
+
+  it('should lose of messages and answers what JSON loses', async () => {
+    const expected = { list: [null, null, 0, null], own: 'text' };
+    assert.deepEqual(await ask('odd'), expected);
+    assert.match((await call('send-bigint')).error, /BigInt/);
+    let kept = null;
+    while (kept === null) {
+      await ask('send-odd');
+      kept = (await cluster().call('n2', 'kept', {}, 60_000)).body;
+    }
+    assert.deepEqual(kept, [inspect(expected), 3]);
+  });
+
+  it('should keep the variables of modules apart between nodes, functions and lives', async () => {
+    assert.deepEqual(await ask('count'), [1, 1, 2]);
+    assert.deepEqual(await ask('count'), [2, 2, 3]);
+    assert.deepEqual((await cluster().call('n2', 'count', {}, 60_000)).body, [1, 1, 2]);
+    assert.equal((await ask('run', { name: 'tally' })).outcome.value, 0);
+    await restart();
+    assert.deepEqual(await ask('count'), [1, 1, 2]);
+  });
+
+  it('should refuse a file after a failed write until a restart, and no other file', async () => {
+    const written = [[1, 2, 3, 0, 0, 0], true];
+    await cluster().disks.break('n1', { failing: 1 });
+    assert.match((await call('write', { name: 'struck' })).error, /EIO/);
+    await cluster().disks.break('n1', {});
+    assert.match(
+      (await call('write', { name: 'struck' })).error,
+      /struck is out of use until a restart.*EIO/,
+    );
+    assert.deepEqual(await ask('write', { name: 'other' }), written);
+    await restart();
+    assert.deepEqual(await ask('write', { name: 'struck' }), written);
   });
 
   it('should run a function on a copy of its input', async () => {
@@ -55,8 +104,7 @@ export function testContext(cluster) {
     assert.deepEqual(outcome, { kind: 'timed-out', error: 'did not end within 100 ms', steps: 2 });
     assert.ok(served);
     assert.equal(await remember('second'), 'first');
-    await cluster().kill('n1');
-    await cluster().restart('n1');
+    await restart();
     assert.equal(await remember('third'), null);
   });
 

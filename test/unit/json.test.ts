@@ -1,7 +1,15 @@
 /** Canonical text, equality and copies of JSON values, compared with JSON.stringify and JSON.parse. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { type Json, canonical, equal, isJsonObject, received } from '../../harness/json.ts';
+import {
+  type Json,
+  canonical,
+  equal,
+  isJsonObject,
+  received,
+  textBytes,
+  textBytesAtMost,
+} from '../../harness/json.ts';
 
 const reversed = (value: Json): Json => {
   if (Array.isArray(value)) return value.map((item) => reversed(item as Json));
@@ -99,6 +107,16 @@ describe('received', () => {
     assert.deepEqual(received(JSON.parse('{"__proto__":1}') as Json), JSON.parse('{"__proto__":1}'));
     const odd = { date: new Date(0), bytes: new Uint8Array([1, 2]), [Symbol('s')]: 1 } as unknown as Json;
     assert.deepEqual(received(odd), { date: '1970-01-01T00:00:00.000Z', bytes: { 0: 1, 1: 2 } });
+  });
+
+  it('should be measured exactly, and never above the cheap bound', () => {
+    const worst = ['\0\ud800', -0.0000012345678901234567, { '\0': [] }];
+    fc.assert(
+      fc.property(fc.oneof(fc.jsonValue({ stringUnit: 'binary' }), fc.constantFrom(...worst)), (sent) => {
+        assert.equal(textBytes(sent), Buffer.byteLength(JSON.stringify(sent)));
+        assert.ok(textBytes(sent) <= textBytesAtMost(sent));
+      }),
+    );
   });
 
   it('should share nothing with what was sent', () => {

@@ -4,11 +4,9 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { importUserModule, whyNotLoaded } from '../../entry-points.ts';
-import { HarnessError, UsageError } from '../../errors.ts';
+import { HarnessError } from '../../errors.ts';
 import { received, type JsonObject } from '../../json.ts';
-import type { NodeId, NodeProgram } from '../../node/program.ts';
-import { programIn } from '../../node/start.ts';
+import type { NodeId } from '../../node/program.ts';
 import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../../time.ts';
 import {
   emulated,
@@ -28,7 +26,7 @@ import {
   type SavedDisk,
 } from '../cluster.ts';
 import type { SimDisk } from './disk.ts';
-import { guardedLoad } from './guard.ts';
+import { loadProgram, type Instantiate } from './instances.ts';
 import { SimNetwork } from './network.ts';
 import { SimNode } from './node.ts';
 import { drawMs, parseSettings, type SimSettings } from './options.ts';
@@ -89,7 +87,7 @@ export class SimCluster implements Cluster {
   readonly #random: MomentRandom;
   readonly #members = new Map<NodeId, SimNode>();
   readonly #savedDisks: ReadonlyMap<string, Uint8Array>[] = [];
-  readonly #programs = new Map<NodeId, NodeProgram>();
+  readonly #programs = new Map<NodeId, Instantiate>();
   #stopped = false;
 
   readonly links = {
@@ -176,9 +174,11 @@ export class SimCluster implements Cluster {
   }
 
   async start(): Promise<void> {
-    const { nodeModule, nodes, progress } = this.#plan;
+    const { nodeModule, versions = {}, nodes, progress } = this.#plan;
     progress(`simulating ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'}`);
     const program = await loadProgram(nodeModule);
+    // Loading takes real time, during which a run would go on. A version that fails to load does so again when used.
+    for (const version of Object.values(versions)) await loadProgram(version).catch(() => undefined);
     for (const id of this.#members.keys()) this.#programs.set(id, program);
     try {
       await Promise.all(nodes.map((id) => this.#start(id)));
@@ -275,15 +275,21 @@ export class SimCluster implements Cluster {
   }
 
   async #start(node: NodeId): Promise<void> {
-    const program = this.#programs.get(node);
-    if (program === undefined || this.#stopped)
+    const instantiate = this.#programs.get(node);
+    if (instantiate === undefined || this.#stopped)
       throw new HarnessError(
         `${node} does not start: its cluster ${this.#stopped ? 'was stopped' : 'was not started'}`,
       );
-    await this.#member(node).start(program);
+    // A needless await would change the order of events, and with it the run of every seed.
+    let program = instantiate();
+    if (program instanceof Promise) program = await program;
+    // A real node runs its functions in another thread, which loads the modules again.
+    let apart = program.functions === undefined ? program : instantiate();
+    if (apart instanceof Promise) apart = await apart;
+    await this.#member(node).start(program, apart.functions);
   }
 
-  #programOf(version: string): Promise<NodeProgram> {
+  #programOf(version: string): Promise<Instantiate> {
     const { versions = {} } = this.#plan;
     if (Object.hasOwn(versions, version)) return loadProgram(versions[version]);
     const known = Object.keys(versions).join(', ') || 'none';
@@ -321,16 +327,4 @@ export class SimCluster implements Cluster {
       `No node ${node} in this cluster; there are ${[...this.#members.keys()].join(', ')}`,
     );
   }
-}
-
-/** The program that the module exports. It is loaded into this thread once, for all nodes. */
-async function loadProgram(nodeModule: string): Promise<NodeProgram> {
-  let exports: Readonly<Record<string, unknown>>;
-  try {
-    exports = await guardedLoad(() => importUserModule(nodeModule));
-  } catch (error) {
-    const why = error instanceof UsageError ? error.message : whyNotLoaded(error);
-    throw new UsageError(`The node program ${nodeModule} cannot be loaded: ${why}`, { cause: error });
-  }
-  return programIn(exports, nodeModule);
 }

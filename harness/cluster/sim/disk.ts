@@ -6,13 +6,13 @@
  * A crash loses everything that was not synced. If a sync was under way, any number of its bytes may have reached the
  * disk, so the last append can be torn. A replacement or removal under way has either happened or not.
  *
- * A failed sync loses the data that it was to write, because the kernel has marked its pages clean, and the next sync
- * succeeds without that data ("Can Applications Recover from fsync Failures?", Rebello et al., ATC 2020). A real node
- * refuses further use of the file instead, and programs must not rely on either.
+ * After a power failure, the last sector of a torn write may be empty. After a failed change, the file refuses every
+ * operation until the node restarts. Both rules are those of a real node.
  *
  * Damage changes the durable bytes (harness/cluster/damage.ts), as on real disks.
  */
 import { requireFlatName, requireRange } from '../../node/disk.ts';
+import { outOfUse, perhapsEmptyLastSector } from '../../node/durable-file.ts';
 import type { ByteRange, NodeId } from '../../node/program.ts';
 import type { DiskOperation, DiskTrouble, FlippedBit, SwappedBlocks, TruncatedFile } from '../cluster.ts';
 import { applyEdit, flipBits, swapBlocks, truncateFiles, unflipBits, type Edit } from '../damage.ts';
@@ -91,6 +91,8 @@ class SimFile {
   #edition = 0;
   /** Whether a descriptor for appends is open. */
   #opened = false;
+  /** The answer to every operation after a failed change, until the node restarts. */
+  #outOfUse: Error | undefined;
   #committing: Uint8Array[] = [];
   #unsynced: Uint8Array[] = [];
   #tasks: Task[] = [];
@@ -115,12 +117,13 @@ class SimFile {
   read(answer: DiskAnswer, range?: ByteRange): void {
     requireRange(range);
     const end = (): void => {
-      const error = this.#failure('read');
+      const error = this.#outOfUse ?? this.#failure('read');
       const appended = [...this.#committing, ...this.#unsynced];
       const none = (this.#durable === undefined && appended.length === 0) || error !== undefined;
       const bytes = none ? undefined : joined([...(this.#durable ?? []), ...appended], range);
       this.#note('read', bytes?.length, error);
-      answer(error, bytes);
+      // A Buffer as on a real node, where `slice` makes no copy.
+      answer(error, bytes && Buffer.from(bytes.buffer));
     };
     this.#enqueue({ takes: this.#settings.readMs, end });
   }
@@ -144,7 +147,7 @@ class SimFile {
         this.#unsynced = [];
       },
       end: () => {
-        const error = this.#committing.length === 0 ? undefined : this.#failure('sync');
+        const error = this.#committing.length === 0 ? this.#outOfUse : this.#failureOfChange('sync');
         if (error === undefined) this.#keep(this.#committing);
         this.#opened ||= error === undefined && this.#committing.length > 0;
         this.#note('sync', sizeOf(this.#committing), error);
@@ -152,7 +155,7 @@ class SimFile {
         for (const done of answers) done(error);
       },
       crash: () => {
-        if (this.#trouble().full !== true) this.#keep(this.#torn(this.#committing));
+        if (this.#takesWrites) this.#keep(this.#torn(this.#committing));
       },
     });
   }
@@ -179,9 +182,13 @@ class SimFile {
   crash(byPowerFailure: boolean): void {
     const appended = [...this.#committing, ...this.#unsynced];
     if (byPowerFailure && appended.length > 0) {
-      if (this.#trouble().full !== true) this.#keep(this.#torn(appended));
+      const torn = this.#takesWrites ? this.#torn(appended) : [];
+      for (const bytes of torn)
+        perhapsEmptyLastSector(bytes, sizeOf(this.#durable ?? []), this.#random.here());
+      this.#keep(torn);
     } else this.#current?.crash?.();
     this.#current = undefined;
+    this.#outOfUse = undefined;
     this.#opened = false;
     this.#tasks = [];
     this.#nextCommit = undefined;
@@ -200,10 +207,10 @@ class SimFile {
     this.#enqueue({
       takes: this.#settings.syncMs,
       begin: () => {
-        error = prepare();
+        error = this.#outOfUse ?? prepare();
       },
       end: () => {
-        error ??= this.#failure(action);
+        error ??= this.#failureOfChange(action);
         if (error === undefined) apply();
         this.#note(action, this.#durable === undefined ? undefined : sizeOf(this.#durable), error);
         answer(error);
@@ -253,6 +260,16 @@ class SimFile {
     this.#durable = [changed];
     const size = 'length' in edit ? edit.length : edit.bytes.length;
     this.#note('damage', Math.min(size, changed.length));
+  }
+
+  get #takesWrites(): boolean {
+    return this.#outOfUse === undefined && this.#trouble().full !== true;
+  }
+
+  #failureOfChange(action: 'sync' | 'replace' | 'remove'): Error | undefined {
+    const failure = this.#outOfUse === undefined ? this.#failure(action) : undefined;
+    if (failure !== undefined) this.#outOfUse = outOfUse(this.#name, failure);
+    return this.#outOfUse;
   }
 
   /** The error with which the disk's faults end this action, if any. A share of failures is drawn. */

@@ -84,8 +84,8 @@ export function isTurnOf(culprit: Culprit): boolean {
       ? 'when no event of it ran: it has waited for something that is not simulated ' +
         '(a file, a socket, a thread, import()), and would not go on at the same moment again. ' +
         'Use what the context has'
-      : `in an event of ${running.id}: they share a promise or a callback, through a variable at the top of ` +
-        'a module. Keep all state in what start() makes';
+      : `in an event of ${running.id}: they share a promise or a callback, through a variable that all ` +
+        'nodes of a simulation see, such as a global one. Keep all state in what start() makes';
   culprit.refuse(new UsageError(`${place}: ${culprit.id} went on ${why}.`));
   return false;
 }

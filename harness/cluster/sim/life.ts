@@ -3,16 +3,12 @@
  * program cannot be stopped as a process can: promise continuations of an ended life still run. But all their actions
  * go through this file, and after the end none has an effect: no message leaves, no byte is written, no timer fires, no
  * answer comes.
- *
- * State at the top level of the program's module outlives the life, because all nodes share one JavaScript realm; a
- * real node would lose that state. A realm for each life would forget it, but would double every class, so that no
- * error would be an instance of ours, and cost milliseconds per life. So programs must keep their state in what `start`
- * creates.
  */
 import { messageOf } from '../../errors.ts';
-import { received, type Json, type JsonObject } from '../../json.ts';
+import { received, textBytes, textBytesAtMost, type Json, type JsonObject } from '../../json.ts';
 import type { PeerConnections } from '../../node/connections.ts';
 import { FailPoints } from '../../node/fail-points.ts';
+import { REQUEST_BYTES_MAX } from '../../node/frames.ts';
 import { HeardProbes } from '../../node/heard-probes.ts';
 import { createLog } from '../../node/log.ts';
 import {
@@ -28,7 +24,7 @@ import {
   type RequestHandler,
   type RunningNode,
 } from '../../node/program.ts';
-import { RequestRouter, encoded, logThrown, mistakeIn } from '../../node/request-router.ts';
+import { Refused, RequestRouter, encoded, logThrown, mistakeIn } from '../../node/request-router.ts';
 import { startProgram } from '../../node/start.ts';
 import type { ArmedCrash } from '../../node/trouble.ts';
 import { NANOS_PER_MS } from '../../time.ts';
@@ -113,8 +109,8 @@ export class Life {
   }
 
   /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
-  async start(program: NodeProgram): Promise<void> {
-    const running = await startProgram(program, this.#context(program));
+  async start(program: NodeProgram, functions: NodeProgram['functions']): Promise<void> {
+    const running = await startProgram(program, this.#context(functions));
     this.#running = running;
     this.#router.started(running);
     this.log.info('started');
@@ -143,7 +139,9 @@ export class Life {
   /** Answers a client's request. Never rejects. */
   async answer(path: string, body: JsonObject): Promise<Reply> {
     try {
-      const handler = this.#router.find(path);
+      const handler = this.#router.find(encodeURI(path));
+      if (textBytesAtMost(body) > REQUEST_BYTES_MAX && textBytes(body) > REQUEST_BYTES_MAX)
+        throw new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`);
       return { kind: 'answer', body: encoded(path, handler, await handler(body), received) };
     } catch (error) {
       const said = mistakeIn(error);
@@ -157,12 +155,12 @@ export class Life {
     }
   }
 
-  #context({ functions }: NodeProgram): NodeContext {
+  #context(functions: NodeProgram['functions']): NodeContext {
     const { id, peers, spares, options, random } = this.#plan;
     return {
       id,
-      peers,
-      spares,
+      peers: [...peers],
+      spares: [...spares],
       options: received(options) as JsonObject,
       random,
       log: this.log,

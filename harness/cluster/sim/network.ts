@@ -4,10 +4,10 @@
  * not share values. connection.ts has the connections of a link.
  */
 import { HarnessError } from '../../errors.ts';
-import { received, type Json } from '../../json.ts';
+import { received, textBytes, textBytesAtMost, type Json } from '../../json.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { PeerConnections } from '../../node/connections.ts';
-import { requireFitting } from '../../node/frames.ts';
+import { FRAME_BYTES_MAX, frameSize, requireFitting } from '../../node/frames.ts';
 import { QUEUE_MAX } from '../../node/peer-link.ts';
 import { NANOS_PER_MS } from '../../time.ts';
 import type { Random } from '../../random.ts';
@@ -39,6 +39,8 @@ interface Transit {
   /** Whether the receiver will find damage and break the connection. */
   readonly damaged: boolean;
   lost: boolean;
+  /** Its size on a real link, once that was needed. */
+  size?: number;
 }
 
 interface Directed {
@@ -58,6 +60,8 @@ interface Directed {
   readonly delays: ReadonlyMap<number, number>;
   /** Oldest first; includes parcels that wait at a paused node. */
   readonly transits: Set<Transit>;
+  /** An upper bound for their sizes. It only grows, until it is large enough to make exact sizes worth their cost. */
+  bytesAtMost: number;
 }
 
 export class SimNetwork {
@@ -87,6 +91,7 @@ export class SimNetwork {
         sent: 0,
         delays: delaysOf(settings, from, to),
         transits: new Set(),
+        bytesAtMost: 0,
       });
       this.#links.set(from, new Map(others.map((to) => [to, link(to)])));
     }
@@ -96,7 +101,7 @@ export class SimNetwork {
     this.#receivers.set(node, receiver);
   }
 
-  /** Sends without waiting. Throws an Error when there is no such peer. */
+  /** Sends without waiting. Throws an Error when there is no such peer, or the message is too large. */
   send(from: NodeId, to: NodeId, parcel: Parcel): void {
     const link = this.#linkOf(from, to);
     const { loss, duplicates } = this.#settings;
@@ -232,6 +237,10 @@ export class SimNetwork {
   /** Sends one copy of the parcel. */
   #depart(link: Directed, parcel: Parcel, damaged: boolean): Transit {
     const transit: Transit = { id: this.#transits++, parcel: copyOf(parcel), damaged, lost: false };
+    const bytesAtMost = frameSizeOf(transit.parcel, textBytesAtMost);
+    if (bytesAtMost > FRAME_BYTES_MAX)
+      requireFitting((transit.size = frameSizeOf(transit.parcel, textBytes)));
+    link.bytesAtMost += bytesAtMost;
     if (this.#world.observer !== undefined && 'message' in parcel)
       this.#world.note({
         what: 'send',
@@ -246,6 +255,7 @@ export class SimNetwork {
   #dispatch(link: Directed, transit: Transit, delayMs: number): void {
     link.transits.add(transit);
     if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link);
+    if (link.bytesAtMost > QUEUE_MAX.bytes) this.#limitBytes(link);
     const arrive = (): void => {
       if (!transit.lost) this.#arrive(link, transit);
     };
@@ -297,6 +307,15 @@ export class SimNetwork {
     link.transits.clear();
   }
 
+  #limitBytes(link: Directed): void {
+    const total = (): number => {
+      let bytes = 0;
+      for (const transit of link.transits) bytes += transit.size ??= frameSizeOf(transit.parcel, textBytes);
+      return bytes;
+    };
+    while ((link.bytesAtMost = total()) > QUEUE_MAX.bytes) this.#loseOldest(link);
+  }
+
   /** As on real links (harness/node/peer-link.ts), the newest messages are kept, since they tell most. */
   #loseOldest(link: Directed): void {
     for (const oldest of link.transits) {
@@ -328,11 +347,14 @@ export class SimNetwork {
 function copyOf(parcel: Parcel): Parcel {
   if ('probe' in parcel) return parcel;
   const message = received(parcel.message);
-  if (parcel.bytes === undefined) return { message };
-  requireFitting(sizeOf(parcel));
-  return { message, bytes: new Uint8Array(parcel.bytes) };
+  return parcel.bytes === undefined ? { message } : { message, bytes: new Uint8Array(parcel.bytes) };
 }
 
+function frameSizeOf(parcel: Parcel, measure: (value: Json) => number): number {
+  return 'probe' in parcel ? frameSize(measure(parcel)) : frameSize(measure(parcel.message), parcel.bytes);
+}
+
+/** The size that counts on a link with a limited rate. */
 function sizeOf(parcel: Parcel): number {
   if ('probe' in parcel) return JSON.stringify(parcel).length;
   return JSON.stringify({ message: parcel.message }).length + (parcel.bytes?.length ?? 0);

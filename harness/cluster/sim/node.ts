@@ -116,7 +116,7 @@ export class SimNode implements Receiver, Culprit {
   }
 
   /** Begins a life on the old disk; resolves when the program has started. */
-  start(program: NodeProgram): Promise<unknown> {
+  start(program: NodeProgram, functions: NodeProgram['functions']): Promise<unknown> {
     const { world, settings } = this.#plan;
     if (this.#life !== undefined)
       return Promise.reject(
@@ -145,14 +145,16 @@ export class SimNode implements Receiver, Culprit {
       this.#startFailed = (reason) => {
         after(0, () => failed(reason));
       };
-      after(drawMs(settings.bootMs, this.#random.here()), () => this.#run(life, program, up));
+      after(drawMs(settings.bootMs, this.#random.here()), () =>
+        this.#run(life, () => life.start(program, functions), up),
+      );
     });
   }
 
-  #run(life: Life, program: NodeProgram, up: () => void): void {
+  #run(life: Life, start: () => Promise<void>, up: () => void): void {
     if (this.#life !== life) return;
     this.perform('io', () => {
-      life.start(program).then(
+      start().then(
         () => this.#life === life && up(),
         (error: unknown) => this.#life === life && this.crash(error),
       );

@@ -4,9 +4,9 @@
  */
 import { writeSync } from 'node:fs';
 import { Session, type Debugger } from 'node:inspector';
-import { isOfNode, type CodePlace } from '../../stack.ts';
+import { isOfNode } from '../../stack.ts';
 import { insideThread } from '../../thread.ts';
-import type { WatchPlan } from './run-away.ts';
+import type { PausedFrame, WatchPlan } from './run-away.ts';
 
 const STDERR = 2;
 const TICK_MS = 100;
@@ -57,7 +57,7 @@ function stopMainThread(): void {
   session.on('Debugger.paused', ({ params }) => {
     const innermost = params.callFrames.at(0);
     if (innermost === undefined) return;
-    const stack = params.callFrames.map((frame) => placeOf(frame, files));
+    const stack = params.callFrames.map((frame) => frameOf(frame, files));
     // Between two microtasks, no code of the program is running.
     if (stack.every(isOfNode) && steps++ < STEPS_MAX) {
       session.post('Debugger.stepInto');
@@ -75,10 +75,6 @@ function stopMainThread(): void {
   session.post('Debugger.pause');
 }
 
-function placeOf({ functionName, location }: Debugger.CallFrame, files: Map<string, string>): CodePlace {
-  return {
-    function: functionName,
-    file: files.get(location.scriptId) ?? '',
-    line: location.lineNumber + 1,
-  };
+function frameOf({ functionName, location }: Debugger.CallFrame, files: Map<string, string>): PausedFrame {
+  return { function: functionName, file: files.get(location.scriptId) ?? '', location };
 }

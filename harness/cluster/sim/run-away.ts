@@ -15,7 +15,7 @@ import { EXIT, messageOf } from '../../errors.ts';
 import { moduleBeside } from '../../module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../time.ts';
 import { beginEvent, culpritNow, pulse } from './blame.ts';
-import { isOfHarness, isOfNode, pathOf, placeName, type CodePlace } from '../../stack.ts';
+import { isOfHarness, isOfNode, sourceOf, placeName, type ScriptLocation } from '../../stack.ts';
 import { startThread } from '../../thread.ts';
 
 export interface RunAway {
@@ -26,6 +26,13 @@ export interface RunAway {
   readonly summary: string;
   /** The program's calls under way, innermost first. */
   readonly stack: readonly string[];
+}
+
+/** A call that is under way in the main thread. Only that thread has the source maps. */
+export interface PausedFrame {
+  readonly function: string;
+  readonly file: string;
+  readonly location: ScriptLocation;
 }
 
 /** Data for the watching thread. */
@@ -79,13 +86,13 @@ export function watchForRunAways(): void {
 }
 
 /** Called by the watcher in the middle of the loop. Returns only when the node has given way at the last moment. */
-function ended(stack: readonly CodePlace[]): void {
+function ended(stack: readonly PausedFrame[]): void {
   const culprit = culpritNow();
   if (culprit === undefined) return;
   // The code from here on belongs to the harness.
   beginEvent();
   const own = stack
-    .map((place) => ({ ...place, file: pathOf(place.file) }))
+    .map((frame) => ({ function: frame.function, ...sourceOf(frame.file, frame.location) }))
     .filter((place) => !isOfNode(place) && !isOfHarness(place));
   const node = culprit.id;
   const atMs = culprit.now / NANOS_PER_MS;

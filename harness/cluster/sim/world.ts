@@ -50,6 +50,25 @@ const HARNESS = subjectOf('harness');
 /** Nodes are refused the real `setImmediate`; this file loads before it is replaced. */
 const { setImmediate } = globalThis;
 
+/** Number of pieces of work for which all worlds of this thread stand still. */
+let stills = 0;
+let lastStill: Promise<unknown> = Promise.resolve();
+
+/**
+ * Lets no virtual time pass until this work is done, even while callers wait. The result comes after all continuations
+ * of the running event, and in the order of the calls. So it does not matter to a run how long the work really takes.
+ */
+export function standStill<T>(work: Promise<T>): Promise<T> {
+  stills++;
+  lastStill = Promise.allSettled([lastStill, work]).then(
+    () => new Promise((resolve) => setImmediate(resolve)),
+  );
+  return lastStill.then(() => {
+    stills--;
+    return work;
+  });
+}
+
 /** Records every event as it begins; see journal.ts in harness/explore. */
 export interface SimJournal {
   /** The checksum covers everything before, and this event's time, kind and subject. */
@@ -253,7 +272,7 @@ export class World {
       for (const run of this.#settled.splice(0)) run();
       beginEvent();
     }
-    if (this.#waits === 0) return;
+    if (this.#waits === 0 || stills > 0) return;
     const event = this.#queue.pop();
     // Every wait has a deadline, which is an event.
     if (event === undefined)

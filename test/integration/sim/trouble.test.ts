@@ -15,13 +15,15 @@ describe('simulated cluster: node faults', () => {
     await answer(cluster, 'n1', 'write', { value: 'kept' });
     await cluster.disks.break('n1', { full: true });
     const reply = await ask(cluster, 'n1', 'write', { value: 'lost' });
-    assert.ok(reply.kind === 'lost' && reply.error.startsWith('ENOSPC'));
+    assert.ok(reply.kind === 'lost' && reply.error.includes('ENOSPC'));
     assert.equal((await ask(cluster, 'n2', 'write', { value: 'elsewhere' })).kind, 'answer');
     await cluster.kill('n1');
     await cluster.restart('n1');
     assert.equal(await answer(cluster, 'n1', 'read'), 'kept');
     assert.equal((await ask(cluster, 'n1', 'write', { value: 'lost' })).kind, 'lost');
     await cluster.disks.break('n1', {});
+    await cluster.kill('n1');
+    await cluster.restart('n1');
     await answer(cluster, 'n1', 'write', { value: 'new' });
     assert.equal(
       await answer(cluster, 'n1', '_/disk').then((probe) => isJsonObject(probe) && probe['written']),
@@ -101,7 +103,7 @@ describe('simulated cluster: node faults', () => {
     const seeds = Array.from({ length: 20 }, (_, seed) => String(seed));
     const found = async (die: (cluster: SimCluster) => Promise<void>): Promise<Json[]> =>
       [...new Set(await Promise.all(seeds.map((seed) => after(seed, die))))].sort();
-    assert.deepEqual(await found((cluster) => cluster.power.cut('n1')), ['1', '12', '123']);
+    assert.deepEqual(await found((cluster) => cluster.power.cut('n1')), ['1', '1\0', '12', '123']);
     assert.deepEqual(await found((cluster) => cluster.kill('n1')), ['1']);
   });
 
@@ -189,7 +191,7 @@ describe('simulated cluster: node faults', () => {
     cluster.observe({
       note: (entry) => {
         if (entry.what === 'life') seen.push(`${entry.change} ${entry.reason ?? ''}`);
-        if (entry.what === 'disk') seen.push(`${entry.action} ${entry.error?.slice(0, 6) ?? ''}`);
+        if (entry.what === 'disk') seen.push(`${entry.action} ${entry.error?.match(/E[A-Z]+/)?.[0] ?? ''}`);
       },
     });
     await cluster.clocks.skew('n1', { offsetMs: 5 });

@@ -115,11 +115,11 @@ describe('simulator: disk', () => {
     assert.equal(content(), 'mine');
   });
 
-  it('should write nothing while it is full, and again afterwards', async () => {
+  it('should write nothing while it is full, and again after a restart', async () => {
     const { world, disk, content } = diskOf('1');
     const file = disk.file('file');
     const answers: (string | undefined)[] = [];
-    const note = (error: Error | undefined): number => answers.push(error?.message.split(':')[0]);
+    const note = (error: Error | undefined): number => answers.push(error?.code);
     file.replace(bytes('old'), note);
     await world.time.sleep(LONG_MS);
     disk.trouble = { full: true };
@@ -131,9 +131,11 @@ describe('simulator: disk', () => {
     file.replace(bytes('new'), note);
     file.read(note);
     await world.time.sleep(LONG_MS);
-    assert.deepEqual(answers.slice(2), ['ENOSPC', 'ENOSPC', undefined]);
+    assert.deepEqual(answers.slice(2), ['ENOSPC', 'ENOSPC', 'ENOSPC']);
     assert.equal(content(), 'old');
     disk.trouble = {};
+    file.append(bytes('refused'));
+    disk.crash(true);
     file.append(bytes(', newer'));
     file.sync(note);
     await world.time.sleep(LONG_MS);
@@ -151,7 +153,8 @@ describe('simulator: disk', () => {
         if (error === undefined) written += 'x';
         else failed++;
       });
-      await world.time.sleep(3);
+      await world.time.sleep(LONG_MS);
+      disk.crash();
     }
     assert.ok(failed > 110 && failed < 190, `${failed} of 500`);
     assert.equal(content(), written);
@@ -222,14 +225,14 @@ describe('simulator: disk', () => {
     assert.ok(disk.file('file.log'));
   });
 
-  it('should keep any part of the appended bytes, and no others, after a power failure', async () => {
+  it('should keep any part of the appended bytes, or zeros in their place, after a power failure', async () => {
     const afterPowerFailure = (seed: string): Promise<string | undefined> =>
       afterCrash(seed, (disk) => {
         disk.file('file').append(bytes('12'));
         disk.crash(true);
       });
     const found = await Promise.all(SEEDS.map(afterPowerFailure));
-    assert.deepEqual([...new Set(found)].sort(), ['old', 'old1', 'old12']);
+    assert.deepEqual([...new Set(found)].sort(), ['old', 'old\0', 'old\0\0', 'old1', 'old12']);
   });
 
   it('should fail only the given operations', async () => {
@@ -237,13 +240,19 @@ describe('simulator: disk', () => {
       const { world, disk } = diskOf('1');
       disk.trouble = { failing: 1, failingOn: [failingOn] };
       const answers: string[] = [];
-      const note = (error: Error | undefined): void => void answers.push(error?.message ?? 'done');
+      const note = (error: Error | undefined): void =>
+        void answers.push(error?.message.match(/EIO.*/)[0] ?? 'done');
       const file = disk.file('file');
       file.append(bytes('x'));
-      file.sync(note);
-      file.read(note);
-      file.replace(bytes('y'), note);
-      await world.time.sleep(LONG_MS);
+      for (const act of [
+        () => file.sync(note),
+        () => file.read(note),
+        () => file.replace(bytes('y'), note),
+      ]) {
+        act();
+        await world.time.sleep(LONG_MS);
+        disk.crash();
+      }
       const failed = `EIO: i/o error, ${failingOn} file`;
       assert.deepEqual(
         answers,

@@ -243,6 +243,18 @@ describe('simulator: network', () => {
     assert.deepEqual(messages, numbers(QUEUE_MAX.messages + 10).slice(10));
   });
 
+  it('should lose the oldest messages of too many bytes, and none of those that come one by one', async () => {
+    const pair = new Pair();
+    const send = (number: number): void => pair.send([number, 'x'.repeat(0.4 * QUEUE_MAX.bytes)]);
+    const arrived = async (): Promise<Json[]> => (await pair.messages()).map(([number]) => number).sort();
+    numbers(3).forEach(send);
+    assert.deepEqual(await arrived(), [1, 2]);
+    for (const number of numbers(3)) {
+      send(number);
+      assert.deepEqual(await arrived(), [number]);
+    }
+  });
+
   it('should lose messages to a node that is down, and deliver again when it is up', async () => {
     const pair = new Pair();
     pair.down = true;

@@ -1,0 +1,82 @@
+/** Programs as users write them, with an instance of their modules for each simulated life. */
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { SimCluster } from '../../../harness/cluster/sim/cluster.ts';
+import { temporaryDirectory } from '../../e2e/cli.ts';
+import { answer, ask, planOf } from './simulated.ts';
+
+describe('the modules of a simulated program', () => {
+  let directory;
+  beforeEach(() => (directory = temporaryDirectory()));
+  afterEach(() => directory.remove());
+
+  /** The handler stands in the line after `top`. */
+  async function start(top: string, handler: string, files = {}): Promise<SimCluster> {
+    const program = `${top}\nexport const node = { start: ({ clients }) => (clients.serve({ ask: ${handler} }),
+      { status: () => ({}) }) };`;
+    for (const [path, text] of Object.entries({ 'node.ts': program, ...files })) {
+      mkdirSync(dirname(join(directory.path, path)), { recursive: true });
+      writeFileSync(join(directory.path, path), text);
+    }
+    const nodeModule = pathToFileURL(join(directory.path, 'node.ts')).href;
+    const cluster = new SimCluster({ ...planOf(''), nodeModule });
+    await cluster.start();
+    return cluster;
+  }
+  const answers = async (cluster) => [await answer(cluster, 'n1', 'ask'), await answer(cluster, 'n2', 'ask')];
+
+  it('should have their own files of every kind, and share packages', async () => {
+    const cluster = await start(
+      `import path from 'node:path'; import shared from 'counter'; import old from './old.cjs';
+      import data from './data.json' with { type: 'json' };
+      const text = \`\nimport "x";\n\`;`,
+      '() => [++data.n, old(), shared(), path.sep, text, path.basename(import.meta.filename)]',
+      {
+        'data.json': '{"n":0}',
+        'old.cjs': "require('node:util'); require('counter'); let n = 0; module.exports = () => ++n;",
+        'node_modules/counter/index.js': 'let n = 0; module.exports = () => ++n;',
+      },
+    );
+    const rest = ['/', '\nimport "x";\n', 'node.ts'];
+    assert.deepEqual(await answers(cluster), [
+      [1, 1, 1, ...rest],
+      [1, 1, 2, ...rest],
+    ]);
+  });
+
+  it('should share the classes of splitbrain, and name the line of an error', async () => {
+    const cluster = await start(
+      "import {\n  Refusal,\n} from 'splitbrain';",
+      "({ slip }) => { if (slip) null.x; throw new Refusal('no'); }",
+    );
+    assert.equal((await ask(cluster, 'n1', 'ask')).kind, 'refused');
+    assert.match((await ask(cluster, 'n1', 'ask', { slip: true })).mistake, /\/node\.ts:4\)/);
+  });
+
+  it('should let no simulated time pass while they await something real', async () => {
+    const top =
+      "import { gzip } from 'node:zlib'; let n = await new Promise((go) => gzip('x', () => go(0)));";
+    const ends = [];
+    for (const text of ['let n = 0;', top]) {
+      directory.remove();
+      directory = temporaryDirectory();
+      const cluster = await start(text, '() => ++n');
+      await answers(cluster);
+      await cluster.kill('n1');
+      const later = cluster.time.sleep(60_000);
+      await cluster.restart('n1');
+      assert.deepEqual(await answers(cluster), [1, 2]);
+      assert.ok(cluster.time.now() < 1e9);
+      await later;
+      ends.push(cluster.time.now());
+    }
+    assert.equal(ends[0], ends[1]);
+  });
+
+  it('should be loaded once if they start simulations themselves', async () => {
+    const cluster = await start("import 'splitbrain/explore'; let n = 0;", '() => ++n');
+    assert.deepEqual(await answers(cluster), [1, 2]);
+  });
+});
