@@ -46,7 +46,7 @@ export function stackHere(): CodePlace[] {
 /** A place in a script as the debugger and source maps give it. Both count from 0. */
 export interface ScriptLocation {
   readonly lineNumber: number;
-  readonly columnNumber?: number;
+  readonly columnNumber?: number | undefined;
 }
 
 /** The place in the original source, if the script was compiled or bundled. */

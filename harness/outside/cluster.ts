@@ -105,6 +105,7 @@ export class OutsideCluster implements Cluster {
     await this.#ask(setup, this.system.entries[0], readyTimeoutMs).catch((error: unknown) => {
       throw new HarnessError(`system.setup failed: ${thrownWords(error)}`, { cause: error });
     });
+    await this.#deployment.settle?.();
     this.#hasStarted = true;
   }
 

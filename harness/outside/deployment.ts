@@ -31,6 +31,8 @@ export interface Deployment
   readonly isBorrowed?: boolean;
   /** Starts all programs. Does not wait until they serve. */
   start(): Promise<void>;
+  /** Waits for programs that still set things up when the nodes are ready. Rejects if one of them has failed. */
+  settle?(): Promise<void>;
   /** Starts the program of a node that is down, on its old data. Does not wait until it serves. */
   restart(node: NodeId): Promise<void>;
   /** Known once `start` has resolved, and the same ever after. */

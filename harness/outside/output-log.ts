@@ -15,11 +15,17 @@ const LINES_SHOWN = { first: 2, last: 7 };
 const SHOWN_LENGTH_MAX = 300;
 /** Longer lines become several entries. */
 const LINE_LENGTH_MAX = 10_000;
+/** A stack trace or a version often follows the line that names the cause of a crash. */
+const TELLING = /^\S.*(?:error|exception|panic|fatal)|^(?:error|exception|panic|fatal)/i;
+/** Lines of a life that are searched for that cause. */
+const LINES_SEARCHED = 40;
 
 export class OutputLog {
   readonly #file: string;
   readonly #hasStarted: () => boolean;
   #shown: readonly string[] = [];
+  /** The last lines of the present life. */
+  #latest: readonly string[] = [];
   #failure: string | undefined;
 
   /**
@@ -33,10 +39,32 @@ export class OutputLog {
     this.#file = join(run, 'nodes', node, 'node.log');
   }
 
-  /** Records an event that the harness saw, such as `started`. The level `error` fails the run. */
+  /** Records an event that the harness saw, such as a bad message. The level `error` fails the run. */
   event(level: LogEntry['level'], event: string, fields: JsonObject = {}): void {
     const isEarly = level === 'error' && !this.#hasStarted();
     this.#append([{ time: Date.now(), level: isEarly ? 'warn' : level, event, ...fields }]);
+  }
+
+  /** Records that a life of the program has begun. */
+  started(): void {
+    this.#latest = [];
+    this.event('info', 'started');
+  }
+
+  /**
+   * Records an end that the harness did not bring about, with the last output of that life. Faults recognize the ends
+   * that they explain by this output (`Fault.errors`).
+   *
+   * @param ending such as `exit code 1`
+   */
+  ended(level: LogEntry['level'], ending: string, fields: JsonObject = {}): void {
+    const message = `${ending}: ${this.tellingLine ?? 'it printed nothing'}`;
+    this.event(level, 'ended', { ending, message, output: this.#latest.slice(-LINES_SHOWN.last), ...fields });
+  }
+
+  /** The line of the latest life that most likely says why it ended. */
+  get tellingLine(): string | undefined {
+    return (this.#latest.findLast((line) => TELLING.test(line)) ?? this.#latest.at(-1))?.trim();
   }
 
   /** Records whole lines of the program's output. */
@@ -45,6 +73,9 @@ export class OutputLog {
     const all = [...this.#shown, ...lines];
     const { first, last } = LINES_SHOWN;
     this.#shown = all.length > first + last ? [...all.slice(0, first), '…', ...all.slice(-last)] : all;
+    this.#latest = [...this.#latest, ...lines]
+      .slice(-LINES_SEARCHED)
+      .map((line) => line.slice(0, SHOWN_LENGTH_MAX));
     this.#append(lines.map((line) => ({ time, level: 'info', event: 'output', text: line })));
   }
 

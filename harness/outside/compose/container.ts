@@ -74,6 +74,11 @@ export function containerOf(service: Service, variables: Variables): ContainerSp
   };
 }
 
+/** The entry point and the command, as far as the file gives them. */
+export function commandOf({ fields }: Service): string[] {
+  return ['entrypoint', 'command'].flatMap((name) => wordsOf(fields.get(name)) ?? []);
+}
+
 /** A piece of a word: in single quotes, in double quotes, escaped, or plain. */
 const PIECE = /'[^']*'|"(?:[^"\\]|\\.)*"|\\.|[^\s'"\\;&|<>]/gs;
 const WORD = new RegExp(`(?:${PIECE.source})+`, 'gs');
@@ -123,7 +128,7 @@ function completed(
   );
 }
 
-function restartOf({ fields, deploy }: Service): ContainerSpec['restart'] {
+export function restartOf({ fields, deploy }: Service): ContainerSpec['restart'] {
   const condition = deploy.section('restart_policy', RESTART_POLICY).get('condition');
   if (condition !== undefined)
     return condition.choice({ none: undefined, 'on-failure': 'on-failure', any: 'always' } as const);

@@ -4,15 +4,17 @@
  */
 import type { NodeId } from '../../node/program.ts';
 import type { Compose } from '../system.ts';
+import { seemsToEnd, soundsLikeJob } from './jobs.ts';
 import { listedPorts } from './network.ts';
 import { type Service, notAmong } from './project.ts';
 import { refuseAt } from './text-file.ts';
 
 interface Roles {
-  /** The services that keep running. */
+  /** The services that may run during the test, because none waits for their end. */
   readonly lasting: readonly Service[];
   readonly nodes: readonly NodeId[];
   readonly entries: readonly NodeId[];
+  readonly jobs: readonly NodeId[];
 }
 
 const numbersOf = (service: Service): number[] => [...listedPorts(service).values()];
@@ -38,17 +40,15 @@ export function rolesOf(services: readonly Service[], options: Compose): Roles {
   };
   const given = (option: 'strike' | 'clients'): NodeId[] | undefined =>
     options[option] && [...new Set(options[option].flatMap((name) => find(option, name)))];
-  const nodes = given('strike') ?? idsOf(lasting.filter((service) => !seemsToEnd(service)));
+  const servers = lasting.filter(
+    (one) => !seemsToEnd(one) || given('clients')?.some((id) => one.ids.includes(id)) === true,
+  );
+  const nodes = given('strike') ?? idsOf(servers.length > 0 ? servers : lasting);
   const entries =
     given('clients') ?? idsOf(defaultEntries(lasting, nodes, Object.values(options.ports ?? {}).at(0)));
-  return { lasting, nodes, entries };
-}
-
-/** The usual form of a job that sets up other services. */
-function seemsToEnd(service: Service): boolean {
-  return (
-    service.fields.text('restart') === 'no' && service.needs.length > 0 && numbersOf(service).length === 0
-  );
+  const ending = services.filter((one) => !lasting.includes(one) || seemsToEnd(one) || soundsLikeJob(one));
+  const jobs = idsOf(ending).filter((id) => !nodes.includes(id) && !entries.includes(id));
+  return { lasting, nodes, entries, jobs };
 }
 
 /** One client must fit all of them, so they must have a port in common. */

@@ -14,10 +14,12 @@ interface Translation extends PodsSpec {
   readonly warnings: readonly string[];
 }
 
+const IF_JOB = '; if it is a job, leave it out of system.strike';
+
 /** Throws a UsageError that names the file, the line and the field, or else the option. */
 export function translate(file: string, options: Compose): Translation {
   const project = new Project(file, options);
-  const { lasting, nodes, entries } = rolesOf(project.services, options);
+  const { lasting, nodes, entries, jobs } = rolesOf(project.services, options);
   const volumes = new Volumes(project);
   const replicas = project.services.flatMap((service) =>
     service.ids.map((id) => ({ id, service, ...volumes.storageOf(id, service.fields) })),
@@ -32,6 +34,8 @@ export function translate(file: string, options: Compose): Translation {
       image: imageOf(service, project),
       ports: portsOf(service, entries.includes(id), options.ports),
       mounts,
+      isJob: jobs.includes(id),
+      ifCompleted: nodes.includes(id) && !entries.includes(id) ? IF_JOB : undefined,
       data: nodes.includes(id) ? dataOf(service, mounts, inUse) : undefined,
       after: Object.fromEntries(
         service.needs.flatMap((need) => need.service.ids.map((other) => [other, need.until])),

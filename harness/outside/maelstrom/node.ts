@@ -75,14 +75,12 @@ export class MaelstromNode {
     this.phase = this.#life === undefined ? 'starting' : 'restarting';
     this.#life = life;
     this.#unfinished = '';
-    this.log.event('info', 'started');
+    this.log.started();
     if (life.pipes.stderr !== null) this.log.follow(life.pipes.stderr);
     life.pipes.stdout?.setEncoding('utf8').on('data', (chunk: string) => this.#read(chunk));
     void life.ended.then(() => {
       this.phase = 'down';
-      // A report shows only the beginning of the entry, and the last line usually names the cause.
-      const cause = this.log.lastWords().split('\n').slice(-1).join().trim();
-      if (!life.wasKilled) this.log.event('error', 'ended', { message: `${life.end}: ${cause}` });
+      if (!life.wasKilled) this.log.ended('error', life.end);
       onFailure(life.wasKilled ? 'the node was killed' : `the program ended (${life.end})`);
     });
   }

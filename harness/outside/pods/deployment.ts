@@ -4,7 +4,15 @@
  */
 import { join } from 'node:path';
 import { bundleScript } from '../../cluster/bundle.ts';
-import type { Ability, ClusterPlan, Link, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
+import {
+  linkName,
+  type Ability,
+  type ClusterPlan,
+  type Link,
+  type NodeState,
+  type Parts,
+  type Reply,
+} from '../../cluster/cluster.ts';
 import { EngineRun, type EngineOptions, type Footing } from '../../cluster/docker/engine-run.ts';
 import { nodeAddress } from '../../cluster/docker/network.ts';
 import { allOrAbort, oneAtATime, settleAll, within } from '../../cluster/settle.ts';
@@ -17,8 +25,9 @@ import type { Deployment, Site } from '../deployment.ts';
 import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { Holder, namesOf } from './holder.ts';
 import { ensureUserImage } from './image.ts';
-import { launchInOrder } from './launch-order.ts';
+import { launchInOrder, settle, type LaunchOptions } from './launch-order.ts';
 import { dataVolumeOf } from './mounts.ts';
+import { Outages } from './outages.ts';
 import { Pod } from './pod.ts';
 import { Resources } from './resources/resources.ts';
 import type { PodsSpec } from './spec.ts';
@@ -38,31 +47,49 @@ export class Pods implements Deployment {
   readonly runtime = 'docker';
   readonly bystanders: readonly NodeId[];
   readonly entries: readonly NodeId[];
+  readonly notes: string[] = [];
   readonly #specs: PodsSpec['pods'];
   readonly #plan: ClusterPlan;
   readonly #site: Site;
   readonly #run: EngineRun;
   readonly #resources: Resources;
+  readonly #outages: Outages;
   readonly #launchMs: number;
   readonly #holders = new Map<NodeId, Holder>();
   readonly #pods = new Map<NodeId, Pod>();
 
   readonly links: Parts['links'] = {
-    cut: (links) => this.#atEach('to', links, (holder, senders) => holder.cut(senders)),
-    heal: (links) => this.#atEach('to', links, (holder, senders) => holder.heal(senders)),
-    shape: (links, shape) => this.#atEach('from', links, (holder, peers) => holder.shape(peers, shape)),
-    reset: (links) => this.#atEach('from', links, (holder, peers) => holder.reset(peers)),
+    cut: (links) => {
+      this.#noteLinks('cut', links, true);
+      return this.#atEach('to', links, (holder, senders) => holder.cut(senders));
+    },
+    heal: (links) => {
+      this.#noteLinks('cut', links, false);
+      return this.#atEach('to', links, (holder, senders) => holder.heal(senders));
+    },
+    shape: (links, shape) => {
+      this.#noteLinks('disturbed', links, Object.keys(shape).length > 0);
+      return this.#atEach('from', links, (holder, peers) => holder.shape(peers, shape));
+    },
+    reset: (links) => {
+      for (const isInForce of [true, false]) this.#noteLinks('reset', links, isInForce);
+      return this.#atEach('from', links, (holder, peers) => holder.reset(peers));
+    },
   };
 
   readonly disks: Parts['disks'];
   readonly clocks: Parts['clocks'];
   readonly processors: Parts['processors'];
   readonly memory: Parts['memory'] = {
-    exhaust: (node) => of(this.#pods, node).program.dieOf(() => this.#resources.memory.exhaust(node)),
+    exhaust: (node) => {
+      this.#outages.note('down', [node], true);
+      return of(this.#pods, node).program.dieOf(() => this.#resources.memory.exhaust(node));
+    },
   };
 
   constructor({ pods, entries }: PodsSpec, plan: ClusterPlan, site: Site, options: PodsOptions) {
     this.#specs = pods;
+    this.#outages = new Outages(pods);
     this.#plan = plan;
     this.#site = site;
     this.#run = new EngineRun(plan, options);
@@ -95,8 +122,11 @@ export class Pods implements Deployment {
     progress(`a pod for each node on network ${footing.network.prefix}.0/24`);
     await this.#resources.start(footing.image);
     await this.#makePods(footing, images);
-    const options = { timeoutMs: this.#launchMs, progress, stopped };
-    await launchInOrder([...images.keys()], (id) => of(this.#pods, id), options);
+    await launchInOrder([...images.keys()], (id) => of(this.#pods, id), this.#launchOptions);
+  }
+
+  async settle(): Promise<void> {
+    this.notes.push(...(await settle([...this.#pods.values()], this.#launchOptions)));
   }
 
   addresses(node: NodeId): NodeAddresses {
@@ -108,18 +138,22 @@ export class Pods implements Deployment {
   }
 
   kill(node: NodeId): Promise<void> {
+    this.#outages.note('down', [node], true);
     return of(this.#pods, node).program.kill();
   }
 
   restart(node: NodeId): Promise<void> {
+    this.#outages.note('down', [node], false);
     return of(this.#pods, node).program.start();
   }
 
   pause(node: NodeId): Promise<void> {
+    this.#outages.note('paused', [node], true);
     return of(this.#pods, node).program.pause();
   }
 
   resume(node: NodeId): Promise<void> {
+    this.#outages.note('paused', [node], false);
     return of(this.#pods, node).program.resume();
   }
 
@@ -158,6 +192,14 @@ export class Pods implements Deployment {
     return this.#run.remove();
   }
 
+  get #launchOptions(): LaunchOptions {
+    return { timeoutMs: this.#launchMs, progress: this.#plan.progress, stopped: this.#site.stopped };
+  }
+
+  #noteLinks(how: string, links: readonly Link[], isInForce: boolean): void {
+    for (const link of links) this.#outages.note(`${linkName(link)} ${how}`, [link.from, link.to], isInForce);
+  }
+
   async #makePods(footing: Footing, images: ReadonlyMap<NodeId, string>): Promise<void> {
     const { nodes, abilities } = this.#plan;
     const { stopped, log } = this.#site;
@@ -189,7 +231,9 @@ export class Pods implements Deployment {
         image: of(images, id),
         log: log(id),
         additions: this.#resources.additions(id),
-        mayComplete: !isNode,
+        mayComplete: !isNode && (spec.isJob === true || spec.ports.size === 0),
+        ifCompleted: spec.ifCompleted,
+        causeOfRestart: () => this.#outages.causeFor(id, log(id).tellingLine),
         causeOfExit: () => this.#resources.causeOfExit(id),
       };
       const made = inTurn(async () => {

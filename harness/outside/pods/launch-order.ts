@@ -1,5 +1,6 @@
 /**
- * Starts the programs of all pods, each as soon as the pods that it comes `after` allow it.
+ * Starts the programs of all pods, each as soon as the pods that it comes `after` allow it, and waits until they have
+ * settled.
  *
  * The harness runs health checks itself, and only while a pod waits. The engine's usual interval is 30 s, and a short
  * one would cost processor time during the whole test.
@@ -13,6 +14,10 @@ import type { Pod } from './pod.ts';
 
 const POLL_MS = 200;
 const PROGRESS_MS = 2000;
+/** Longest wait for jobs and restarts. Some jobs idle for ever after their work. */
+const SETTLE_MS = 20_000;
+/** A program that was restarted has settled when it has run for this long. */
+const STEADY_MS = 2000;
 
 export interface LaunchOptions {
   /** Time for a pod to become healthy or to complete, from its own start. */
@@ -45,6 +50,41 @@ export function launchInOrder(
     await (stage === 'started' ? pod.launch() : awaitStage(pod, stage, { ...options, stopped: signal }));
   }
   return allOrAbort(ids, options.stopped, (id, signal) => reach(id, 'started', signal));
+}
+
+/**
+ * Waits until the jobs have ended, and programs that restarted until their dependencies were up keep running. Faults
+ * would make the jobs fail, and a late restart would count as a crash. Returns a note for each job that still runs.
+ * Rejects if a program has failed for good, because an end before the test does not fail the run.
+ */
+export async function settle(pods: readonly Pod[], options: LaunchOptions): Promise<string[]> {
+  const { timeoutMs, progress, stopped } = options;
+  const deadline = performance.now() + Math.min(timeoutMs, SETTLE_MS);
+  const jobs = pods.filter(({ plan }) => plan.spec.isJob === true);
+  const idsOf = (some: readonly Pod[]): NodeId[] => some.map(({ plan }) => plan.spec.id);
+  for (let isFirst = true; ; isFirst = false) {
+    const states = await Promise.all(jobs.map(({ program }) => program.state()));
+    for (const { plan, program } of pods) {
+      if (program.crash?.comesBack !== false) continue;
+      const what = `${plan.spec.id} has ended (${program.crash.ending}) before the test began`;
+      throw new HarnessError(`${what}. ${plan.log.lastWords()}`);
+    }
+    const now = performance.now();
+    const running = idsOf(jobs.filter((_, index) => states[index] !== 'down'));
+    const shaky = idsOf(pods.filter(({ program }) => now - (program.crash?.atMs ?? -Infinity) < STEADY_MS));
+    const awaited = [...new Set([...running, ...shaky])];
+    if (awaited.length === 0 || now > deadline) return running.map(stillRuns);
+    if (isFirst) progress(`waiting for ${awaited.join(' ')} to end as a job, or to stop restarting`);
+    await sleep(POLL_MS, stopped);
+    stopped.throwIfAborted();
+  }
+}
+
+function stillRuns(job: NodeId): string {
+  return (
+    `${job} looks like a job, so no fault struck it, but it still ran when the test began. ` +
+    'If it is a server, name it in system.strike.'
+  );
 }
 
 async function awaitStage(pod: Pod, stage: keyof typeof OBSTACLES, options: LaunchOptions): Promise<void> {

@@ -3,7 +3,7 @@
  * is lost and no end goes unnoticed.
  *
  * The harness carries out `restart` itself. The engine's own policy would start lives that are not followed, and would
- * race with the kills and pauses of the nemesis.
+ * race with the kills and pauses of the nemesis. A restart does not excuse the crash before it.
  */
 import { once } from 'node:events';
 import type Docker from 'dockerode';
@@ -27,13 +27,19 @@ export interface ProgramOptions {
   readonly restart: ContainerSpec['restart'];
   /** Whether the program may be a job, which ends with exit code 0. */
   readonly mayComplete: boolean;
+  /** Follows the exit code 0 in messages. */
+  readonly ifCompleted?: string | undefined;
   /** Called once at the end of each life. Returns the fault that explains the end, if there is one. */
   readonly causeOfExit: () => string | undefined;
+  /** The fault on another pod that explains an end, if `restart` brings the program back. */
+  readonly causeOfRestart: () => string | undefined;
   readonly stopped: AbortSignal;
 }
 
 export class Program {
   readonly container: Container;
+  /** The latest end that was neither a job's success nor explained by a fault. `atMs` is by `performance.now`. */
+  crash: { readonly ending: string; readonly atMs: number; readonly comesBack: boolean } | undefined;
   readonly #options: ProgramOptions;
   readonly #serially = oneAtATime();
   /** Resolves when the latest life has ended, and its end is in the log. */
@@ -109,7 +115,8 @@ export class Program {
   /** How the latest life has ended. */
   async ending(): Promise<string> {
     const { ExitCode, OOMKilled } = await this.container.inspect();
-    return `exit code ${ExitCode}${OOMKilled ? ', out of memory' : ''}`;
+    const advice = ExitCode === 0 ? (this.#options.ifCompleted ?? '') : '';
+    return `exit code ${ExitCode}${OOMKilled ? ', out of memory' : ''}${advice}`;
   }
 
   /** The container's state. If that is `down`, the end has been dealt with. */
@@ -128,22 +135,26 @@ export class Program {
     this.#isKilled = false;
     this.#isDue = false;
     const { drained } = await this.container.ask('follow', (container) => follow(container, log));
-    log.event('info', 'started');
+    log.started();
     await this.container.askPatiently('start', (container) => container.start());
     this.#life = this.#inBackground(drained.then(() => this.#ended()));
   }
 
   async #ended(): Promise<void> {
-    const { log, mayComplete, causeOfExit, stopped } = this.#options;
-    const cause = causeOfExit();
+    const { log, mayComplete, causeOfExit, causeOfRestart, stopped } = this.#options;
+    const suffered = causeOfExit();
     if (this.#isKilled || stopped.aborted) return;
     const end = this.container.ask('await the end of', (container) => container.wait());
     const { StatusCode: exitCode } = (await end) as { StatusCode: number };
     const ending = await this.ending();
     const comesBack = this.#comesBack(exitCode);
-    const trouble = comesBack || cause !== undefined ? 'warn' : 'error';
-    const level = mayComplete && exitCode === 0 ? 'info' : trouble;
-    log.event(level, 'ended', cause === undefined ? { ending } : { ending, cause });
+    const cause = suffered ?? (comesBack ? causeOfRestart() : undefined);
+    if (mayComplete && exitCode === 0) log.ended('info', ending);
+    else if (cause !== undefined) log.ended('warn', ending, { cause });
+    else {
+      this.crash = { ending, atMs: performance.now(), comesBack };
+      log.ended('error', ending, comesBack ? { restarted: true } : {});
+    }
     if (!comesBack) return;
     this.#isDue = true;
     void this.#inBackground(sleep(RESTART_MS, stopped).then(() => this.#serially(() => this.#beginIfDue())));

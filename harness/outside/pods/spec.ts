@@ -47,6 +47,10 @@ export interface PodSpec {
    */
   readonly data?: string | undefined;
   readonly diskMiB?: number | undefined;
+  /** A bystander that runs once. The test begins after its end. */
+  readonly isJob?: boolean;
+  /** Advice that follows the exit code 0 in messages, for a node that may be a job after all. */
+  readonly ifCompleted?: string | undefined;
   /** The program first starts when these pods have come so far. */
   readonly after?: Readonly<Record<NodeId, 'started' | 'healthy' | 'completed'>>;
   /** @param ips the address of each pod */

@@ -109,10 +109,10 @@ export class ServiceNode {
       marks: this.#marks,
     });
     this.#process = life;
-    log.event('info', 'started');
+    log.started();
     for (const pipe of [life.pipes.stdout, life.pipes.stderr]) if (pipe !== null) log.follow(pipe);
     void life.ended.then(() => {
-      if (!life.wasKilled) log.event('error', 'ended', { ending: endingOf(life) });
+      if (!life.wasKilled) log.ended('error', endingOf(life));
     });
   }
 

@@ -1,4 +1,4 @@
-/** A compose file with an API, a database and a job, through `splitbrain test`. */
+/** Compose files with servers and jobs, through `splitbrain test`. */
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -50,6 +50,26 @@ describe('a compose file in containers', function () {
     );
     assert.deepEqual(readdirSync(join(SHOP, 'seed')), ['old.jsonl']);
     assert.deepEqual(await containersOf(JSON.parse(stored('test.json')).runId), []);
+  });
+
+  async function runRestarting(CRASH_AT: string) {
+    const target = join(ROOT, 'test/fixtures/outside/restarting/target.ts');
+    const options = ['--out', store.path, '--nemesis=none', '--seed=1', '--rate=20', '--time-limit=2s'];
+    const env = { CRASH_AT, NODE_IMAGE: await imageName(findEngine()) };
+    const { code, stdout, stderr } = await splitbrain(['test', target, ...options], { env });
+    return { code, output: stdout + stderr };
+  }
+
+  it('should pass with a job that has no restart, and a restart before the test', async () => {
+    const { code, output } = await runRestarting('never');
+    assert.equal(code, 0, output);
+    assert.match(output, /starting db on docker/);
+  });
+
+  it('should fail a crash that the restart policy mends, with its exit code and output', async () => {
+    const { code, output } = await runRestarting('3');
+    assert.equal(code, 1, output);
+    assert.match(output, /db logged an error: "ended" \(exit code 7: fatal: out of cheese\)/);
   });
 
   it('should catch a database that forgets, name its kill as the cause, and offer a repro', async () => {

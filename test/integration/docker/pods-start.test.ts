@@ -82,15 +82,32 @@ describe('the start of pods', function () {
       await Promise.all([pods.hears('a', 'db'), pods.hears('db', 'a')]);
     });
 
-    it('should restart a program that fails, and not one that is killed', async () => {
-      await pods.ask('a', '/exit/1');
+    async function crash(life: number): Promise<void> {
+      await pods.ask('a', '/quit/disconnected');
       await pods.until('a has started again', async () => {
         assert.equal(await pods.cluster.state('a'), 'running');
-        return pods.log('a').filter(({ event }) => event === 'output').length === 2;
+        return pods.log('a').filter(({ event }) => event === 'output').length === 2 * life + 1;
       });
+    }
+
+    it('should restart a program that fails, and excuse that only by a fault on its dependency', async () => {
+      await crash(1);
+      await pods.cluster.pause('db');
+      await crash(2);
+      await pods.cluster.resume('db');
+      assert.deepEqual(levelsOfEnds('a'), ['error', 'warn']);
+    });
+
+    it('should not restart a program that is killed', async () => {
       await pods.cluster.kill('a');
       assert.equal(await pods.cluster.state('a'), 'down');
-      assert.deepEqual(levelsOfEnds('a'), ['warn']);
+      assert.equal(levelsOfEnds('a').length, 2);
+    });
+
+    it('should not let a bystander with a port end, even with exit code 0', async () => {
+      await pods.ask('db', '/exit/0');
+      await pods.until('db has ended', async () => (await pods.cluster.state('db')) === 'down');
+      assert.deepEqual(levelsOfEnds('db'), ['error']);
     });
   });
 
@@ -133,6 +150,12 @@ describe('the start of pods', function () {
       pod('job', { args: ['exit', '2'] }),
     ];
     const message = /^job has ended \(exit code 2\).*leaving at once/s;
+    await assertFails(new Chatters(podsRuntime({ pods }, {}), ['a']), { message });
+  });
+
+  it('should not begin the test after a job has failed that no pod waits for', async () => {
+    const pods = [pod('a', { args: ['80'] }), pod('job', { args: ['exit', '2'] }, { isJob: true })];
+    const message = /^job has ended \(exit code 2\) before the test began.*leaving at once/s;
     await assertFails(new Chatters(podsRuntime({ pods }, {}), ['a']), { message });
   });
 

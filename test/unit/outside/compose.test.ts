@@ -157,6 +157,51 @@ services:
       assert.deepEqual(db.aliases, ['db', 'shop-db-2', 'store', 'pg']);
     });
 
+    const withHelper = (helper: string, options = {}) =>
+      read(`services:\n  db: { image: y, expose: [5432] }\n  ${helper.replace('{', '{ image: x,')}`, options);
+
+    it('should take a service for a job by its name or its last command', () => {
+      for (const helper of [
+        'init: { command: sleep 1, depends_on: [db] }',
+        'db_migrations: { restart: on-failure }',
+        'createbuckets: { }',
+        'h: { command: sleep 1 }',
+        'h: { command: python manage.py migrate }',
+        'h: { command: cockroach init --insecure }',
+        `h: { entrypoint: [/bin/sh, -c], command: ['sleep 9; curl db:5432;'] }`,
+        `h: { command: "sh -c 'chown 9 /data'" }`,
+      ]) {
+        const pods = withHelper(helper);
+        assert.deepEqual([pods.nodes, pods[helper.split(':')[0]].isJob], [['db'], true], helper);
+      }
+    });
+
+    it('should strike servers that have no port and no restart', () => {
+      for (const helper of [
+        'h: { depends_on: [db] }',
+        'h: { command: redis-server --replicaof db 6379, depends_on: [db] }',
+        'h: { command: etcd --initial-cluster a=b --initial-cluster-state new }',
+        'h: { command: store --join seed }',
+        `h: { command: "sh -c 'sleep 5 && migrate && celery work'" }`,
+        'h: { command: sleep infinity }',
+        'jobmanager: { }',
+        'job-worker: { }',
+        'seed-1: { }',
+        'init: { expose: [5432] }',
+        'init: { restart: unless-stopped }',
+        'init: { healthcheck: { test: x } }',
+      ]) {
+        const pods = withHelper(helper);
+        assert.deepEqual([pods.nodes.length, pods[helper.split(':')[0]].isJob], [2, false], helper);
+      }
+    });
+
+    it('should let the options overrule the signs of a job', () => {
+      assert.equal(withHelper('init: { }', { strike: ['init'] }).init.isJob, false);
+      assert.equal(withHelper('init: { }', { clients: ['init'], ports: { a: 1 } }).nodes.length, 2);
+      assert.equal(withHelper('init: { expose: [1] }', { strike: ['db'] }).init.isJob, true);
+    });
+
     it('should follow the options', () => {
       const shop = read(SHOP, { strike: ['db-2', 'tool'], ports: { http: 8080, sql: 5432 } });
       assert.deepEqual([shop.nodes, shop.entries], [['db-2', 'tool'], ['api']]);

@@ -1,0 +1,45 @@
+/**
+ * Tells jobs, which run once and end, from servers. Faults are drawn before anything starts, so the file alone must
+ * tell. A missing port and a missing `restart` are not enough: replicas and workers often lack both, and faults must
+ * strike them. A wrong guess is never silent. A job that keeps running gets a note, and a node that ends fails the run.
+ */
+import { commandOf, restartOf } from './container.ts';
+import { listedPorts } from './network.ts';
+import type { Service } from './project.ts';
+
+const anyOf = (words: string): RegExp =>
+  new RegExp(`(?<![a-z])(?:${words.trim().split(/\s+/).join('|')})(?![a-z])`, 'i');
+
+const JOB_WORD =
+  anyOf(`init(?:db|iali[sz]er?|iate)? set-?up bootstrap migrat(?:e|or|ions?) seeder seed(?!s|[-_]?\\d)
+  job once one-?shot create[a-z]* provision(?:er|ing)? configur(?:e|ator) prepare populate fixtures flyway liquibase`);
+const SERVER_WORD = anyOf('serve server service daemon worker consumer runner replica node api');
+/** Programs that do one thing and end. */
+const TOOL =
+  anyOf(`true exit echo printf touch mkdir cp chown chmod openssl curl wget psql mysql mongo mongosh cqlsh
+  redis-cli etcdctl kafka-topics rpk mc aws alembic`);
+/** Signs that a command goes on for ever. */
+const ENDLESS = /\bwhile (?:true|:)|\btail -f|\bsleep (?:inf|\d{3}|\d+[mhd])/;
+
+/** Whether the service looks like a job in every respect. */
+export function seemsToEnd(service: Service): boolean {
+  if (listedPorts(service).size > 0) return false;
+  if (service.fields.text('restart') === 'no' && service.needs.length > 0) return true;
+  return (
+    service.ids.length === 1 && service.fields.get('healthcheck') === undefined && soundsLikeJob(service)
+  );
+}
+
+/** Whether its name or its last command is that of a job. */
+export function soundsLikeJob(service: Service): boolean {
+  const script = commandOf(service).join(' ');
+  if (restartOf(service) === 'always' || SERVER_WORD.test(service.name) || ENDLESS.test(script)) return false;
+  const last = script.split(/&&|[;\n]/).findLast((command) => command.trim() !== '') ?? '';
+  const [program, ...rest] = last
+    .trim()
+    .replace(/^\S*sh -\w*c\s+/, '')
+    .split(/\s+/);
+  // The value of an option, as in `--initial-cluster` or `--seed n1`, says nothing about the program.
+  const words = [program, ...rest].join(' ').replace(/ --\S+(?: [^-]\S*)?/g, '');
+  return JOB_WORD.test(service.name) || program === 'sleep' || TOOL.test(program) || JOB_WORD.test(words);
+}

@@ -1,0 +1,52 @@
+/**
+ * Remembers which nodes faults have taken from the services that depend on them. Many services end when they lose their
+ * database, and leave the rest to `restart`. The fault explains such an end. Some fault is in force during most of a
+ * run, so the service must also say that it lost a connection. Otherwise a crash loop would pass.
+ */
+import type { NodeId } from '../../node/program.ts';
+import type { PodSpec } from './spec.ts';
+
+/** A service may notice its loss only at a timeout, or at its next request. */
+const AFTERMATH_MS = 10_000;
+const LOST_CONNECTION =
+  /conn(?:ect|refused|reset)|timed? ?out|unreach|unavailable|broken pipe|epipe|\beof\b|hang up/i;
+
+export class Outages {
+  readonly #pods: readonly Pick<PodSpec, 'id' | 'after'>[];
+  readonly #now: () => number;
+  /** For each node: until when each fault on it explains ends. */
+  readonly #untilMs = new Map<NodeId, Map<string, number>>();
+
+  constructor(pods: readonly Pick<PodSpec, 'id' | 'after'>[], now = (): number => performance.now()) {
+    this.#pods = pods;
+    this.#now = now;
+  }
+
+  /** Notes that a fault on these nodes begins or ends. Both come with the same name. */
+  note(fault: string, nodes: readonly NodeId[], isInForce: boolean): void {
+    for (const node of nodes) {
+      const faults = this.#untilMs.get(node) ?? new Map<string, number>();
+      this.#untilMs.set(node, faults);
+      if (isInForce) faults.set(fault, Infinity);
+      else if (faults.get(fault) === Infinity) faults.set(fault, this.#now() + AFTERMATH_MS);
+    }
+  }
+
+  /**
+   * The fault that explains an end of this pod now: one on a node that it depends on, directly or through others.
+   *
+   * @param said the line of its output about its end
+   */
+  causeFor(pod: NodeId, said = ''): string | undefined {
+    if (!LOST_CONNECTION.test(said)) return undefined;
+    const needed = new Set([pod]);
+    for (const id of needed) {
+      const { after = {} } = this.#pods.find((spec) => spec.id === id) ?? {};
+      for (const other of Object.keys(after)) needed.add(other);
+      if (id === pod) continue;
+      for (const [fault, untilMs] of this.#untilMs.get(id) ?? [])
+        if (untilMs > this.#now()) return `it depends on ${id}, which suffered a fault (${fault})`;
+    }
+    return undefined;
+  }
+}
