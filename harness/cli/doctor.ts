@@ -3,7 +3,7 @@
  * `--fix` does it if possible. Modules about Docker are loaded only when the command runs.
  */
 import { statfs } from 'node:fs/promises';
-import { freemem, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { Command } from 'commander';
 import type { Finding } from '../cluster/docker/diagnose.ts';
 import { EXIT, messageOf } from '../errors.ts';
@@ -29,8 +29,10 @@ Exit codes: 0 nothing is missing, 2 something is missing for containers but --ru
 /** Examines everything that runs need. Never rejects. */
 export async function diagnose(): Promise<Finding[]> {
   const { diagnoseDocker } = await import('../cluster/docker/diagnose.ts');
-  const [disk, docker] = await Promise.all([diagnoseDisk(), diagnoseDocker()]);
-  return [diagnoseNode(process.versions.node), disk, diagnoseMemory(freemem()), ...docker];
+  const [disk, docker] = await Promise.all([diagnoseDisk([process.cwd(), tmpdir()]), diagnoseDocker()]);
+  // Unlike the machine's free memory, this respects the limit of a container in which the harness runs.
+  const memory = diagnoseMemory(process.availableMemory());
+  return [diagnoseNode(process.versions.node), disk, memory, ...docker];
 }
 
 export function exitCodeOf(findings: readonly Finding[]): number {
@@ -79,17 +81,22 @@ export function diagnoseMemory(bytesFree: number): Finding {
   };
 }
 
-async function diagnoseDisk(): Promise<Finding> {
-  const places = await Promise.all([process.cwd(), tmpdir()].map(freeSpace));
-  const least = places.reduce((a, b) => (b.gibFree < a.gibFree ? b : a));
-  const detail = `${least.gibFree.toFixed(1)} GiB free in ${least.path}`;
-  if (least.gibFree >= DISK_LEAST_GIB) return { name: 'Disk', status: 'ok', detail };
-  return {
+export async function diagnoseDisk(paths: readonly string[], gibLeast = DISK_LEAST_GIB): Promise<Finding> {
+  const missing = {
     name: 'Disk',
     status: 'missing',
-    detail,
     cost: 'the base image cannot be built, and histories may be cut short',
-    remedy: `free some (at least ${DISK_LEAST_GIB} GiB), or write runs elsewhere (--out DIR)`,
+  } as const;
+  const places = await Promise.all(paths.map(freeSpace)).catch(messageOf);
+  if (typeof places === 'string')
+    return { ...missing, detail: places, remedy: 'create the directory, or name another in TMPDIR' };
+  const least = places.reduce((a, b) => (b.gibFree < a.gibFree ? b : a));
+  const detail = `${least.gibFree.toFixed(1)} GiB free in ${least.path}`;
+  if (least.gibFree >= gibLeast) return { name: 'Disk', status: 'ok', detail };
+  return {
+    ...missing,
+    detail,
+    remedy: `free some (at least ${gibLeast} GiB), or write runs elsewhere (--out DIR)`,
   };
 }
 

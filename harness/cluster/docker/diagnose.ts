@@ -1,6 +1,6 @@
 /**
  * Reports everything that container runs need: what is available, what is missing, what that costs and how to mend it.
- * It changes nothing; one short-lived container shows what the kernel allows.
+ * It changes nothing; short-lived containers show what the kernel allows.
  */
 import { messageOf } from '../../errors.ts';
 import { EngineError, findEngine, type DockerEngine } from './engine.ts';
@@ -11,7 +11,7 @@ import { labelsFor } from './labels.ts';
 import { NETEM_TRIAL } from './netem.ts';
 import { createNetwork } from './network.ts';
 import { PORT_RANGE } from '../ports.ts';
-import { findPublishedPorts, PortsUnreachable } from './reach.ts';
+import { findPublishedPorts, obstacleTo, PortsUnreachable } from './reach.ts';
 import { findLeftovers, removeRun } from './reap.ts';
 import { RESTORE, rulesOf } from './rules.ts';
 import { remedyFor } from './runtime.ts';
@@ -33,11 +33,10 @@ export interface Finding {
   readonly remedy?: string;
 }
 
-/** Checks everything that container runs need. Never rejects; takes a second or two. */
-export async function diagnoseDocker(): Promise<Finding[]> {
-  let engine: DockerEngine;
+/** Checks everything that container runs need. Never rejects; takes a few seconds. */
+export async function diagnoseDocker(find = findEngine): Promise<Finding[]> {
   try {
-    engine = findEngine(ANSWER_TIMEOUT_MS);
+    const engine = find(ANSWER_TIMEOUT_MS);
     const { version, kernel } = await engine.version();
     const detail = `${version} at ${engine.address}, kernel ${kernel}`;
     const found = await Promise.all([
@@ -66,14 +65,14 @@ async function diagnoseImage(engine: DockerEngine): Promise<Finding[]> {
     {
       name: 'Base image',
       status: 'limited',
-      detail: `${image} is not built yet`,
+      detail: `${image} is not built yet, so ports, packet filters, link delay and clocks were not tried`,
       cost: 'the first run builds it, which takes about half a minute',
       remedy: 'splitbrain doctor --fix builds it now',
     },
   ];
 }
 
-/** Checks published ports as a run does, on a network of its own. */
+/** Finds the address of published ports as a run does, and tries one. A run trusts an engine on its own machine. */
 async function diagnosePorts(engine: DockerEngine, image: string): Promise<Finding> {
   const name = 'Published ports';
   const runId = `doctor-${process.pid}`;
@@ -81,8 +80,11 @@ async function diagnosePorts(engine: DockerEngine, image: string): Promise<Findi
   const quietly = { progress: () => undefined, signal: new AbortController().signal };
   try {
     const network = await createNetwork(engine, runId, labels);
-    const { reachedAt } = await findPublishedPorts(network, { engine, image, labels, ...quietly });
-    return { name, status: 'ok', detail: `nodes are reached at ${reachedAt}` };
+    const options = { engine, image, labels, ...quietly };
+    const ports = await findPublishedPorts(network, options);
+    const obstacle = await obstacleTo(ports, network, options);
+    if (obstacle !== undefined) throw new PortsUnreachable(obstacle, obstacle);
+    return { name, status: 'ok', detail: `nodes are reached at ${ports.reachedAt}` };
   } catch (error) {
     const detail = error instanceof PortsUnreachable ? error.reason : messageOf(error);
     const remedy = `open TCP ports ${PORT_RANGE} of the engine's machine to this one`;
@@ -92,57 +94,55 @@ async function diagnosePorts(engine: DockerEngine, image: string): Promise<Findi
   }
 }
 
-/** Tries the kernel features behind the faults in a container. */
+/** Tries the kernel features behind the faults, each in a container whose exit code tells the result. */
 async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Finding[]> {
-  const rules = rulesOf('probe', [], { ips: new Map(), peerPort: 1 }, true);
-  const script = [
-    `printf %s "$RULES" | ${RESTORE} && echo rules-work`,
-    `${NETEM_TRIAL} && echo netem-works`,
-    `${FAKETIME_TRIAL} && echo clocks-work`,
-  ].join('\n');
-  const { output } = await runOnce(engine, {
-    image,
-    command: ['sh', '-c', script],
-    environment: { RULES: rules },
-    network: 'none',
-    labels: labelsFor('doctor'),
-  });
-  return [partitionsFinding(output), netemFinding(output), clocksFinding(output)];
+  // A chain without a rule would load even where the kernel cannot match packets.
+  const addresses = { ips: new Map([['probe', '127.0.0.1']]), peerPort: 1 };
+  const environment = { RULES: rulesOf('probe', [{ from: 'probe', to: 'probe' }], addresses, true) };
+  const shot = { image, environment, network: 'none', labels: labelsFor('doctor') };
+  const flawOf = async (trial: string): Promise<string | undefined> => {
+    const { exitCode, output } = await runOnce(engine, { ...shot, command: ['sh', '-c', trial] });
+    return exitCode === 0 ? undefined : output.trim() || `exit code ${exitCode}`;
+  };
+  return [
+    partitionsFinding(await flawOf(`printf %s "$RULES" | ${RESTORE}`)),
+    netemFinding(await flawOf(NETEM_TRIAL)),
+    clocksFinding(await flawOf(FAKETIME_TRIAL)),
+  ];
 }
 
-function partitionsFinding(output: string): Finding {
+function partitionsFinding(flaw: string | undefined): Finding {
   const name = 'Packet filters';
-  if (output.includes('rules-work'))
-    return { name, status: 'ok', detail: 'containers may set iptables rules' };
+  if (flaw === undefined) return { name, status: 'ok', detail: 'containers may set iptables rules' };
   return {
     name,
     status: 'missing',
-    detail: `iptables does not work in a container: ${output.trim()}`,
+    detail: `iptables does not work in a container: ${flaw}`,
     cost: 'no container can be partitioned from another',
     remedy: 'use an engine that grants NET_ADMIN and a kernel with iptables, or --runtime process',
   };
 }
 
-function netemFinding(output: string): Finding {
+function netemFinding(flaw: string | undefined): Finding {
   const name = 'Link delay';
-  if (output.includes('netem-works')) return { name, status: 'ok', detail: 'the kernel has netem' };
+  if (flaw === undefined) return { name, status: 'ok', detail: 'the kernel has netem' };
   return {
     name,
     status: 'limited',
-    detail: 'the kernel has no netem',
+    detail: `netem does not work in a container: ${flaw}`,
     cost: 'delay and rate of links between containers are emulated by a proxy beside each node',
     remedy: 'none is needed; a kernel with sch_netem, sch_htb and cls_u32 does it itself',
   };
 }
 
-function clocksFinding(output: string): Finding {
+function clocksFinding(flaw: string | undefined): Finding {
   const name = 'Clocks';
-  if (output.includes('clocks-work'))
+  if (flaw === undefined)
     return { name, status: 'ok', detail: 'libfaketime sets clocks of containers wrong' };
   return {
     name,
     status: 'limited',
-    detail: `libfaketime does not work in a container: ${output.trim()}`,
+    detail: `libfaketime does not work in a container: ${flaw}`,
     cost: 'no container can have a wrong wall clock',
     remedy: 'use --runtime process for faults of clocks',
   };
@@ -158,7 +158,7 @@ const LIMITS: Readonly<Record<string, readonly [field: string, cost: string]>> =
 async function diagnoseLimits(engine: DockerEngine): Promise<Finding> {
   const name = 'Limits';
   const info = (await engine.ask('say what it limits', (docker) => docker.info())) as Record<string, unknown>;
-  const lacking = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] === false);
+  const lacking = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] !== true);
   if (lacking.length === 0)
     return {
       name,

@@ -16,15 +16,13 @@ const UNBOUNDED = 'rate 10gbit burst 15k quantum 60000';
 const PACKETS_MAX = 50_000;
 
 /** Fails if the kernel lacks something that is needed. */
-const TRIAL = [
+export const NETEM_TRIAL = [
   'tc qdisc add dev lo root handle 1: htb',
   `tc class add dev lo parent 1: classid 1:1 htb ${UNBOUNDED}`,
   'tc qdisc add dev lo parent 1:1 netem delay 1ms',
+  'tc filter add dev lo parent 1: protocol ip prio 1 u32 match ip dport 1 0xffff flowid 1:1',
   'tc qdisc del dev lo root',
 ].join(' && ');
-/** Last line of the output of `TRIAL` if the kernel has everything. */
-export const NETEM_WORKS = 'netem works';
-export const NETEM_TRIAL = `if ${TRIAL}; then echo ${NETEM_WORKS}; fi`;
 
 /** A link out of this node. */
 export interface QueuedLink {

@@ -19,7 +19,7 @@ import type { DockerEngine } from './engine.ts';
 import { runOnce, type ExecResult } from './exec.ts';
 import { stateBehind } from './fate.ts';
 import { AGENT_PATH, AGENT_PORT, AGENT_USER } from './layout.ts';
-import { NETEM_TRIAL, NETEM_WORKS, queuedPart, queuesOf, unqueuedPart } from './netem.ts';
+import { NETEM_TRIAL, queuedPart, queuesOf, unqueuedPart } from './netem.ts';
 import { redirectsOf, RESTORE, rulesOf, type Addresses, type HalfOpen } from './rules.ts';
 import { Shell } from './shell.ts';
 
@@ -143,7 +143,8 @@ export class NodeNetwork {
 
   /** Whether the kernel has netem; undefined when the node cannot be asked. */
   async hasNetem(place: Place): Promise<boolean | undefined> {
-    return (await this.#run(place, NETEM_TRIAL))?.includes(NETEM_WORKS);
+    const works = 'netem works';
+    return (await this.#run(place, `if ${NETEM_TRIAL}; then echo ${works}; fi`))?.includes(works);
   }
 
   /** Closes the shell and the agent. */

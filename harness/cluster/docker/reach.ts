@@ -153,7 +153,7 @@ function defaultGateway(): string | undefined {
 }
 
 /** Why a port that is published there cannot be reached; undefined when it can. */
-async function obstacleTo(
+export async function obstacleTo(
   ports: PublishedPorts,
   network: RunNetwork,
   options: ReachOptions,

@@ -4,7 +4,7 @@ import type Docker from 'dockerode';
 import { DockerEngine, findEngine } from '../../../harness/cluster/docker/engine.ts';
 
 /** An engine with some answers replaced. */
-class ChangedEngine extends DockerEngine {
+export class ChangedEngine extends DockerEngine {
   readonly #change: (docker: Docker) => Partial<Docker>;
 
   constructor(address: string, change: (docker: Docker) => Partial<Docker>, timeoutMs?: number) {

@@ -1,6 +1,14 @@
 /** The findings of `splitbrain doctor` and their output. */
 import assert from 'node:assert/strict';
-import { diagnose, diagnoseMemory, diagnoseNode, exitCodeOf, render } from '../../../harness/cli/doctor.ts';
+import { tmpdir } from 'node:os';
+import {
+  diagnose,
+  diagnoseDisk,
+  diagnoseMemory,
+  diagnoseNode,
+  exitCodeOf,
+  render,
+} from '../../../harness/cli/doctor.ts';
 
 const OK = { name: 'Docker engine', status: 'ok', detail: '20.10' } as const;
 const LIMITED = {
@@ -26,6 +34,13 @@ describe('doctor', () => {
   it('should warn of little memory', () => {
     assert.equal(diagnoseMemory(2 ** 29).status, 'limited');
     assert.equal(diagnoseMemory(2 ** 31).status, 'ok');
+  });
+
+  it('should find a disk too small or absent', async () => {
+    assert.equal((await diagnoseDisk([tmpdir()], 0)).status, 'ok');
+    assert.equal((await diagnoseDisk([tmpdir()], 2 ** 40)).status, 'missing');
+    const absent = await diagnoseDisk([tmpdir(), '/nowhere'], 0);
+    assert.match(`${absent.status} ${absent.detail}`, /^missing ENOENT.*nowhere/);
   });
 
   it('should exit with 0 if nothing is missing, 2 if containers are, and 255 if nothing can run', () => {
