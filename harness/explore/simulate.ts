@@ -14,7 +14,7 @@ import { applicable, runChecker, withErrorsExplained } from '../run/check-run.ts
 import { followHere } from '../run/follow.ts';
 import { clusterNodes } from '../run/cluster-nodes.ts';
 import { abilitiesOf } from '../run/nemesis-spec.ts';
-import { followable } from '../run/online-checks.ts';
+import { deciding } from '../run/online-checks.ts';
 import { requireWhole } from '../run/cluster-health.ts';
 import { findWorkload } from '../run/load-target.ts';
 import type { CheckResult, ClaimResult, EarlyStop, FaultRecord, TestPlan } from '../run/results.ts';
@@ -78,7 +78,7 @@ export async function simulate(
   if (options.journal !== undefined) cluster.keepJournal(options.journal);
   const recorder = memoryRecorder();
   const workload = findWorkload(testbed.target, scenario.workload);
-  const checkers = scenario.failFast === true ? followable(target, workload, plan) : [];
+  const checkers = scenario.failFast === true ? deciding(target, workload, plan) : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
   let outcome: DriveOutcome;
   // Read before the cluster stops, which draws how unsynced writes are torn.

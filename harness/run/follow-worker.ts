@@ -6,29 +6,30 @@ import { insideThread } from '../thread.ts';
 import type { FollowMessage, FollowTask } from './follow.ts';
 import { findWorkload, loadTarget } from './load-target.ts';
 import { OnlineChecks } from './online-checks.ts';
+import { PrefixChecks } from './prefix-checks.ts';
 
 const { data: task, post, listen } = insideThread<FollowTask, readonly Operation[], FollowMessage>();
 const target = await loadTarget(task.targetModule);
 const { checkers } = findWorkload(target, task.workload);
 const byName = new Map([...checkers, ...(target.checkers ?? [])].map((checker) => [checker.name, checker]));
-const checks = await OnlineChecks.start(task.checkers.flatMap((name) => byName.get(name) ?? []));
+const followed = task.checkers.flatMap((name) => byName.get(name) ?? []);
+const checks = await OnlineChecks.start(followed);
+const prefixes = await PrefixChecks.start(followed);
 
-let noted = 0;
 /** Sends new notes first, so that none is lost when the thread is ended after the message. */
 function answer(message: FollowMessage): void {
-  for (const note of checks.notes.slice(noted)) post({ kind: 'note', note });
-  noted = checks.notes.length;
+  for (const note of [...checks.notes.splice(0), ...prefixes.notes.splice(0)]) post({ kind: 'note', note });
   post(message);
 }
 
-listen((entries) => {
+async function look(entries: readonly Operation[]): Promise<FollowMessage> {
   for (const entry of entries) {
-    const found = checks.add(entry);
-    if (found === undefined) continue;
+    const found = checks.add(entry) ?? (prefixes.add(entry) ? await prefixes.check() : undefined);
     // The first violation stops the run, so the thread asks for no more entries.
-    answer({ kind: 'found', found });
-    return;
+    if (found !== undefined) return { kind: 'found', found };
   }
-  answer({ kind: 'ready' });
-});
+  return { kind: 'ready' };
+}
+
+listen((entries) => void look(entries).then(answer));
 answer({ kind: 'ready' });

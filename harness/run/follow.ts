@@ -1,16 +1,21 @@
 /**
  * Follows a run while it goes on, to stop it at the first violation (`--fail-fast`).
  *
+ * A checker follows by its `online` check (online-checks.ts), or else by checks of prefixes (prefix-checks.ts). The
+ * user is told of those that can do neither.
+ *
  * In the simulator the checks see each entry as it is recorded, in the harness's own thread: the moment at which a run
  * stops is then part of the run, and the same for the same seed. On other runtimes the checks work in a thread of
  * their own, because clients must not wait for a slow check. The thread gets the next batch of entries when it has
  * taken the last one, so that a slow thread does not pile up copies of the history.
  */
+import { standStill } from '../cluster/sim/world.ts';
 import type { Checker } from '../history/checker.ts';
 import type { History, Operation } from '../history/operation.ts';
 import { moduleBeside } from '../module-url.ts';
 import { startThread, type Thread } from '../thread.ts';
 import { type Found, OnlineChecks } from './online-checks.ts';
+import { PrefixChecks } from './prefix-checks.ts';
 
 /** The checks that see a run's history while it grows. */
 export interface Follower {
@@ -39,6 +44,9 @@ export type FollowMessage =
   | { readonly kind: 'found'; readonly found: Found }
   | { readonly kind: 'note'; readonly note: string };
 
+/** Tells the user at once which checks do not follow the run. */
+type Say = (note: string) => void;
+
 /** Most entries of a batch. */
 const BATCH_MAX = 500;
 /** How long an entry waits for others to fill its batch. */
@@ -49,28 +57,39 @@ const READY_MS = 15_000;
 const HEAP_MIB = 2048;
 
 /** Follows in this thread, in step with the run. */
-export async function followHere(checkers: readonly Checker[]): Promise<Follower> {
+export async function followHere(
+  checkers: readonly Checker[],
+  say: Say = () => undefined,
+): Promise<Follower> {
   const checks = await OnlineChecks.start(checkers);
+  const prefixes = await PrefixChecks.start(checkers);
   const violated = new AbortController();
   let found: Found | undefined;
+  const take = (violation: Found | undefined): void => {
+    found ??= violation;
+    if (found !== undefined) violated.abort();
+  };
+  for (const note of [...checks.notes, ...prefixes.notes]) say(note);
   return {
     signal: violated.signal,
     get found() {
       return found;
     },
-    notes: checks.notes,
+    get notes() {
+      return [...checks.notes, ...prefixes.notes];
+    },
     add(entry) {
       if (found !== undefined) return;
-      found = checks.add(entry);
-      if (found !== undefined) violated.abort();
+      take(checks.add(entry));
+      if (!violated.signal.aborted && prefixes.add(entry)) void standStill(prefixes.check()).then(take);
     },
     close: () => Promise.resolve(),
   };
 }
 
 /** Follows in a thread of its own. `history` is the list that the recorder appends to. */
-export function followApart(task: FollowTask, history: History): Follower {
-  return new FollowerApart(task, history);
+export function followApart(task: FollowTask, history: History, say: Say = () => undefined): Follower {
+  return new FollowerApart(task, history, say);
 }
 
 class FollowerApart implements Follower {
@@ -80,6 +99,7 @@ class FollowerApart implements Follower {
   readonly #violated = new AbortController();
   readonly #task: FollowTask;
   readonly #history: History;
+  readonly #say: Say;
   readonly #thread: Thread<readonly Operation[]>;
   /** Number of entries that were sent, and of those that the thread says it has seen. */
   #sent = 0;
@@ -95,7 +115,8 @@ class FollowerApart implements Follower {
   #done: () => void = () => undefined;
   #gone = false;
 
-  constructor(task: FollowTask, history: History) {
+  constructor(task: FollowTask, history: History, say: Say) {
+    this.#say = say;
     this.#task = task;
     this.#history = history;
     this.signal = this.#violated.signal;
@@ -132,8 +153,10 @@ class FollowerApart implements Follower {
   }
 
   #take(message: FollowMessage): void {
-    if (message.kind === 'note') this.notes.push(message.note);
-    else if (message.kind === 'found') this.#find(message.found);
+    if (message.kind === 'note') {
+      this.notes.push(message.note);
+      if (!this.#wasReady) this.#say(message.note);
+    } else if (message.kind === 'found') this.#find(message.found);
     else {
       this.#seen = this.#sent;
       this.#idle = true;

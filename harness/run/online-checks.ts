@@ -19,8 +19,8 @@ export interface Found extends Violation {
 /** Time that a check gets to start: to load its model, for example. */
 const START_LIMIT_MS = 10_000;
 
-/** The checkers that can follow this run and that count towards its verdict. */
-export function followable(
+/** The checkers of workload and target that count towards the verdict of this run. */
+export function deciding(
   { checkers: own = [], claims }: Pick<Target, 'checkers' | 'claims'>,
   { checkers }: Pick<Workload, 'checkers'>,
   plan: Pick<TestPlan, 'nemesis' | 'claims'>,
@@ -28,10 +28,14 @@ export function followable(
   const families = familiesIn(plan.nemesis);
   const byName = new Map([...checkers, ...own].map((checker) => [checker.name, checker]));
   return [...byName.values()].filter((checker) => {
-    if (checker.online === undefined) return false;
     const resting = claims.filter((claim) => claim.checker === checker.name);
     return resting.length === 0 || resting.some((claim) => isClaimed(claim, families, plan.claims));
   });
+}
+
+/** Whether a violation in the beginning of a run remains one, whatever follows. An online check promises that. */
+export function isPrefixClosed(checker: Checker): boolean {
+  return checker.online !== undefined || checker.prefixClosed === true;
 }
 
 /** The violation in words: `key 7 fails the check "linearizable" up to index 412`. */

@@ -39,7 +39,7 @@ import { clusterNodes } from './cluster-nodes.ts';
 import { type DriveOutcome, type RunObserver, drive } from './drive.ts';
 import { type Follower, followApart, followHere } from './follow.ts';
 import { type NemesisPart, abilitiesOf } from './nemesis-spec.ts';
-import { followable } from './online-checks.ts';
+import { deciding, isPrefixClosed } from './online-checks.ts';
 import type { ScheduledOperation } from './operations.ts';
 import type { Reporter, RunRecord } from './reporter.ts';
 import type { CheckResult, Gap, TestPlan } from './results.ts';
@@ -185,16 +185,17 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   }
 }
 
-/** With --fail-fast: the checks that follow the run; undefined when no deciding check can. */
+/** With --fail-fast: the checks that follow the run, and notes on those that cannot. */
 async function follow(
-  { plan, target, targetModule, workload, runtime }: TestRequest,
+  { plan, target, targetModule, workload, runtime, observer }: TestRequest,
   history: History,
 ): Promise<Follower | undefined> {
-  const checkers = plan.failFast === true ? followable(target, workload, plan) : [];
-  if (checkers.length === 0) return undefined;
-  if (runtime.simulates === true) return followHere(checkers);
+  if (plan.failFast !== true) return undefined;
+  const checkers = deciding(target, workload, plan);
+  const say = (note: string): void => observer.phase(note);
+  if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, say);
   const names = checkers.map(({ name }) => name);
-  return followApart({ targetModule, workload: workload.name, checkers: names }, history);
+  return followApart({ targetModule, workload: workload.name, checkers: names }, history, say);
 }
 
 /** Starts the cluster, drives the test, and takes the cluster down whatever happens. */

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { outcomeOf, recordedOf } from '../../../harness/explore/evaluate.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
 import { compareHistories, readEarlier } from '../../../harness/explore/replay.ts';
@@ -93,6 +94,42 @@ describe('simulated runs with --fail-fast', function () {
       entries: record.history.length,
     });
     assert.deepEqual(repeated.record.results.stopped, record.results.stopped);
+  });
+
+  describe('and a checker that has no online check', () => {
+    /** Runs with a checker that waits for something real, and finds histories of this length wrong. */
+    async function runWith(wrongFrom: number, own = {}, failFast = true) {
+      const lengths: number[] = [];
+      const check = async ({ length }) => {
+        await setTimeout(lengths.push(length) % 3);
+        return { valid: length < wrongFrom, summary: '', problems: [] };
+      };
+      const checkers = [{ name: 'short', prefixClosed: true, check, ...own }];
+      const [workload] = testbed.target.workloads;
+      const target = { ...testbed.target, checkers: [], workloads: [{ ...workload, checkers }] };
+      const changes = { workload: workload.name, timeLimitMs: 3000, failFast };
+      return { lengths, ...(await simulate({ ...scenario(), ...changes }, { ...testbed, target })) };
+    }
+
+    it('should stop at a prefix, at the same moment however long the check takes', async () => {
+      const slow = await runWith(200);
+      assert.deepEqual([slow.stopped?.checker, slow.stopped?.operation], ['short', 215]);
+      const check = ({ length }) => ({ valid: length < 200, summary: '', problems: [] });
+      const fast = await runWith(200, { check });
+      assert.deepEqual([textOf(fast.history), fast.checksum], [textOf(slow.history), slow.checksum]);
+    });
+
+    it('should leave a correct run as it is, and read its entries only a few times', async () => {
+      const { lengths, history, checksum } = await runWith(Infinity);
+      assert.equal(checksum, (await runWith(Infinity, {}, false)).checksum);
+      assert.ok(lengths.at(-1) > history.length / 1.5);
+      assert.ok(lengths.reduce((sum, length) => sum + length) < 3 * history.length);
+    });
+
+    it('should not check prefixes where that is unsound', async () => {
+      const { stopped, lengths } = await runWith(0, { prefixClosed: false });
+      assert.deepEqual([stopped, lengths], [undefined, []]);
+    });
   });
 
   it('should not be reported as a failure or as a thin run if the violation was not confirmed', async () => {

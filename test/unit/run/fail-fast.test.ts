@@ -121,6 +121,29 @@ describe('a run with --fail-fast', () => {
     assert.ok(unasked.history.length > 2 * WRONG_FROM && unasked.history.some(isFinal));
   });
 
+  it('should stop at a prefix that a checker without an online check rejects', async () => {
+    const { results } = await run('short');
+    assert.deepEqual([results.valid, results.stopped?.checker, results.notes], [false, 'short', undefined]);
+    assert.ok(results.durationNs / 1e6 < LIMIT_MS);
+  });
+
+  it('should say that no checker can stop it', async () => {
+    const { results } = await run('none', { timeLimitMs: 100 });
+    const note = '--fail-fast cannot stop this run early, because "none" judges it only at its end.';
+    assert.deepEqual(results.notes, [note]);
+    assert.equal(lines[0], note);
+  });
+
+  it('should name the checkers that judge only at the end, and never stop for a lack of logs', async () => {
+    const { results } = await run('content+none+logs+logs-later', { timeLimitMs: 1500, rate: 1000 });
+    assert.equal(results.stopped, undefined);
+    assert.match(results.notes[0], /may not stop this run early, because "none" and "logs" judge it only/);
+    assert.match(
+      results.notes[1],
+      /"logs-later" followed the run only to entry 63: it reads the nodes' logs/,
+    );
+  });
+
   it('should not be stopped by a check that does not count under its faults', async () => {
     const { results } = await run('strict:invalid', { timeLimitMs: 300 }, 'kill:one');
     assert.equal(results.stopped, undefined);

@@ -1,7 +1,7 @@
 /** Several online checks together. The first violation is reported, and a check that fails does not stop the others. */
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../harness/history/operation.ts';
-import { followable, type Found, foundWords, OnlineChecks } from '../../../harness/run/online-checks.ts';
+import { deciding, type Found, foundWords, OnlineChecks } from '../../../harness/run/online-checks.ts';
 import target, { following, WRONG_FROM } from '../../fixtures/followed-target.ts';
 
 const entry = (index: number): Operation => ({
@@ -57,14 +57,14 @@ describe('online checks', () => {
     assert.match(notes[1] ?? '', /"waiting" .* could not begin: it was not ready after 0.05 s/);
   });
 
-  it('should be those that can follow a run and count under its faults', () => {
+  it('should be those that count under the faults of the run', () => {
     const names = (nemesis: string, claims?: 'all'): string[] => {
       const checkers = ['strict', 'content', 'none'].map((name) => following(name));
-      return followable(target, { checkers }, { nemesis, ...(claims && { claims }) }).map(({ name }) => name);
+      return deciding(target, { checkers }, { nemesis, ...(claims && { claims }) }).map(({ name }) => name);
     };
-    assert.deepEqual(names('partition'), ['strict', 'content']);
-    assert.deepEqual(names('partition,kill'), ['content'], 'what is not claimed does not stop a run');
-    assert.deepEqual(names('partition,kill', 'all'), ['strict', 'content']);
+    assert.deepEqual(names('partition'), ['strict', 'content', 'none']);
+    assert.deepEqual(names('partition,kill'), ['content', 'none'], 'what is not claimed does not stop a run');
+    assert.deepEqual(names('partition,kill', 'all'), ['strict', 'content', 'none']);
   });
 
   it('should describe a violation in words', () => {
