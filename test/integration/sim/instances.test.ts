@@ -9,8 +9,12 @@ import { answer, ask, planOf } from './simulated.ts';
 
 describe('the modules of a simulated program', () => {
   let directory;
+  const clusters: SimCluster[] = [];
   beforeEach(() => (directory = temporaryDirectory()));
-  afterEach(() => directory.remove());
+  afterEach(async () => {
+    for (const cluster of clusters.splice(0)) await cluster.stop();
+    directory.remove();
+  });
 
   /** The handler stands in the line after `top`. */
   async function start(top: string, handler: string, files = {}): Promise<SimCluster> {
@@ -22,6 +26,7 @@ describe('the modules of a simulated program', () => {
     }
     const nodeModule = pathToFileURL(join(directory.path, 'node.ts')).href;
     const cluster = new SimCluster({ ...planOf(''), nodeModule });
+    clusters.push(cluster);
     await cluster.start();
     return cluster;
   }
