@@ -92,6 +92,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
     [HITS, `--checker counter ${NAMES} --init 5`, 1],
     [HITS, `--model counter ${NAMES}`, 0, /Left out: ping \(1\)/],
     [HITS, '--model counter', 254, /does not know.*--rename/],
+    [HITS, '--consistency sessions', 2, /Note: --rename incr=<name>/],
     // This check runs in a thread.
     [HITS, `--model counter --consistency sequential ${NAMES}`, 0, /Left out: ping \(1\)/],
     [GOOD.replaceAll(':add', ':broadcast'), '--model set', 0],
@@ -132,10 +133,27 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
   'lost and stale values, with and without siblings': [
     [edn(':write', '1') + edn(':read', 'nil'), '--checker durability', 1, /Value 1 was lost/],
     [edn(':write', '1') + edn(':read', 'nil', '1'), '--checker durability', 0],
+    [edn(':write', '[[:a 1]]') + edn(':read', 'nil', '[[:a 1]]'), '--checker durability', 0],
     [edn(':write', '1'), '--checker durability', 2, /There were no acknowledged writes/],
     [edn(':write', '1', '[]') + edn(':read', 'nil', '[1]'), '--checker durability --siblings', 0],
     [edn(':write', '1', '[]') + edn(':read', 'nil', '[]'), '--checker durability --siblings', 1],
   ],
+  'transactions whose writes must last, whatever they are called': [':txn :txn', ':write :read'].flatMap(
+    (names) => {
+      const [write, read] = names.split(' ');
+      const lists = (found: string): string =>
+        edn(write, '[[:append :x 1] [:append :x 2]]') + edn(read, '[[:r :x nil]]', `[[:r :x ${found}]]`);
+      const register = (found: string): string =>
+        edn(write, '[[:w :x 1]]') + edn(read, '[[:r :x nil]]', `[[:r :x ${found}]]`);
+      return [
+        [lists('[1 2]'), '--checker durability', 0, /Judged: 2 acknowledged writes/],
+        [lists('[1]'), '--checker durability', 1, /The append of 2 to x was lost/],
+        [register('1'), '--checker durability', 0],
+        [register('nil'), '--checker durability', 1, /was lost/],
+        [edn(write, '[[:w :x 1]]'), '--checker durability', 2, /Let the test end with a read/],
+      ] as const;
+    },
+  ),
   'hints at mistakes in the file': [
     [
       edn(':add', '1') + edn(':read', 'nil', '["1"]'),

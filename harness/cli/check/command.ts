@@ -40,6 +40,7 @@ Examples:
                                                               how stale the reads were, and whether that is too much
   splitbrain check txns.edn                                   transactions: the strongest isolation level that holds
   splitbrain check txns.edn --consistency snapshot-isolation  the same as a yes or no
+  splitbrain check txns.edn --checker durability              whether the final reads show all committed writes
   splitbrain check history.edn --checker set-full             a workload of Jepsen's, by the rules of its checker
   splitbrain check bank.json --checker bank --total 100       the same for a bank whose accounts hold 100 together
   splitbrain check hits.edn --checker counter --rename incr=add,get=read

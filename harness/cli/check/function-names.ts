@@ -91,11 +91,18 @@ export class FunctionNames implements Reading {
   }
 }
 
-/** Throws the error again. If a model refused a function, it gains the options that help, which models do not know. */
+/** The options that help if a check's text says that it refused a function. Checks know nothing about options. */
+export function nameHints(text: string): readonly string[] {
+  const f = /is a "(.+?)", which (?:the model|is neither)/.exec(text)?.[1];
+  return f === undefined
+    ? []
+    : [`--rename ${f}=<name> gives the function another name, and --ignore ${f} leaves it out`];
+}
+
+/** Throws the error again, with its hint if it has one. */
 export function withNameHint(error: unknown): never {
-  const f =
-    error instanceof UsageError ? /is a "(.+?)", which the model/.exec(error.message)?.[1] : undefined;
-  if (f === undefined) throw error;
-  const hint = `with --ignore ${f}; if it is one of these under another name, add --rename ${f}=<name>`;
-  throw new UsageError(`${messageOf(error)} ${hint}`, { cause: error });
+  const hints = error instanceof UsageError ? nameHints(error.message) : [];
+  throw hints.length === 0
+    ? error
+    : new UsageError([messageOf(error), ...hints].join('; '), { cause: error });
 }

@@ -37,7 +37,7 @@ import {
   type ReadFile,
   type TimedAnswer,
 } from './question.ts';
-import { withNameHint } from './function-names.ts';
+import { nameHints, withNameHint } from './function-names.ts';
 import { modelOf, withSource } from './source.ts';
 import { isolationQuestion } from './isolation-question.ts';
 import { workloadQuestions } from './workload-questions.ts';
@@ -196,7 +196,8 @@ export function checkFile(
     }
     const { notes = [], ...found } = await question.check(source, options, listener).catch(withNameHint);
     const answer = weighedAnswer(found, source.leftOut());
-    const all = [...notes, ...source.notes(answer, question.isAboutTransactions)];
+    const hints = 'summary' in answer ? nameHints(String(answer.summary)) : [];
+    const all = [...notes, ...hints, ...source.notes(answer, question.isAboutTransactions)];
     return { path, format, notes: all, ...askedBy(name, options, source.timeless), ...answer };
   });
 }

@@ -111,22 +111,30 @@ export const TRANSACTIONAL: readonly (string | undefined)[] = ['multi-register',
 /** Some of Jepsen's tests call a transaction `read` if it only reads, and `write` if it only writes. */
 export class Transactions implements Reading {
   readonly notes = [];
-  readonly #applies: boolean;
+  readonly #isTransaction: ((value: Json) => boolean) | undefined;
 
-  constructor(model: string | undefined) {
-    this.#applies = TRANSACTIONAL.includes(model);
+  constructor(model: string | undefined, checker: string | undefined) {
+    if (TRANSACTIONAL.includes(model)) this.#isTransaction = isTransaction;
+    // This checker also takes plain reads and writes, whose values may be any lists.
+    else if (checker === 'durability') this.#isTransaction = hasSteps;
   }
 
   of(batches: Batches): Batches {
-    return this.#applies ? this.#rename(batches) : batches;
+    return this.#isTransaction === undefined ? batches : renamed(batches, this.#isTransaction);
   }
+}
 
-  async *#rename(batches: Batches): Batches {
-    for await (const batch of batches) {
-      yield batch.map((entry) =>
-        entry.f !== 'txn' && isTransaction(entry.value) ? { ...entry, f: 'txn' } : entry,
-      );
-    }
+const isStep = (step: Json): boolean =>
+  Array.isArray(step) && step.length === 3 && ['r', 'w', 'append'].includes(step[0] as string);
+
+/** Whether the value is surely a transaction, and not a list that a plain read or write happens to have. */
+export function hasSteps(value: Json): boolean {
+  return Array.isArray(value) && value.length > 0 && value.every(isStep);
+}
+
+async function* renamed(batches: Batches, fits: (value: Json) => boolean): Batches {
+  for await (const batch of batches) {
+    yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
   }
 }
 

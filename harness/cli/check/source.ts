@@ -123,10 +123,11 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
   });
-  const forModels = [new SilentReads(format, model, init), new Transactions(model), new Drains(model)];
   const readings: readonly Reading[] = [
     new FunctionNames(options, model),
-    ...(checker === undefined ? forModels : []),
+    ...(checker === undefined ? [new SilentReads(format, model, init)] : []),
+    new Transactions(model, checker),
+    new Drains(model),
     beginning,
   ];
   const all = readings.reduce<Batches>((batches, reading) => reading.of(batches), stream.operations);

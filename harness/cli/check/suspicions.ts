@@ -7,7 +7,7 @@ import { isTransaction } from '../../history/entry-fields.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/read.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../json.ts';
-import { TRANSACTIONAL, type Batches, type Reading } from './readings.ts';
+import { hasSteps, TRANSACTIONAL, type Batches, type Reading } from './readings.ts';
 
 /** How the history was read. */
 interface ReadAs {
@@ -119,7 +119,8 @@ const unsplitTuples: Suspicion = (calls, { model, isKeyGiven }) => {
   }
   const values = calls.flatMap((call) => [call.invoke.value, foundBy(call) ?? null]);
   const given = values.filter((value) => value !== null);
-  if (given.length > 0 && given.every((value) => Array.isArray(value) && value.length === 2)) {
+  const isPair = (value: Json): boolean => Array.isArray(value) && value.length === 2 && !hasSteps(value);
+  if (given.length > 0 && given.every(isPair)) {
     return 'every value is a pair; if they are [key, value], add --key tuple';
   }
   if (model !== 'kv') return undefined;

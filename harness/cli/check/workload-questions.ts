@@ -92,7 +92,7 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
     ({ unordered = false }) => causalReverse({ unordered }),
   ),
   durability: asking(
-    'the last read of each key shows the latest acknowledged value',
+    'the last read of each key shows what was acknowledged; also for transactions that append or write',
     ['--siblings'],
     ({ siblings = false }) => durability({ siblings }),
   ),
