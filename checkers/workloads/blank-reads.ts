@@ -22,6 +22,6 @@ export function withBlankReads(calls: readonly Call[], verdict: Verdict): Verdic
   const matters =
     verdict.valid === true &&
     blank.some((read) => read.invoke.index > changed && returnOf(read) > lastAnswered);
-  const leftOut = [{ f: 'read', count: blank.length, matters }];
+  const leftOut = [...(verdict.examined.leftOut ?? []), { f: 'read', count: blank.length, matters }];
   return { ...verdict, examined: { ...verdict.examined, leftOut, ...(matters && { remedy: REMEDY }) } };
 }

@@ -283,8 +283,8 @@ function dropped({ value, log, send, end }: Dropped): Problem {
   return {
     title: `Message ${show(value)} of log ${show(log.name)} was lost`,
     explanation:
-      `Its send at operation ${send.invoke.index} succeeded. After the nodes had time to converge, the log was polled ` +
-      `to its end (operation ${end.invoke.index}), and no final poll returned the message.`,
+      `Its send at operation ${send.invoke.index} succeeded. After the nodes had time to converge, the log was ` +
+      `polled to its end (operation ${end.invoke.index}), and no final poll returned the message.`,
     operations: entriesOf([send, end]),
     ...blame('lost message', end, `reached the end of log ${show(log.name)} without ${message}`),
   };
@@ -313,7 +313,7 @@ function judgeKept(calls: readonly Call[]): Verdict {
   return { ...undecided(title, remedy, verdict.details), examined };
 }
 
-/** `kafka-kept`: false if the final polls lack an acknowledged message. `unknown` if they ended before they could tell. */
+/** `kafka-kept`: false if the final polls lack an acknowledged message. `unknown` if they ended too early. */
 export const kafkaKept: Checker = {
   ...workloadChecker({ name: 'kafka-kept', functions: FUNCTIONS, judge: judgeKept }),
   // Runs that older versions stored have no final polls.

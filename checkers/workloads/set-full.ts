@@ -146,6 +146,7 @@ export function judgeSet(
   const overdue = stale.filter(
     (member) => maxStalenessNs === 0 || (member.gap(latestFirst)?.ns ?? 0) > maxStalenessNs,
   );
+  const unread = unseen.filter(({ confirmed }) => confirmed !== undefined).length;
   return verdictOn(
     `${count(members.length, 'element')}, ${count(reads.length, 'read')}`,
     [
@@ -165,11 +166,12 @@ export function judgeSet(
       found: found.length,
       recovered: found.filter(({ confirmed }) => confirmed === undefined).length,
       stale: stale.length,
-      unread: unseen.filter(({ confirmed }) => confirmed !== undefined).length,
+      unread,
     },
     {
       judged: found.length + absent.size,
       what: 'elements',
+      ...(unread > 0 && { leftOut: [{ f: 'add', count: unread, matters: false }] }),
       remedy:
         'An element is judged if a read shows it, or begins after its add succeeded. Let the test end with a read.',
     },

@@ -20,6 +20,13 @@ describe('set', () => {
     assert.equal(valid(...add(1), ...add(2), ...read(1)), false);
   });
 
+  it('should list the additions that no read tested', () => {
+    const leftOut = (...entries: readonly Entry[]): unknown =>
+      judged(set, ...add(1), ...entries).examined?.leftOut;
+    assert.deepEqual(leftOut(...read(1), ...add(2), ...add(3)), [{ f: 'add', count: 2, matters: false }]);
+    assert.equal(leftOut(...read(1)), undefined);
+  });
+
   it('should reject elements that appear twice, or whose add failed', () => {
     const failed: Entry[] = [
       [0, 'invoke', 'add', 2],
