@@ -147,7 +147,7 @@ export function progressLimitOf(
 }
 
 /** Faults that are given one by one keep their times, so the nemesis waits only after the last of them. */
-function recoveryOf(options: TestOptions): Pick<TestPlan, 'recoveryLimitMs' | 'stallMs' | 'prolongMs'> {
+function recoveryOf(options: TestOptions): Pick<TestPlan, 'recoveryLimitMs' | 'stallMs'> {
   const { recoveryLimit: text, schedule } = options;
   const operationTimeoutMs = duration('--operation-timeout', options.operationTimeout);
   if (text !== undefined && parseDuration(text) === 0) return {};
@@ -159,8 +159,7 @@ function recoveryOf(options: TestOptions): Pick<TestPlan, 'recoveryLimitMs' | 's
     );
   if (schedule !== undefined) return { recoveryLimitMs };
   const intervalMs = duration('--interval', options.interval);
-  const prolongMs = Math.max(2 * duration('--time-limit', options.timeLimit), recoveryLimitMs);
-  return { recoveryLimitMs, stallMs: stallMsOf({ intervalMs, operationTimeoutMs }), prolongMs };
+  return { recoveryLimitMs, stallMs: stallMsOf({ intervalMs, operationTimeoutMs }) };
 }
 
 /** Settings of the simulator: the defaults, changed by `--sim`. Other runtimes have none. */

@@ -48,7 +48,7 @@ export interface Scenario {
   /** As in the plan of a test. Absent: the nemesis never waits for the system to recover. */
   readonly recoveryLimitMs?: number;
   readonly stallMs?: number;
-  readonly prolongMs?: number;
+  readonly toleratedMs?: number;
   /** Whether checks follow the run and stop it at the first violation; default: no. */
   readonly failFast?: boolean;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
@@ -105,7 +105,7 @@ const shape = z.strictObject({
   progressLimitMs: ms,
   recoveryLimitMs: ms.optional(),
   stallMs: ms.optional(),
-  prolongMs: ms.optional(),
+  toleratedMs: ms.optional(),
   failFast: z.boolean().optional(),
   claims: z.literal('all').optional(),
   localClients: z.boolean().optional(),
@@ -162,7 +162,7 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
   const simulated = plan.runtime === 'sim';
   const { schedule, final = true, progressLimitMs = 0, concurrency, timeLimitMs, operations } = plan;
   const { target, variant, workload, seed, nodes, spares, rate, operationTimeoutMs } = plan;
-  const { recoveryLimitMs, stallMs, prolongMs, failFast, claims, localClients } = plan;
+  const { recoveryLimitMs, stallMs, toleratedMs, failFast, claims, localClients } = plan;
   if (schedule === undefined)
     throw new UsageError(
       `${file}: schedule: is missing, so its faults cannot be repeated; run the test again`,
@@ -184,7 +184,7 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
     progressLimitMs,
     ...(recoveryLimitMs === undefined ? {} : { recoveryLimitMs }),
     ...(stallMs === undefined ? {} : { stallMs }),
-    ...(prolongMs === undefined ? {} : { prolongMs }),
+    ...(toleratedMs === undefined ? {} : { toleratedMs }),
     ...(failFast === undefined ? {} : { failFast }),
     ...(claims === undefined ? {} : { claims }),
     ...(localClients === undefined ? {} : { localClients }),
@@ -201,7 +201,13 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
  * system to recover, the faults and the time limit get the times that they had, so that the operations meet them again.
  */
 export function asRecorded(scenario: Scenario, history: History): Scenario {
-  const { rate: _rate, stallMs: _stall, prolongMs: _prolong, recoveryLimitMs: _limit, ...rest } = scenario;
+  const {
+    rate: _rate,
+    stallMs: _stall,
+    toleratedMs: _tolerated,
+    recoveryLimitMs: _limit,
+    ...rest
+  } = scenario;
   const last = waitsIn(history).at(-1);
   const endNs =
     last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);

@@ -68,8 +68,8 @@ const RARELY = { each: 0.1, all: 0.4 };
 const ALONE = 0.2;
 /** Share of the runs with partitions that choose them to cover a goal (covering.ts). */
 const COVERED = 0.5;
-/** Stalls prolong a run by at most this share of its time limit. A new run is worth more than a long one. */
-const PROLONGED = 0.25;
+/** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */
+const TOLERATED = 0.5;
 const CLIENTS = [3, 5, 10, 10, 20];
 const RATES = { low: 20, high: 200 };
 /** Time between two faults of a family. Below the lower bound, a fault ends before its target has noticed it. */
@@ -109,13 +109,13 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
 function recoveryFor(
   faults: readonly ScheduledFault[],
   { recoveryLimitMs, operationTimeoutMs, timeLimitMs }: SearchSpace,
-): Pick<Scenario, 'recoveryLimitMs' | 'stallMs' | 'prolongMs'> {
+): Pick<Scenario, 'recoveryLimitMs' | 'stallMs' | 'toleratedMs'> {
   if (recoveryLimitMs === undefined) return {};
   const intervalMs = faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
   return {
     recoveryLimitMs,
     stallMs: stallMsOf({ intervalMs, operationTimeoutMs }),
-    prolongMs: PROLONGED * timeLimitMs,
+    toleratedMs: TOLERATED * timeLimitMs,
   };
 }
 

@@ -36,9 +36,10 @@ function withheld(verdict: Verdict, title: string, why: string, remedy: string):
   };
 }
 
-/** `1,204 reads`. */
+/** `1,204 reads`, `1 log entry`. */
 export function judgedWords({ judged, what = 'operations' }: Examined): string {
-  return `${judged.toLocaleString('en')} ${what}`;
+  const one = what.replace(/(ies|(?<=ch)es|s)\b/, (ending) => (ending === 'ies' ? 'y' : ''));
+  return `${judged.toLocaleString('en')} ${judged === 1 ? one : what}`;
 }
 
 /** `incr (12), decr (3)`. */

@@ -17,6 +17,8 @@ import { NANOS_PER_MS, formatDuration } from '../time.ts';
 import type { Nemesis } from './nemesis.ts';
 import type { TestPlan } from './results.ts';
 
+/** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
+const PROLONGED_MAX = 2;
 /** Share of the recovery limit for what has never succeeded, and for watching a function that mostly errs. */
 const SHORT_SHARE = 0.25;
 /** A function that has mostly erred is cleared by this many successes, and twice as many successes as errors. */
@@ -82,8 +84,10 @@ export class Recovery {
 
   /** The time limit with its prolongation. */
   get endNs(): number {
-    const { timeLimitMs, prolongMs = 0 } = this.#options.plan;
-    return Math.round(timeLimitMs * NANOS_PER_MS + Math.min(this.delayNs, prolongMs * NANOS_PER_MS));
+    const { timeLimitMs, toleratedMs = 0 } = this.#options.plan;
+    const plannedNs = Math.round(timeLimitMs * NANOS_PER_MS);
+    const owedNs = Math.max(0, this.delayNs - Math.round(toleratedMs * NANOS_PER_MS));
+    return plannedNs + Math.min(owedNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
   }
 
   add(entry: Operation): void {

@@ -48,8 +48,8 @@ export interface TestPlan {
    * their times.
    */
   readonly stallMs?: number;
-  /** The most by which stalls prolong the run. */
-  readonly prolongMs?: number;
+  /** Time that stalls may cost before they prolong the run; default: none. */
+  readonly toleratedMs?: number;
   /** Time limit for all checks together, if it is not the default. */
   readonly checkLimitMs?: number;
   readonly seed: string;

@@ -84,7 +84,7 @@ const planShape = z.object({
   timeLimitMs: z.number(),
   recoveryLimitMs: z.number().optional(),
   stallMs: z.number().optional(),
-  prolongMs: z.number().optional(),
+  toleratedMs: z.number().optional(),
   checkLimitMs: z.number().positive().optional(),
   seed: z.string(),
   failFast: z.boolean().optional(),
