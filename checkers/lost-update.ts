@@ -149,7 +149,7 @@ function unexplained({ acknowledged, unsure }: ResourceHistory): Sketch[] {
       title: `Update ${id} made version ${version}, but clients did not write that often`,
       explanation:
         `At ${nameOf('resource', call.invoke)}, the acknowledged update before it made version ${before.version}. ` +
-        `The ${count(unsure, 'update')} with an unknown outcome cannot explain all versions that no client was told of.`,
+        `The ${count(unsure, 'update')} with an unknown outcome cannot explain the other versions.`,
       operations: entriesOf([before.call, call]),
       kind: 'version that no client made',
       sentence: `The resource went from version ${before.version} to ${version} with too few updates in between.`,

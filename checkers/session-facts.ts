@@ -95,7 +95,7 @@ function tellsEnd(call: Call): boolean {
   const { invoke, completion } = call;
   if (completion?.type === 'fail') return completion.error === EXPIRED;
   if (completion?.type !== 'ok') return false;
-  return invoke.f === 'close' || (invoke.f === 'sleep' && answerOf(call)['expired'] === true);
+  return invoke.f === 'close' || answerOf(call)['expired'] === true;
 }
 
 /** Takes the operations in order of invocation. Operations of one process do not overlap. */
