@@ -155,6 +155,10 @@ export const errors: Checker = {
       valid: worst([...found.map(({ valid }) => valid), bugs.length === 0 || 'unknown']),
       summary: found.at(0)?.problem.sentence ?? summaryOf(groups),
       problems: [...found.map(({ problem }) => problem), ...bugs],
+      examined: {
+        judged: history.filter((entry) => isClient(entry) && entry.type !== 'invoke').length,
+        what: 'outcomes',
+      },
       details: {
         errors: groups.map(({ error, type, operations }) => ({
           error,

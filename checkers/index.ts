@@ -86,3 +86,5 @@ export type { CausalReverseOptions } from './workloads/causal-reverse.ts';
 export type { CounterOptions } from './workloads/counter.ts';
 export type { LongForkOptions } from './workloads/long-fork.ts';
 export type { SetFullOptions } from './workloads/set-full.ts';
+export type { TotalQueueOptions } from './workloads/total-queue.ts';
+export type { WorkloadChecker } from './workloads/known-functions.ts';

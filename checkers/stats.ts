@@ -59,6 +59,7 @@ export const stats: Checker = {
       valid: worst(problems.map(() => 'unknown')),
       summary: `${total.ok + total.fail + total.info} operations: ${inWords(total)}.`,
       problems,
+      examined: { judged: total.ok + total.fail + total.info },
       details: {
         total: { ...total },
         operations: Object.fromEntries(entries.map(([f, count]) => [f, { ...count }])),

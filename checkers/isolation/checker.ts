@@ -30,7 +30,8 @@ export function isolation(options: IsolationCheckerOptions = {}): Checker {
   return {
     name: 'isolation',
     prefixClosed: true,
-    applies: (history) => history.some(({ f }) => f === 'txn'),
+    // Transactions under another name must withhold the verdict, and not leave the checker out.
+    applies: (history) => history.some(({ f, value }) => f === 'txn' || stepsIn(value).length > 0),
     async check(history, { timeoutMs }) {
       const transactions = history.filter(({ f }) => FUNCTIONS.includes(f));
       const result = await checkIsolation(transactions, { timeoutMs, ...options, assume });

@@ -120,7 +120,13 @@ const answers: Checker = {
       operations: entriesOf([call]),
       ...blame('malformed answer', call, `got a ${value}`),
     }));
-    return verdictOn(`Answers to ${count(calls.length, 'operation')}`, [malformed], {});
+    const judged = wrong.length + calls.filter(({ completion }) => completion?.type === 'ok').length;
+    return verdictOn(
+      `Answers to ${count(calls.length, 'operation')}`,
+      [malformed],
+      {},
+      { judged, what: 'answers' },
+    );
   },
 };
 
