@@ -1,5 +1,6 @@
 /**
  * Lets a nemesis read and change the members. A backend that leaves is a member until it has finished its requests.
+ * It gets no new ones, so the nemesis must not count on it: the change is pending.
  */
 import type { Membership } from '../../harness/cluster/membership.ts';
 import { isJsonObject } from '../../harness/json.ts';
@@ -15,7 +16,7 @@ export const membership: Membership = {
     const reply = await cluster.call(node, '_/status', {}, STATUS_MS);
     if (reply.kind !== 'answer' || !isJsonObject(reply.body)) return undefined;
     const { epoch, backends, leaving } = reply.body['members'] as Members;
-    return { members: [...BALANCERS, ...backends, ...leaving], pending: false, epoch };
+    return { members: [...BALANCERS, ...backends, ...leaving], pending: leaving.length > 0, epoch };
   },
   request: (cluster, _at, { change, node }) =>
     cluster.call(REGISTRAR, 'members', { [change]: node }, CHANGE_MS),
