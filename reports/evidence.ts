@@ -7,12 +7,15 @@ import type { ClaimResult, RunResults } from '../harness/run/results.ts';
 import { formatDuration, NANOS_PER_MS } from '../harness/time.ts';
 import { claimWords, formatCount, isDecisive } from './words.ts';
 
-/** `4,149 reads by linearizable, 12 terms by election-safety`. Empty if no check says what it examined. */
+/** These checks look at outcomes and not at answers. The counts of operations tell as much. */
+const COUNTING = ['stats', 'errors'];
+
+/** `4,149 reads by linearizable; 12 terms by election-safety`. Empty if no check says what it examined. */
 export function examinedWords(results: RunResults): string {
   const counted = results.checks.filter((check) => check.valid === true && isDecisive(check, results));
   return counted
     .flatMap(({ checker, examined }) => {
-      if (examined === undefined) return [];
+      if (examined === undefined || COUNTING.includes(checker)) return [];
       const { leftOut = [] } = examined;
       const rest = leftOut.length === 0 ? '' : ` without ${leftOutWords(leftOut)}`;
       return [`${judgedWords(examined)} by ${checker}${rest}`];

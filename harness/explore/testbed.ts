@@ -8,6 +8,7 @@ import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { moduleBeside } from '../module-url.ts';
 import { loadTarget, requireClaims, targetModuleOf } from '../run/load-target.ts';
+import { checkersOfRun } from '../run/checkers.ts';
 import type { Target, Workload } from '../run/target.ts';
 
 const TARGETS = moduleBeside(import.meta.url, '../../targets/index');
@@ -70,6 +71,5 @@ export function allFaults(): readonly FaultFamily[] {
 
 /** The checkers of a workload, the target and the installation, each name once. */
 export function checkersOf(testbed: Testbed, workload: Workload): readonly Checker[] {
-  const all = [...workload.checkers, ...(testbed.target.checkers ?? []), ...testbed.standardCheckers];
-  return [...new Map(all.map((checker) => [checker.name, checker])).values()];
+  return checkersOfRun(testbed.target, workload, testbed.standardCheckers);
 }

@@ -6,6 +6,7 @@ import { messageOf } from '../errors.ts';
 import type { Checker } from '../history/checker.ts';
 import { insideThread } from '../thread.ts';
 import { applicable, runChecker, type CheckMessage, type CheckWork } from './check-run.ts';
+import { checkersOfRun } from './checkers.ts';
 import { findWorkload, loadTarget } from './load-target.ts';
 import type { CheckResult } from './results.ts';
 
@@ -22,10 +23,9 @@ const workload = findWorkload(target, work.workload);
 const { standardCheckers } = (await import(work.standardModule)) as {
   standardCheckers: readonly Checker[];
 };
-const all = [...workload.checkers, ...(target.checkers ?? []), ...standardCheckers];
-const checkers = new Map(all.map((checker) => [checker.name, checker]));
-post({ kind: 'plan', checkers: [...checkers.keys()] });
-for (const [place, checker] of [...checkers.values()].entries()) {
+const checkers = checkersOfRun(target, workload, standardCheckers);
+post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
+for (const [place, checker] of checkers.entries()) {
   if (Atomics.compareExchange(work.next, 0, place, place + 1) !== place) continue;
   post({ kind: 'begun', checker: checker.name });
   const result = applicable([checker], history).length === 0 ? undefined : asJson(await check(checker));

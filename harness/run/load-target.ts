@@ -80,11 +80,13 @@ const shape = z.object({
   summary: z.string(),
   nodeModule: z.string(),
   nodes: z.int().min(1),
+  nemesis: z.string("expected a text as after --nemesis, such as 'partition,kill'").optional(),
   workloads: z
     .array(
       z.object({
         name: z.string(),
         generator: FUNCTION,
+        mayFail: z.array(z.string()).optional(),
         checkers: z.array(z.object({ name: z.string() })),
       }),
     )
@@ -103,6 +105,7 @@ const shape = z.object({
         [z.literal('any'), z.array(z.string()), z.strictObject({ except: z.array(z.string()) })],
         "expected 'any', a list of fault families, or { except: [...] }",
       ),
+      needs: z.array(z.object({ unmet: z.string(), isMet: FUNCTION })).optional(),
     }),
   ),
 });

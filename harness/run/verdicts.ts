@@ -16,6 +16,7 @@ import { countOutcomes, type History } from '../history/operation.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import { formatDuration, NANOS_PER_MS } from '../time.ts';
+import { checkersOfRun } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
 import { familiesIn } from './nemesis-spec.ts';
 import {
@@ -67,7 +68,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   const workload = target.workloads.find(({ name }) => name === plan.workload);
   const claims = judgeClaims({ ...evidence, faults: faults.filter(({ confirmed }) => confirmed) });
   const { service, doubt: thin } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
-  const own = [...(workload?.checkers ?? []), ...(target.checkers ?? [])].map(({ name }) => name);
+  const own = checkersOfRun(target, workload ?? { checkers: [] }).map(({ name }) => name);
   const unproven = unconfirmed(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { recheck } from '../../../harness/cli/recheck.ts';
 import { simRuntime } from '../../../harness/cluster/sim/runtime.ts';
-import { testbedFor, readEarlier } from '../../../harness/explore/replay.ts';
+import { compareHistories, testbedFor, readEarlier } from '../../../harness/explore/replay.ts';
+import { simulate } from '../../../harness/explore/simulate.ts';
 import { readSchedule } from '../../../harness/run/schedule-file.ts';
 import { loadRun } from '../../../harness/store/load.ts';
 import { faults as families } from '../../../nemesis/index.ts';
@@ -52,5 +53,22 @@ describe('a run that was stored in format 1', () => {
       schedule.map(({ family }) => family),
       ['kill', 'partition', 'partition'],
     );
+  });
+});
+
+describe('a run that passed before passes needed evidence', () => {
+  const directory = join(STORED, '1-passed');
+
+  it('should load, give every report, and pass when it is checked again', async () => {
+    const run = await loadRun(directory);
+    assert.deepEqual([run.complete, run.notes, run.results.service], [true, [], undefined]);
+    for (const reporter of reporters) assert.match(await reporter.render(run), /raft/, reporter.name);
+    assert.equal((await recheck(directory, 60_000)).valid, true);
+  });
+
+  it('should be repeated byte for byte, without a wait for recovery', async () => {
+    const earlier = await readEarlier(directory);
+    const { history } = await simulate(earlier.scenario, await testbedFor(earlier));
+    assert.deepEqual(compareHistories(earlier, history), { same: true, entries: history.length });
   });
 });
