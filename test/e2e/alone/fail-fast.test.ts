@@ -45,7 +45,11 @@ describe('splitbrain test --fail-fast', function () {
       '--runtime process --nemesis none --workload register --rate 200 --time-limit 4s',
     );
     assert.equal(code, 0, results.summary);
-    assert.deepEqual([results.stopped, results.notes], [undefined, undefined]);
+    assert.equal(results.stopped, undefined);
+    assert.match(
+      results.notes.join('\n'),
+      /^--fail-fast may not stop this run early, because .*"election-safety".*$/,
+    );
     assert.ok(results.durationNs > 3.5e9);
   });
 
