@@ -8,6 +8,7 @@ import { messageOf } from '../errors.ts';
 import type { CheckContext, Checker, Verdict } from '../history/checker.ts';
 import { weighed } from '../history/examined.ts';
 import type { Operation } from '../history/operation.ts';
+import { listWords } from '../history/words.ts';
 import type { Found } from './online-checks.ts';
 
 const FIRST_ENTRIES = 64;
@@ -38,7 +39,7 @@ export class PrefixChecks {
       const what =
         late.length === checkers.length ? 'cannot stop this run early' : 'may not stop this run early';
       const judge = late.length === 1 ? 'judges' : 'judge';
-      checks.notes.push(`--fail-fast ${what}, because ${late.join(' and ')} ${judge} it only at its end.`);
+      checks.notes.push(`--fail-fast ${what}, because ${listWords(late)} ${judge} it only at its end.`);
     }
     return checks;
   }
