@@ -45,6 +45,7 @@ export function checkLease(history: History, { ttlNanos, drift }: LeaseTerms): H
 export function lease({ ttlMs, drift = 0 }: { readonly ttlMs: number; readonly drift?: number }): Checker {
   return {
     name: 'lease',
+    prefixClosed: true,
     check: (history) =>
       overlapVerdict('lease', history, checkLease(history, { ttlNanos: ttlMs * NANOS_PER_MS, drift })),
   };

@@ -173,6 +173,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
 export function bank(options: BankOptions = {}): WorkloadChecker {
   return perKey({
     name: 'bank',
+    prefixClosed: true,
     functions: ['transfer', 'read'],
     // An audit moves no money. Banks that are built on sagas have one, for the checker `saga`.
     harmless: ['audit'],

@@ -171,6 +171,7 @@ function judge(calls: readonly Call[], init: number): Verdict {
 export function counter({ init = 0 }: CounterOptions = {}): WorkloadChecker {
   return perKey({
     name: 'counter',
+    prefixClosed: true,
     functions: [...Object.keys(SIGNS), 'read'],
     judge: (calls) => withBlankReads(calls, judge(calls, init)),
   });

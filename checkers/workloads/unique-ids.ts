@@ -63,4 +63,9 @@ function judge(calls: readonly Call[]): Verdict {
 }
 
 /** `unique-ids`: false if two calls returned the same id. `unknown` if fewer than two returned one. */
-export const uniqueIds: WorkloadChecker = perKey({ name: 'unique-ids', functions: ['generate'], judge });
+export const uniqueIds: WorkloadChecker = perKey({
+  name: 'unique-ids',
+  prefixClosed: true,
+  functions: ['generate'],
+  judge,
+});
