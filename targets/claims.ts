@@ -8,7 +8,6 @@ import type { LogEntry } from '../harness/history/checker.ts';
 import type { Operation } from '../harness/history/operation.ts';
 import { canonical } from '../harness/json.ts';
 import { moduleBeside } from '../harness/module-url.ts';
-import type { CheckResult } from '../harness/run/results.ts';
 import type { Claim, Happenings, Need, Variant } from '../harness/run/target.ts';
 
 /**
@@ -33,7 +32,7 @@ export function succeeded({ history }: Happenings, f: string): Operation[] {
 }
 
 /** The result of this check, if it was made. */
-export function checked({ checks }: Happenings, checker: string): CheckResult | undefined {
+export function checked({ checks }: Happenings, checker: string): Happenings['checks'][number] | undefined {
   return checks.find((check) => check.checker === checker);
 }
 

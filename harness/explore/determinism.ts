@@ -1,7 +1,6 @@
 /**
  * Checks that a run is repeatable: runs a scenario twice in one process, and compares every event and the histories.
- * This finds causes that the guard cannot see, above all state at the top level of a module, which outlives nodes and
- * runs.
+ * This finds causes that the guard cannot see, above all state that outlives nodes and runs.
  */
 import { UsageError } from '../errors.ts';
 import { formatLine } from '../history/jsonl.ts';
@@ -29,8 +28,8 @@ const SHOWN_AFTER = 3;
 
 const CAUSES = [
   'Nodes take time and randomness from the simulator, so look for what outlives a run: a variable at the top of a',
-  'module (of the node, the client or the workload) that the first run left otherwise than it found it. It also',
-  'outlives a kill, which no real node does. Keep such state in what start() makes. Other causes: the order of a Map',
+  'module of the client or the workload, a global variable, or a package, which the first run left otherwise than it',
+  'found it. Keep such state in what start(), client() or generator() makes. Other causes: the order of a Map',
   'or Set that is kept so, something that the environment tells (memory, processor, process), a promise that',
   'something real resolves.',
 ];

@@ -25,6 +25,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
 import { messageOf } from '../errors.ts';
+import { REQUEST_BYTES_MAX } from './frames.ts';
 import { Refusal, type NodeClients, type NodeLog, type RequestHandler, type RunningNode } from './program.ts';
 import {
   Refused,
@@ -34,9 +35,6 @@ import {
   mistakeIn,
   type RouterOptions,
 } from './request-router.ts';
-
-/** Maximum size of a request body. */
-const BODY_BYTES_MAX = 8 * 1024 * 1024;
 
 export interface ClientPortOptions extends Omit<RouterOptions, 'identity'> {
   readonly host: string;
@@ -167,11 +165,11 @@ function readText(request: IncomingMessage): Promise<string> {
       bytes += chunk.length;
       // A body that is too long is read to its end, but not kept: closing the connection earlier would break off the
       // answer.
-      if (bytes <= BODY_BYTES_MAX) chunks.push(chunk);
+      if (bytes <= REQUEST_BYTES_MAX) chunks.push(chunk);
     });
     request.on('error', (error) => reject(new Refused(400, `the body broke off: ${messageOf(error)}`)));
     request.on('end', () => {
-      if (bytes > BODY_BYTES_MAX) reject(new Refused(413, `the body exceeds ${BODY_BYTES_MAX} bytes`));
+      if (bytes > REQUEST_BYTES_MAX) reject(new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`));
       else resolve(Buffer.concat(chunks).toString('utf8'));
     });
   });

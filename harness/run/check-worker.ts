@@ -8,6 +8,7 @@ import { insideThread } from '../thread.ts';
 import { applicable, runChecker, type CheckMessage, type CheckWork } from './check-run.ts';
 import { checkersOfRun } from './checkers.ts';
 import { findWorkload, loadTarget } from './load-target.ts';
+import { isPrefixClosed } from './online-checks.ts';
 import type { CheckResult } from './results.ts';
 
 const { data: work, post } = insideThread<CheckWork, never, CheckMessage>();
@@ -50,11 +51,6 @@ async function check(checker: Checker): Promise<CheckResult> {
   return lacksFinal && !result.valid
     ? doubted(result, "the workload's final operations are missing")
     : result;
-}
-
-/** Whether a violation in the beginning of a run remains one, whatever follows. An online check promises that. */
-function isPrefixClosed(checker: Checker): boolean {
-  return checker.online !== undefined || checker.prefixClosed === true;
 }
 
 function doubted(result: CheckResult, why: string): CheckResult {

@@ -3,6 +3,7 @@
  */
 import type { Operation } from '../history/operation.ts';
 import { insideThread } from '../thread.ts';
+import { checkersOfRun } from './checkers.ts';
 import type { FollowMessage, FollowTask } from './follow.ts';
 import { findWorkload, loadTarget } from './load-target.ts';
 import { OnlineChecks } from './online-checks.ts';
@@ -10,9 +11,8 @@ import { PrefixChecks } from './prefix-checks.ts';
 
 const { data: task, post, listen } = insideThread<FollowTask, readonly Operation[], FollowMessage>();
 const target = await loadTarget(task.targetModule);
-const { checkers } = findWorkload(target, task.workload);
-const byName = new Map([...checkers, ...(target.checkers ?? [])].map((checker) => [checker.name, checker]));
-const followed = task.checkers.flatMap((name) => byName.get(name) ?? []);
+const checkers = checkersOfRun(target, findWorkload(target, task.workload));
+const followed = checkers.filter(({ name }) => task.checkers.includes(name));
 const checks = await OnlineChecks.start(followed);
 const prefixes = await PrefixChecks.start(followed);
 

@@ -7,10 +7,11 @@ import { messageOf } from '../errors.ts';
 import type { Checker, OnlineCheck, Violation } from '../history/checker.ts';
 import type { Operation } from '../history/operation.ts';
 import { type Json, isJsonObject } from '../json.ts';
+import { checkersOfRun } from './checkers.ts';
+import { isClaimed } from './claims.ts';
 import { familiesIn } from './nemesis-spec.ts';
 import type { TestPlan } from './results.ts';
 import type { Target, Workload } from './target.ts';
-import { isClaimed } from './claims.ts';
 
 export interface Found extends Violation {
   readonly checker: string;
@@ -21,14 +22,13 @@ const START_LIMIT_MS = 10_000;
 
 /** The checkers of workload and target that count towards the verdict of this run. */
 export function deciding(
-  { checkers: own = [], claims }: Pick<Target, 'checkers' | 'claims'>,
-  { checkers }: Pick<Workload, 'checkers'>,
+  target: Pick<Target, 'checkers' | 'claims'>,
+  workload: Pick<Workload, 'checkers'>,
   plan: Pick<TestPlan, 'nemesis' | 'claims'>,
 ): Checker[] {
   const families = familiesIn(plan.nemesis);
-  const byName = new Map([...checkers, ...own].map((checker) => [checker.name, checker]));
-  return [...byName.values()].filter((checker) => {
-    const resting = claims.filter((claim) => claim.checker === checker.name);
+  return checkersOfRun(target, workload).filter((checker) => {
+    const resting = target.claims.filter((claim) => claim.checker === checker.name);
     return resting.length === 0 || resting.some((claim) => isClaimed(claim, families, plan.claims));
   });
 }
