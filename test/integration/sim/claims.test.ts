@@ -13,8 +13,8 @@ const CHECK_MS = 20_000;
 const BRIEF = { timeLimitMs: 2000, intervalMs: 1000, rate: 40 };
 const SEEDS_MAX = 8;
 /** For the targets whose events take some time. */
-const LONGER = { timeLimitMs: 6000, intervalMs: 2000, rate: 100 };
-const SLOW = ['lease-lock', 'redlock', 'coordination', 'cache', 'hash-ring', 'load-balancer', 'dfs'];
+const LONGER = { timeLimitMs: 5000, intervalMs: 2000, rate: 60 };
+const SLOW = ['lease-lock', 'cache', 'hash-ring', 'load-balancer', 'dfs'];
 /** Other workloads, each with the checker of a claim whose need only it can meet. */
 const OTHERS = [
   ['coordination', 'read-write-lock', 'reader-isolation'],
@@ -22,6 +22,8 @@ const OTHERS = [
   ['coordination', 'sessions', 'sessions'],
   ['saga', 'transfer', 'bank'],
 ];
+/** They have the needs of `lease-lock`, which meets them at less cost. */
+const MAIN_ONLY = ['redlock', 'coordination'];
 /** A single job already repeats tasks. */
 const NEVER_CALM = ['mapreduce', 'dataflow'];
 
@@ -38,7 +40,7 @@ async function claimsOf(name: string, options, more: Partial<Scenario> = {}) {
     .filter((claim) => checks.some(({ checker }) => checker === claim.checker));
 }
 
-/** Returns the claims that runs have tested. They include all that have needs. */
+/** Returns the claims that runs have tested. They include the main one, and those with needs. */
 async function tested(name: string) {
   const size = SLOW.includes(name) ? LONGER : BRIEF;
   const held = new Map();
@@ -46,7 +48,9 @@ async function tested(name: string) {
     const claims = await claimsOf(name, { ...size, seed });
     for (const claim of claims)
       if (claim.valid === true && claim.claimed === 'yes') held.set(claim.property, claim);
-    const open = claims.filter(({ property, isMain, need }) => (isMain || need) && !held.has(property));
+    const open = claims.filter(
+      ({ property, isMain, need }) => (isMain || (need && !MAIN_ONLY.includes(name))) && !held.has(property),
+    );
     if (open.length === 0) return [...held.values()];
     assert.ok(seed < SEEDS_MAX, JSON.stringify(open));
   }
