@@ -222,8 +222,11 @@ interface MemberBook {
   members(): readonly NodeId[];
   /** Asks all nodes, spares included, and merges their views. Undefined if no node reports a decided view. */
   surveyMembers(): Promise<MembershipView | undefined>;
-  /** Starts members that are down, and waits up to `limitMs` milliseconds until no change of members is pending. */
-  settleMembers(limitMs: number): Promise<void>;
+  /**
+   * Starts members that are down, and waits up to `limitMs` milliseconds until no change of members is pending. Returns
+   * the last view.
+   */
+  settleMembers(limitMs: number): Promise<MembershipView | undefined>;
   /** Changes the members of the target. Absent if they are fixed. */
   readonly membership?: Membership;
 }
@@ -235,7 +238,7 @@ function createMemberBook(cluster: FullCluster, membership: Membership | undefin
     return {
       members: () => members,
       surveyMembers: () => Promise.resolve({ members, pending: false, epoch: 0 }),
-      settleMembers: () => Promise.resolve(),
+      settleMembers: () => Promise.resolve({ members, pending: false, epoch: 0 }),
     };
   }
   const survey = async (): Promise<MembershipView | undefined> => {
@@ -257,7 +260,7 @@ function createMemberBook(cluster: FullCluster, membership: Membership | undefin
         const down = members.filter((_, index) => states[index] === 'down');
         await settleAll(down.map((node) => cluster.restart(node)));
         const settled = view !== undefined && !view.pending && down.length === 0;
-        if (settled || time.now() >= deadline) return;
+        if (settled || time.now() >= deadline) return view;
         await time.sleep(SURVEY_MS);
       }
     },

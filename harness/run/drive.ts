@@ -140,7 +140,7 @@ class Drive {
   #mistake: UsageError | undefined;
   /** Every key that was used, by its canonical form. */
   readonly #keys = new Map<string, Json>();
-  /** Whether the cluster was whole when the faults were last healed. */
+  /** Whether the cluster was whole, with settled members, when the faults were last healed. */
   #isWhole = true;
   #succeeded = 0;
   #failed = 0;
@@ -290,13 +290,13 @@ class Drive {
     this.#request.observer.phase('healing all faults');
     for (const { f, id } of this.#nemesis.healing) await this.#act(f, id, {});
     if (this.#stopped.aborted) return;
-    await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
+    const view = await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
     const flaw = await flawAfterFaults(this.#cluster, this.#ledger.members(), {
       isHealed: this.#nemesis.inForce.length === 0,
       limitMs: this.#request.plan.recoveryLimitMs ?? 0,
       signal: this.#stopped,
     });
-    this.#isWhole = flaw === undefined;
+    this.#isWhole = flaw === undefined && view?.pending !== true;
     if (flaw === undefined) this.#nemesis.sawAllGone();
     else if (flaw.isOwn) this.#mark(UNHEALTHY, { nodes: flaw.nodes, why: flaw.why });
     else

@@ -3,7 +3,7 @@
  * takes keys and values in base64, and gives numbers as texts.
  */
 import { type Access, type Json, Refusal, defineTarget, service } from 'splitbrain';
-import { outsideLock, register } from 'splitbrain/workloads';
+import { holderDied, lockContended, outsideLock, register } from 'splitbrain/workloads';
 
 type Entry = { value: string; create_revision: string };
 type Status = { header: { member_id: string }; leader?: string; raftTerm: string };
@@ -71,10 +71,10 @@ export default defineTarget({
   workloads: [register, lock.workload],
   claims: [
     { property: 'linearizable', checker: 'linearizable' },
-    { property: 'one holder within a lease', checker: 'mutual-exclusion' },
+    { property: 'one holder within a lease', checker: 'mutual-exclusion', needs: [lockContended] },
     { property: 'revisions are fencing tokens', checker: 'fencing' },
     { property: 'no update is lost', checker: 'lost-update' },
-    { property: 'a dead holder loses the lock', checker: 'eventual-release' },
+    { property: 'a dead holder loses the lock', checker: 'eventual-release', needs: [holderDied] },
   ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip'] } })),
   variants: {
     serializable: {

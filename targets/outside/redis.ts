@@ -8,7 +8,7 @@
 import { Redis } from 'ioredis';
 import { type Access, type Call, type NodeAccess, type Placement, Refusal } from 'splitbrain';
 import { defineTarget, hostAndPort, service } from 'splitbrain';
-import { outsideLock, replicas } from 'splitbrain/workloads';
+import { holderDied, lockContended, outsideLock, replicas } from 'splitbrain/workloads';
 
 /** The node ends as soon as one of its two programs does. */
 const BOTH = 'redis-server "$0/redis.conf" & redis-server "$0/sentinel.conf" --sentinel & wait -n';
@@ -113,9 +113,14 @@ export default defineTarget({
       checker: 'convergence',
       under: { except: ['files', 'bit-flip'] },
     },
-    { property: 'a dead holder loses the lock', checker: 'eventual-release', under: { except: ['clock'] } },
+    {
+      property: 'a dead holder loses the lock',
+      checker: 'eventual-release',
+      needs: [holderDied],
+      under: { except: ['clock'] },
+    },
     { property: 'acknowledged writes are kept', checker: 'durability', under: [] },
     { property: 'linearizable', checker: 'linearizable', under: [] },
-    { property: 'one holder within a lease', checker: 'mutual-exclusion', under: [] },
+    { property: 'one holder within a lease', checker: 'mutual-exclusion', needs: [lockContended], under: [] },
   ],
 });

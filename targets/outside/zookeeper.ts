@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import zookeeper, { type Client } from 'node-zookeeper-client';
 import { type Access, defineTarget, hostAndPort, service } from 'splitbrain';
-import { outsideLock } from 'splitbrain/workloads';
+import { holderDied, lockContended, outsideLock } from 'splitbrain/workloads';
 
 const SESSION_MS = 1000;
 
@@ -101,9 +101,9 @@ export default defineTarget({
   client: lock.client,
   workloads: [lock.workload],
   claims: [
-    { property: 'one holder within a session timeout', checker: 'mutual-exclusion' },
+    { property: 'one holder within a session timeout', checker: 'mutual-exclusion', needs: [lockContended] },
     { property: 'sequence numbers are fencing tokens', checker: 'fencing' },
     { property: 'no update is lost', checker: 'lost-update' },
-    { property: 'a dead holder loses the lock', checker: 'eventual-release' },
+    { property: 'a dead holder loses the lock', checker: 'eventual-release', needs: [holderDied] },
   ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip'] } })),
 });

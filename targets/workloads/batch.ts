@@ -56,7 +56,7 @@ export const batch: Workload = {
   operations: {
     submit: '{ key, value: { name, lines, parameters, … } } stores the lines, and starts the job',
     result: '{ key } waits for the end of the job; returns { state, parts, counters } or { state, error }',
-    drain: 'succeeds if no job is running',
+    drain: 'succeeds if no job is running, or after 5 s of attempts if the oldest job ends',
   },
   generator: () =>
     delay(

@@ -30,6 +30,7 @@ import { txn } from './txn.ts';
 import { watches } from './watches.ts';
 import { znodes } from './znodes.ts';
 
+export { holderDied, lockContended } from '../guarded-resource/claims.ts';
 export type { LockProtocol } from '../guarded-resource/outside-holders.ts';
 export { type OutsideLock, outsideLock } from './outside-lock.ts';
 export {
