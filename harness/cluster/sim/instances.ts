@@ -7,7 +7,8 @@
  * all messages. splitbrain and installed packages stay outside the bundle: their classes must be those of the harness,
  * and loading them for each life would take longer than the run.
  */
-import { createRequire, registerHooks, setSourceMapsSupport } from 'node:module';
+// A named import that an old Node.js lacks would fail before splitbrain can say which version it needs.
+import module from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { OnResolveResult, Plugin } from 'esbuild';
@@ -92,7 +93,7 @@ async function topLevelOf(nodeModule: string): Promise<TopLevel | undefined> {
   // Imports cannot stand in a function. They move to the end, so that all other lines stay where the map has them.
   const body = text.replace(IMPORT, (statement) => statement.replace(/[^\n]/g, ''));
   const run = await importText(`${pathToFileURL(file).href}?lives`, `${body}\n${imports}`);
-  const require = createRequire(file);
+  const require = module.createRequire(file);
   return (give) => run(give, require);
 }
 
@@ -115,8 +116,8 @@ const sharedOutside: Plugin = {
 
 /** The default export of a module with this text. */
 async function importText(url: string, source: string): Promise<(...given: unknown[]) => Promise<void>> {
-  setSourceMapsSupport(true);
-  const hooks = registerHooks({
+  module.setSourceMapsSupport(true);
+  const hooks = module.registerHooks({
     load: (asked, context, next) =>
       asked === url ? { format: 'module', source, shortCircuit: true } : next(asked, context),
   });

@@ -65,7 +65,11 @@ describe('progress in the simulator', function () {
   it('should be neither required nor reported as tested without a limit', async () => {
     const { run, judgement } = await judged({ seed: 1, timeLimitMs: 2000 }, 0);
     assert.equal(findProgress(run.history), undefined);
-    const names = [...judgement.checks, ...judgement.claims].map(({ checker }) => checker);
+    const names = judgement.checks.map(({ checker }) => checker);
     assert.ok(names.includes('linearizable') && !names.includes('progress'));
+    assert.equal(
+      judgement.claims.find(({ checker }) => checker === 'progress')?.why,
+      'needs --progress-limit',
+    );
   });
 });

@@ -23,7 +23,9 @@ describe('the scheduler in the simulator', () => {
   it('should lose only real time under wrong clocks', async () => {
     const run = await simulate({ target, seed: 1, nemesis: 'clock,kill', rate: 60 });
     const { claims } = await judge(run, await testbedOf(target), 20_000);
-    const unkept = claims.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
+    const unkept = claims
+      .filter(({ valid, untested }) => valid !== true && !untested)
+      .map(({ checker }) => checker);
     assert.deepEqual(unkept, ['queue-clock']);
   });
 });

@@ -169,6 +169,24 @@ describe('progress phase', () => {
     assert.deepEqual([unhealthyIn(history)?.value.nodes, problems], [['n2'], []]);
   });
 
+  it('should not leave a majority alone while a change of members is pending', async () => {
+    for (const pending of [true, false]) {
+      const cluster = clusterOf(3);
+      const view = (_, node) =>
+        Promise.resolve({
+          members: cluster.nodes,
+          pending: pending && node === 'n1',
+          epoch: node === 'n1' ? 2 : 1,
+        });
+      // The wait for the change ends at once.
+      const { now } = cluster.time;
+      let leap = 0;
+      if (pending) Object.assign(cluster, { time: { ...cluster.time, now: () => now() + (leap += 1e9) } });
+      const { history } = await driven(cluster, { target: { ...target, membership: { view } } });
+      assert.equal(findProgress(history) === undefined, pending);
+    }
+  });
+
   it('should bring the others back when it is interrupted, and leave the phase without an end', async () => {
     const cluster = clusterOf(3);
     const stop = new AbortController();
