@@ -81,7 +81,7 @@ export default tseslint.config(
   },
   {
     // Tests run without a type check, and are linted without one.
-    files: ['test/**/*.ts', '**/*.js', '**/*.cjs'],
+    files: ['test/**/*.ts', '**/*.{js,cjs,mjs}'],
     extends: [tseslint.configs.disableTypeChecked],
     rules: { '@typescript-eslint/no-unused-expressions': 'off' },
   },

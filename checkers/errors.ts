@@ -140,7 +140,8 @@ function summaryOf(groups: readonly ErrorGroup[]): string {
   if (most === undefined) return 'No operation ended with an error.';
   const total = groups.reduce((sum, { operations }) => sum + operations.length, 0);
   const kinds = groups.length === 1 ? '1 kind' : `${groups.length} kinds`;
-  return `${total} operations ended with an error, of ${kinds}; most often "${most.error}" (${most.operations.length}).`;
+  const often = `most often "${most.error}" (${most.operations.length})`;
+  return `${total} operations ended with an error, of ${kinds}; ${often}.`;
 }
 
 /** Failed and indeterminate operations by kind of error. No pass if a client threw, or if no fault explains them. */

@@ -69,11 +69,12 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const alone = listWords(start.alone);
   const failed = phase.calls.filter(({ invoke }) => stuck.includes(invoke.f));
   const told = `${alone}, left alone, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
+  const errors = errorWords(failed.map(({ completion }) => completion));
   const explanation =
     `At ${seconds(from)} all faults were healed and all nodes were healthy. Then ${taken(start)}. The majority that ` +
     `was left, ${alone}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
-    `Clients tried ${listWords(stuck)} ${failed.length} times and never succeeded: ${errorWords(failed.map(({ completion }) => completion))}. ` +
+    `Clients tried ${listWords(stuck)} ${failed.length} times and never succeeded: ${errors}. ` +
     `At ${seconds(to)} ${statuses(phase)}.`;
   const problem = {
     title: `No progress: ${told}`,

@@ -48,13 +48,15 @@ const hasThrown = new WeakMap<NodeLog, Set<string>>();
  */
 export function logThrown(log: NodeLog, path: string, error: unknown): void {
   const fields = { path, error: messageOf(error) };
-  if (!isSlip(error)) return log.warn('request-failed', fields);
   const seen = hasThrown.get(log) ?? new Set();
-  if (seen.has(path)) return log.error('handler-threw', fields);
-  hasThrown.set(log, seen.add(path));
-  const stack = inspect(error);
-  const place = userPlaceIn(stack);
-  log.error('handler-threw', { ...fields, ...(place && { at: placeName(place) }), stack });
+  if (!isSlip(error)) log.warn('request-failed', fields);
+  else if (seen.has(path)) log.error('handler-threw', fields);
+  else {
+    hasThrown.set(log, seen.add(path));
+    const stack = inspect(error);
+    const place = userPlaceIn(stack);
+    log.error('handler-threw', { ...fields, ...(place && { at: placeName(place) }), stack });
+  }
 }
 
 /** A refusal with an HTTP status, made before the program sees the request. */

@@ -120,14 +120,13 @@ function noneTested(
 ): string | undefined {
   const hasClaim =
     claims.length === 0 || claims.some(({ claimed, untested }) => claimed === 'yes' && !untested);
-  const made = checks.filter(({ checker }) => own.includes(checker));
-  if (hasClaim && (own.length === 0 || made.some(({ checker }) => decides(checker, claims))))
-    return undefined;
+  const ran = checks.filter(({ checker }) => own.includes(checker));
+  if (hasClaim && (own.length === 0 || ran.some(({ checker }) => decides(checker, claims)))) return undefined;
   if (claims.some(({ why }) => why === NONE_SUCCEEDED)) return `${NONE_SUCCEEDED}, so no claim was tested`;
   const none = hasClaim ? "no check of the system's answers counts" : 'no claim was tested';
   if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
-    const remedy = '(--claims all judges them all the same)';
-    return `${none}, for the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis} ${remedy}`;
+    const made = `the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
+    return `${none}, for ${made} (--claims all judges them all the same)`;
   }
   const untested = claims.find(({ why }) => why !== undefined);
   if (untested === undefined) return `${none}, for none of them applies to this history`;

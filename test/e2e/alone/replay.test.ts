@@ -186,8 +186,10 @@ function withoutVariant<S extends { readonly variant?: string }>({
 
 /** Most operations of the test happen again. A thread has fewer if an operation hangs longer than in the test. */
 async function requireSameOperations(again: string, first: string): Promise<void> {
-  const before = new Set(await operationsIn(first));
-  const now = await operationsIn(again);
+  // The time limit of the repetition includes the time for which the test waited for recovery.
+  const plan = JSON.parse(readFileSync(join(again, 'test.json'), 'utf8')) as TestPlan;
+  const before = new Set(await operationsIn(first, plan));
+  const now = await operationsIn(again, plan);
   assert.ok(now.length > before.size / 2, `${now.length} of ${before.size}`);
   assert.deepEqual(
     now.filter((operation) => !before.has(operation)),
@@ -196,9 +198,8 @@ async function requireSameOperations(again: string, first: string): Promise<void
 }
 
 /** The clients' operations during the test, thread by thread. */
-async function operationsIn(directory: string): Promise<string[]> {
+async function operationsIn(directory: string, plan: TestPlan): Promise<string[]> {
   const { history } = await readHistory(join(directory, 'history.jsonl'));
-  const plan = JSON.parse(readFileSync(join(directory, 'test.json'), 'utf8')) as TestPlan;
   return history
     .filter(({ type, time }) => type === 'invoke' && time < plan.timeLimitMs * 1e6)
     .map(({ process, f, key, value }) => JSON.stringify([Number(process) % plan.concurrency, f, key, value]));
