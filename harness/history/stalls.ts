@@ -72,6 +72,11 @@ export class Stalls {
     return this.#streaks.size === 0 ? [] : this.open.filter((streak) => this.#isLong(streak));
   }
 
+  /** Whether the function has failed since its last success. */
+  isFailing(f: string): boolean {
+    return this.#streaks.has(f);
+  }
+
   /** Takes the next entry of the history. For a completion, returns the time of its invocation. */
   add(entry: Operation): number | undefined {
     if (!isClient(entry)) return undefined;

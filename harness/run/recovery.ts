@@ -158,14 +158,13 @@ export class Recovery {
     return stuck.length > 0 ? stuck : undefined;
   }
 
-  /** Faults may explain why a function has mostly erred, or never succeeded. Only some time without them can tell. */
+  /** Faults may explain why a function fails, or has mostly erred. Only some time without them can tell. */
   #hasSuspect({ tallies }: Waiting, now: number): boolean {
     return [...this.#tallies].some(([f, whole]) => {
       if (!this.#isTried(f, now) || this.#hopeless.has(f)) return false;
-      if (whole.ok === 0) return true;
-      if (whole.errors < Math.max(SAMPLE, whole.ok)) return false;
       const { ok = 0, errors = 0 } = tallies.get(f) ?? {};
-      return ok < Math.max(SAMPLE, 2 * errors);
+      if (whole.ok === 0 || (ok === 0 && this.#stalls.isFailing(f))) return true;
+      return whole.errors >= Math.max(SAMPLE, whole.ok) && ok < Math.max(SAMPLE, 2 * errors);
     });
   }
 
