@@ -8,6 +8,8 @@ import { type Operation, isClient } from './operation.ts';
 
 /** A few failures in a row are normal for a single function, however rarely clients call it. */
 const ATTEMPTS_MIN = 10;
+/** Whether these succeed depends on luck and on the other operations, in any workload. */
+const MAY_FAIL = ['cas', 'dequeue'];
 /** Time beyond one fault, or one time-out, that a healthy system gets to answer again. */
 const SLACK_MS = 2000;
 
@@ -52,10 +54,10 @@ export class Stalls {
   readonly #succeeded = new Map<string | undefined, number>();
   readonly #streaks = new Map<string | undefined, Streak>();
 
-  /** @param mayFail functions whose refusals are no sign of a stall */
+  /** @param mayFail further functions whose refusals are no sign of a stall */
   constructor(stallMs: number, mayFail: readonly string[] = []) {
     this.#stallNs = stallMs * NANOS_PER_MS;
-    this.#mayFail = mayFail;
+    this.#mayFail = [...MAY_FAIL, ...mayFail];
   }
 
   get hasSucceeded(): boolean {

@@ -45,8 +45,9 @@ export interface Workload {
    */
   progressGenerator?(options: WorkloadOptions): Generator;
   /**
-   * Functions that a healthy system may refuse for a long time, such as a `create` of a name that is taken. If any
-   * other function stops succeeding, the nemesis waits for it, and a run in which it hardly succeeds is no pass.
+   * Functions besides `cas` and `dequeue` that a healthy system may refuse for a long time, such as a `create` of a
+   * name that is taken. If any other function stops succeeding, the nemesis waits for it, and a run in which it hardly
+   * succeeds is no pass.
    */
   readonly mayFail?: readonly string[];
   readonly checkers: readonly Checker[];
