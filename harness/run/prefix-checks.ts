@@ -37,7 +37,7 @@ export class PrefixChecks {
     }
     if (late.length > 0) {
       const what =
-        late.length === checkers.length ? 'cannot stop this run early' : 'may not stop this run early';
+        late.length === checkers.length ? 'cannot stop this run early' : 'cannot stop at every violation';
       const judge = late.length === 1 ? 'judges' : 'judge';
       checks.notes.push(`--fail-fast ${what}, because ${listWords(late)} ${judge} it only at its end.`);
     }

@@ -48,7 +48,7 @@ describe('splitbrain test --fail-fast', function () {
     assert.equal(results.stopped, undefined);
     assert.match(
       results.notes.join('\n'),
-      /^--fail-fast may not stop this run early, because .*"election-safety".*$/,
+      /^--fail-fast cannot stop at every violation, because .*"election-safety".*$/,
     );
     assert.ok(results.durationNs > 3.5e9);
   });

@@ -137,7 +137,7 @@ describe('a run with --fail-fast', () => {
   it('should name the checkers that judge only at the end, and never stop for a lack of logs', async () => {
     const { results } = await run('content+none+logs+logs-later', { timeLimitMs: 1500, rate: 1000 });
     assert.equal(results.stopped, undefined);
-    assert.match(results.notes[0], /may not stop this run early, because "none" and "logs" judge it only/);
+    assert.match(results.notes[0], /cannot stop at every violation, because "none" and "logs" judge it only/);
     assert.match(
       results.notes[1],
       /"logs-later" followed the run only to entry 63: it reads the nodes' logs/,
