@@ -12,6 +12,7 @@ import type { Json } from '../../harness/json.ts';
 import { crc32 } from './checksum.ts';
 
 const HEADER_BYTES = 12;
+const SECTOR_BYTES = 512;
 /** Maximum length in UTF-8 of one UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
 /** Usually enough for the records that gather during one fsync. */
@@ -84,9 +85,11 @@ export interface DecodedRecords {
 
 /**
  * Decodes a file of records. It tolerates two things at the end: an incomplete record, and a run of zeros
- * (the file grew before its data arrived). Anything else throws a CorruptFileError.
+ * (the file grew before its data arrived) that begins with a record or a sector. Anything else throws a
+ * CorruptFileError.
  */
-export function decodeRecords(file: string, bytes: Uint8Array): DecodedRecords {
+export function decodeRecords(file: string, content: Uint8Array): DecodedRecords {
+  const bytes = withoutEmptySectors(content);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const records: Json[] = [];
   let offset = 0;
@@ -105,5 +108,11 @@ export function decodeRecords(file: string, bytes: Uint8Array): DecodedRecords {
     records.push(JSON.parse(decoder.decode(payload)) as Json);
     offset = end;
   }
-  return { records, tornBytes: bytes.length - offset };
+  return { records, tornBytes: content.length - offset };
+}
+
+/** No whole record is lost, because JSON never ends with a zero byte. */
+function withoutEmptySectors(bytes: Uint8Array): Uint8Array {
+  const filled = bytes.findLastIndex((byte) => byte !== 0) + 1;
+  return bytes.subarray(0, Math.ceil(filled / SECTOR_BYTES) * SECTOR_BYTES);
 }
