@@ -19,6 +19,7 @@ import {
   eventuallySeen,
   maskedBecause,
   openLinks,
+  promptLinks,
   tellingLinks,
   type Sight,
 } from './confirm.ts';
@@ -137,8 +138,8 @@ async function watch(
     });
     return left.length === 0;
   });
-  // Links that another fault has cut meanwhile show nothing.
-  const open = new Set(openLinks(links, ledger).filter((link) => !lost.has(link)));
+  // Links that another fault has cut meanwhile show nothing, and the nodes that it slows may answer too late.
+  const open = new Set(promptLinks(openLinks(links, ledger), ledger).filter((link) => !lost.has(link)));
   const seen = before.size - left.length;
   const evidence = `${seen} of ${before.size} links ${words}`;
   if (before.size === 0 || (seen === 0 && left.every((link) => !open.has(link))))

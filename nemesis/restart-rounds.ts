@@ -82,12 +82,16 @@ export class RestartRounds {
     );
   }
 
-  /** Whether the node answers. It cannot tell if another fault broke its disk so that it does not start. */
+  /** Whether the node answers. It cannot tell if another fault slows it, or broke its disk so that it does not start. */
   #isBack(node: NodeId): Promise<Sight> {
     const { ledger } = this.#plan;
     const { cluster } = ledger;
     const answers = (): Promise<boolean> => probeHealth(cluster, node, ANSWER_MS);
-    return sightOf(node, ledger, () => eventually(cluster.time, RECOVERY_MS, answers));
+    return sightOf(
+      node,
+      ledger,
+      async () => (await eventually(cluster.time, RECOVERY_MS, answers)) || undefined,
+    );
   }
 
   /** One round. Nodes that another fault holds down are left out. */

@@ -44,6 +44,17 @@ async function confirmWhile(
 describe('faults that others hide', () => {
   afterEach(stopSimulations);
 
+  it('should be masked: restarts of nodes that a known fault slows', async () => {
+    for (const isKnown of [true, false]) {
+      const cluster = await started();
+      const ledger = createLedger(cluster);
+      if (isKnown) await begin(ledger, 'slow-node', 'all', 1, { busyMs: 1500 });
+      else for (const node of NODES) await cluster.processors.slow(node, 1500);
+      const confirmation = await (await begin(ledger, 'restart-storm', 'all', 1)).confirm();
+      assert.deepEqual(told(confirmation), isKnown ? MASKED : DOUBTED, confirmation.evidence);
+    }
+  });
+
   for (const [name, kind, parameters] of [
     ['clients', 'all', undefined],
     ['clock', 'jump', ALL],
