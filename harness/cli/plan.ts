@@ -150,7 +150,7 @@ export function progressLimitOf(
 function recoveryOf(options: TestOptions): Pick<TestPlan, 'recoveryLimitMs' | 'stallMs'> {
   const { recoveryLimit: text, schedule } = options;
   const operationTimeoutMs = duration('--operation-timeout', options.operationTimeout);
-  if (text !== undefined && parseDuration(text) === 0) return {};
+  if (text !== undefined && parseDuration(text) === 0) return { recoveryLimitMs: 0 };
   const recoveryLimitMs =
     text === undefined ? usualRecoveryMs(operationTimeoutMs) : duration('--recovery-limit', text);
   if (recoveryLimitMs < 2 * operationTimeoutMs)

@@ -14,7 +14,10 @@ import type { FaultRecord, Service, TestPlan } from './results.ts';
 const SERVED_MIN = 1 / 3;
 
 export interface ServiceRequest {
-  readonly plan: Pick<TestPlan, 'timeLimitMs' | 'intervalMs' | 'operationTimeoutMs' | 'stallMs'>;
+  readonly plan: Pick<
+    TestPlan,
+    'timeLimitMs' | 'intervalMs' | 'operationTimeoutMs' | 'stallMs' | 'recoveryLimitMs'
+  >;
   readonly history: History;
   readonly faults: readonly FaultRecord[];
   readonly mayFail: readonly string[] | undefined;
@@ -58,6 +61,9 @@ function stalledTimes({ plan, history, mayFail }: ServiceRequest, endNs: number)
     ...stalls.open,
   ];
   const times = new Map<Streak['f'], number>([[undefined, 0]]);
+  // Older plans could not make up for stalls. Their runs keep their verdict, unless one outage took most of the time.
+  if (plan.recoveryLimitMs === undefined)
+    return times.set(undefined, Math.max(0, ...counted.filter(({ f }) => f === undefined).map(lengthOf)));
   for (const streak of counted) times.set(streak.f, (times.get(streak.f) ?? 0) + lengthOf(streak));
   return times;
 }

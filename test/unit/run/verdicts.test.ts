@@ -240,6 +240,23 @@ describe('verdicts', () => {
     assert.match(from(1).doubts.join(), /^no operation succeeded after the first fault began/);
   });
 
+  it('should add up the stalls of a run, and judge a run of an older version by its longest outage', () => {
+    /** One read a second for 30 s. Only those at these seconds succeed. */
+    const verdict = (served: number[], more = {}) => {
+      const history = Array.from({ length: 30 }, (_, second) =>
+        (['invoke', served.includes(second) ? 'ok' : 'fail'] as const).map((type) => ({
+          ...entry(type),
+          time: second * 1e9,
+        })),
+      ).flat();
+      return judged({ plan: { timeLimitMs: 30_000, ...more }, history }).valid;
+    };
+    const today = { recoveryLimitMs: 60_000 };
+    assert.deepEqual([verdict([0, 10, 20, 29], today), verdict([0, 10, 20, 29])], ['unknown', true]);
+    assert.deepEqual([verdict([0, 1, 2, 3], today), verdict([0, 1, 2, 3])], ['unknown', 'unknown']);
+    assert.equal(verdict([0, 4, 8, 12, 16, 20, 24, 28], today), true);
+  });
+
   it('should weigh a verdict by what its checker examined', async () => {
     const weighed = async (valid: Validity, examined?: unknown) => {
       const checker = { name: 'a', check: () => ({ valid, summary: 'as it was', problems: [], examined }) };
