@@ -82,7 +82,7 @@ export class RestartRounds {
     );
   }
 
-  /** Whether the node answers. It cannot tell if another fault slows it, or broke its disk so that it does not start. */
+  /** Whether the node answers. It cannot tell if another fault has slowed it, or has broken its disk. */
   #isBack(node: NodeId): Promise<Sight> {
     const { ledger } = this.#plan;
     const { cluster } = ledger;
