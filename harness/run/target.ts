@@ -129,6 +129,11 @@ export interface Target {
   readonly nemesis?: string;
   /** Passed to every node as `NodeContext.options`. */
   readonly options?: JsonObject;
+  /**
+   * Replace some `options` in `splitbrain up`, because values that provoke bugs in a short test rarely suit people.
+   * `up --option` can set what either of the two names.
+   */
+  readonly upOptions?: JsonObject;
   /** Opens a client for each process; default: `plainClient`. */
   readonly client?: ClientFactory;
   /** The first workload is the default. */

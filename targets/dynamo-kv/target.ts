@@ -1,6 +1,6 @@
 /**
  * The store as a target, with sloppy quorums as in the paper: it answers on both sides of a partition, and merges
- * afterwards. It does not claim to be linearizable, because it is not: docs/primitives/storage.md has a
+ * afterwards. It does not claim to be linearizable, because it is not: docs/primitives/dynamo-kv.md has a
  * command that shows it.
  */
 import { progress } from '../../checkers/index.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import dynamo from '../../../targets/dynamo-kv/linearizable.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
-const PAGE = readFileSync(join(ROOT, 'docs/primitives/storage.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT, 'docs/primitives/dynamo-kv.md'), 'utf8');
 /** Short runs with several seeds. About every second one shows it. */
 const SHORT = ['--seed', '1', '--test-count', '10', '--fail-fast', '--time-limit', '2s'];
 
