@@ -1,0 +1,47 @@
+/** Lets a program outside a test use the targets' clients, on a cluster that runs somewhere. */
+import { randomUUID } from 'node:crypto';
+import { UsageError } from '../../harness/base/errors.ts';
+import { createRandom } from '../../harness/base/random.ts';
+import { sleep } from '../../harness/base/time.ts';
+import type { ClientContext } from '../../harness/client/client.ts';
+import { callNode } from '../../harness/cluster/call.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+
+/**
+ * The client ports of a cluster's nodes, such as `http://127.0.0.1:41001`: by name, or as a list that begins with `n1`.
+ */
+export type Addresses = Readonly<Record<NodeId, string>> | readonly string[];
+
+/** What a client needs to reach these nodes. It opens no connection yet, and idle ones do not keep a program alive. */
+export function connect(addresses: Addresses): ClientContext {
+  if (typeof addresses !== 'object' || Object.keys(addresses).length === 0)
+    throw new UsageError("expected the nodes' addresses, such as { n1: 'http://127.0.0.1:41001' }");
+  const origins = new Map(
+    Object.entries<string>(addresses).map(([key, address], at) => {
+      const node = Array.isArray(addresses) ? `n${at + 1}` : key;
+      return [node, originOf(node, address)];
+    }),
+  );
+  const nodes = [...origins.keys()];
+  const session = randomUUID();
+  return {
+    process: 0,
+    session,
+    node: nodes[0],
+    nodes,
+    random: createRandom(session),
+    now: () => performance.now(),
+    sleep: (ms) => sleep(ms),
+    async call(node, path, body, timeoutMs) {
+      const origin = origins.get(node);
+      if (origin !== undefined) return callNode(origin, path, body, timeoutMs);
+      return { kind: 'refused', error: `no address of ${node} was given`, details: {}, unreachable: true };
+    },
+  };
+}
+
+function originOf(node: NodeId, address: string): string {
+  const url = URL.parse(address);
+  if (url?.protocol === 'http:') return url.origin;
+  throw new UsageError(`the address of ${node} must be like http://127.0.0.1:41001, not "${address}"`);
+}

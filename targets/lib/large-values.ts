@@ -1,0 +1,64 @@
+/**
+ * Large values for workloads. The history holds only a short label, such as "17 (1500000 bytes)". The client sends a
+ * text of that size in its place, and turns it back into the label if every byte returns. So checkers and reports stay
+ * quick, and a damaged value is one that nobody wrote.
+ */
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import type { ClientFactory } from '../../harness/client/client.ts';
+
+const LABEL = /^\S{1,40} \((\d+) bytes\)/;
+/** Each label's text begins at one of so many places of the filler, so that pieces of two values differ. */
+const OFFSETS = 997;
+
+/** The label of a value with this many bytes. */
+export function large(id: number | string, bytes: number): string {
+  return `${id} (${bytes} bytes)`;
+}
+
+/** The same client, which sends the values that labels stand for. */
+export function withLargeValues(factory: ClientFactory): ClientFactory {
+  return (context) => {
+    const client = factory(context);
+    return {
+      async invoke(invocation, timeoutMs) {
+        const value = mapTexts(invocation.value, expanded);
+        if (value !== invocation.value) invocation = { ...invocation, value };
+        const completion = await client.invoke(invocation, timeoutMs);
+        if (completion.type !== 'ok') return completion;
+        return { ...completion, value: mapTexts(completion.value, shrunk) };
+      },
+    };
+  };
+}
+
+function expanded(text: string): string {
+  const [label, bytes] = LABEL.exec(text) ?? [];
+  if (label !== text) return text;
+  const offset = Array.from(label).reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % OFFSETS, 0);
+  return label + filler(offset + Number(bytes)).slice(offset + label.length);
+}
+
+function shrunk(text: string): string {
+  const [label] = LABEL.exec(text) ?? [];
+  if (label === undefined) return text;
+  return text === expanded(label) ? label : `damaged: ${label}`;
+}
+
+let counted = '';
+
+/** A text in which each word is its own position, so that no two pieces are alike. */
+function filler(length: number): string {
+  while (counted.length < length) counted += ` ${counted.length}`;
+  return counted.slice(0, length);
+}
+
+/** Changes every text inside the value. Returns the value itself if none changes. */
+function mapTexts(value: Json, change: (text: string) => string): Json {
+  if (typeof value === 'string') return change(value);
+  if (typeof value !== 'object' || value === null) return value;
+  const parts = Object.values<Json>(value);
+  const changed = parts.map((part) => mapTexts(part, change));
+  if (changed.every((part, at) => part === parts[at])) return value;
+  if (!isJsonObject(value)) return changed;
+  return Object.fromEntries(Object.keys(value).map((name, at) => [name, changed[at]]));
+}
