@@ -9,6 +9,8 @@
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
+import { batchesOf, batchOf, bytesOf, INFLIGHT_BYTES_MAX, isLarge } from '../lib/replicated-log/flow.ts';
+import { nextPiece } from '../lib/replicated-log/promises.ts';
 import type { Entry } from './entry.ts';
 import { Learner, votesIn, type OpenSlot } from './learner.ts';
 import type { Accept, Chosen, Heartbeat, Prepare, Suggest } from './messages.ts';
@@ -98,13 +100,15 @@ export abstract class Acceptor extends Learner {
   }
 
   /** Phase 1b. */
-  protected onPrepare(from: NodeId, { ballot }: Prepare): void {
+  protected onPrepare(from: NodeId, { ballot, after }: Prepare): void {
     if (this.#rejects(from, ballot)) return;
     this.promise(ballot);
     this.electionTimer.reset();
     const { applied, storage } = this;
-    const { votes } = storage;
-    storage.whenDurable(() => this.send(from, { type: 'promise', ballot, applied, votes }));
+    const all = storage.votes.toSorted((a, b) => a.slot - b.slot);
+    const [votes, piece] = nextPiece(all, ({ slot }) => slot, after);
+    if (!this.repeats.allows(`promise ${ballot} after ${after ?? 0}`, votes)) return;
+    storage.whenDurable(() => this.send(from, { type: 'promise', ballot, applied, votes, ...piece }));
   }
 
   protected onHeartbeat(from: NodeId, { ballot, fastFrom, applied }: Heartbeat): void {
@@ -116,9 +120,10 @@ export abstract class Acceptor extends Learner {
     this.heardOf(from, applied);
     if (fastFrom !== null && this.any?.ballot !== ballot) this.#allowAny({ ballot, from: fastFrom });
     const isOld = ({ slot }: Vote): boolean => this.now() - this.openAt(slot).since > this.options.resendMs;
-    const votes = this.storage.votes.filter((vote) => !this.isChosen(vote.slot) && isOld(vote));
-    if (votes.length > 0)
-      this.storage.whenDurable(() => this.send(from, { type: 'voted', votes: votes.slice(0, RETOLD_MAX) }));
+    const old = this.storage.votes.filter((vote) => !this.isChosen(vote.slot) && isOld(vote));
+    const votes = batchOf(old.slice(0, RETOLD_MAX)).entries;
+    if (votes.length > 0 && this.repeats.allows('voted', votes))
+      this.storage.whenDurable(() => this.send(from, { type: 'voted', votes }));
   }
 
   /** Phase 2a of a fast round. The acceptor votes for all waiting entries at once. */
@@ -161,11 +166,13 @@ export abstract class Acceptor extends Learner {
 
   /**
    * Votes for the entry in the next free slot. Does nothing outside a fast round, or if this acceptor has already voted
-   * for the entry.
+   * for the entry. Every vote goes to all nodes, so a large entry waits while many bytes are in open slots.
    */
   protected voteFast({ entry, delays }: Pending): void {
     const { any } = this;
     if (any === null || any.ballot !== this.storage.promised || this.#hasVoted(entry, any)) return;
+    const openBytes = (): number => this.storage.votes.reduce((sum, vote) => sum + bytesOf(vote.entry), 0);
+    if (isLarge(entry) && openBytes() >= INFLIGHT_BYTES_MAX) return;
     while (!this.#isFree(this.#free, any)) this.#free += 1;
     const round = { ballot: any.ballot, step: FAST_STEP, fast: true };
     this.vote({ slot: this.#free, round, entry, delays: delays + 1 });
@@ -224,7 +231,7 @@ export abstract class Acceptor extends Learner {
       round.step === CLASSIC_STEP ? 'classic' : 'others',
     );
     this.#untold = [];
-    if (others.length > 0) this.sendToAll({ type: 'voted', votes: others });
+    for (const votes of batchesOf(others)) this.sendToAll({ type: 'voted', votes });
     for (const [ballot, votes] of Map.groupBy(classic, ({ round }) => round.ballot)) {
       const slots = votes.map(({ slot }) => slot);
       this.send(this.ballots.proposerOf(ballot), { type: 'accepted', ballot, slots });

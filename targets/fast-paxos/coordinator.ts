@@ -11,7 +11,9 @@
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
+import { batchOf, bytesOf, transferMs } from '../lib/replicated-log/flow.ts';
 import { mayFollow } from '../lib/replicated-log/pipeline.ts';
+import { PartialPromises } from '../lib/replicated-log/promises.ts';
 import { Acceptor, delaysOf } from './acceptor.ts';
 import type { Entry } from './entry.ts';
 import { votesIn, type OpenSlot } from './learner.ts';
@@ -38,6 +40,7 @@ interface Candidacy {
   readonly ballot: Ballot;
   /** Phase 1: the report of each acceptor. */
   readonly promises: Map<NodeId, PromiseReply>;
+  readonly partial: PartialPromises<Vote>;
   /** True once phase 1 is complete. */
   leads: boolean;
   /**
@@ -103,6 +106,7 @@ export abstract class Coordinator extends Acceptor {
     this.candidacy = {
       ballot,
       promises: new Map(),
+      partial: new PartialPromises(),
       leads: false,
       base: 0,
       next: 0,
@@ -132,8 +136,22 @@ export abstract class Coordinator extends Acceptor {
     const { candidacy } = this;
     this.heardOf(from, reply.applied);
     if (candidacy?.ballot !== reply.ballot || candidacy.leads) return;
-    candidacy.promises.set(from, reply);
+    const votes = candidacy.partial.add(from, reply, reply.votes);
+    if (votes === 'misplaced') return;
+    if (votes === 'unfinished') {
+      // This piece omits the applied slots, even if the acceptor restarts and has applied fewer by the next piece.
+      candidacy.base = Math.max(candidacy.base, reply.applied);
+      this.#prepare(from, candidacy);
+      return;
+    }
+    candidacy.promises.set(from, { ...reply, votes });
     if (candidacy.promises.size >= this.quorums.classic) this.#lead(candidacy);
+  }
+
+  #prepare(acceptor: NodeId, { ballot, partial }: Candidacy): void {
+    this.storage.whenDurable(() =>
+      this.send(acceptor, { type: 'prepare', ballot, ...partial.wanted(acceptor) }),
+    );
   }
 
   /**
@@ -142,7 +160,7 @@ export abstract class Coordinator extends Acceptor {
    */
   #lead(candidacy: Candidacy): void {
     const replies = [...candidacy.promises.values()];
-    const base = Math.max(this.applied, ...replies.map(({ applied }) => applied));
+    const base = Math.max(candidacy.base, this.applied, ...replies.map(({ applied }) => applied));
     const votes = replies.flatMap((reply) => reply.votes.filter(({ slot }) => slot > base));
     const last = Math.max(base, ...votes.map(({ slot }) => slot));
     const bySlot = Map.groupBy(votes, ({ slot }) => slot);
@@ -186,7 +204,9 @@ export abstract class Coordinator extends Acceptor {
 
   #mayAssign(now: number): boolean {
     const inflight = this.#proposals.size === 0 ? 0 : 1;
-    const pipeline = { inflight, waiting: this.#unassigned.size, sentAt: this.#assignedAt };
+    let bytes = 0;
+    for (const { vote } of this.#proposals.values()) bytes += bytesOf(vote.entry);
+    const pipeline = { inflight, bytes, waiting: this.#unassigned.size, sentAt: this.#assignedAt };
     return mayFollow(pipeline, { ...this.options, maxInflight: Infinity }, now);
   }
 
@@ -204,7 +224,7 @@ export abstract class Coordinator extends Acceptor {
     if (candidacy === null) return;
     this.#assignedAt = this.now();
     const round = { ballot: candidacy.ballot, step: CLASSIC_STEP, fast: false };
-    const some = [...this.#unassigned.values()].slice(0, this.options.maxBatch);
+    const some = batchOf([...this.#unassigned.values()].slice(0, this.options.maxBatch)).entries;
     for (const { entry } of some) this.#unassigned.delete(entry.id);
     this.#propose(some.map((own, offset) => ({ ...own, slot: candidacy.next + offset, round })));
     candidacy.next += some.length;
@@ -309,8 +329,7 @@ export abstract class Coordinator extends Acceptor {
     if (candidacy === null) return;
     if (!candidacy.leads) {
       const unheard = this.nodes.filter((node) => !candidacy.promises.has(node));
-      for (const node of unheard)
-        this.storage.whenDurable(() => this.send(node, { type: 'prepare', ballot: candidacy.ballot }));
+      for (const node of unheard) this.#prepare(node, candidacy);
       return;
     }
     if (this.#mustLeaveFastRound(candidacy) || this.#isStuck(candidacy)) {
@@ -366,8 +385,10 @@ export abstract class Coordinator extends Acceptor {
     this.#counted = { collisions: this.collisions, applied: this.applied };
   }
 
-  #isOverdue({ since }: OpenSlot, factor: number): boolean {
-    return this.now() - since > factor * this.options.recoveryMs;
+  /** Votes for a large entry take longer. */
+  #isOverdue({ since, votes }: OpenSlot, factor: number): boolean {
+    const slowMs = Math.max(0, ...[...votes.values()].map(({ entry }) => transferMs([entry])));
+    return this.now() - since > factor * (this.options.recoveryMs + slowMs);
   }
 
   /**
@@ -386,10 +407,10 @@ export abstract class Coordinator extends Acceptor {
     const due = [...this.#proposals.values()].filter(
       ({ sentAt }) => this.now() - sentAt > this.options.resendMs,
     );
-    const proposals = due.slice(0, RESENT_MAX);
-    for (const proposal of proposals) proposal.sentAt = this.now();
-    if (proposals.length > 0)
-      this.sendToAll({ type: 'accept', proposals: proposals.map(({ vote }) => vote) });
+    const proposals = batchOf(due.slice(0, RESENT_MAX).map(({ vote }) => vote)).entries;
+    if (proposals.length === 0 || !this.repeats.allows('accept', proposals)) return;
+    for (const proposal of due.slice(0, proposals.length)) proposal.sentAt = this.now();
+    this.sendToAll({ type: 'accept', proposals });
   }
 
   /**
@@ -407,6 +428,7 @@ export abstract class Coordinator extends Acceptor {
     if (round.step !== FAST_STEP) return;
     const [most] = tally(votes);
     const [vote] = most.votes;
+    if (!this.repeats.allows(`suggest ${open.slot}`, [vote.entry])) return;
     for (const node of this.nodes) if (!open.votes.has(node)) this.send(node, { type: 'suggest', vote });
   }
 }

@@ -16,8 +16,11 @@ import {
   type RequestHandler,
 } from '../../harness/node/program.ts';
 import { DecisionLog, REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
+import { Backlog } from '../lib/replicated-log/flow.ts';
+import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
 import { storeHandlers, type LogService, type Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome, Query } from '../lib/replicated-log/state-machine.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import type { Pending } from './acceptor.ts';
 import { Coordinator } from './coordinator.ts';
 import type { Entry } from './entry.ts';
@@ -40,6 +43,7 @@ interface Request extends Pending {
 /** A Fast Paxos node. Broken variants extend it. */
 export class FastPaxosNode extends Coordinator {
   protected override readonly pending = new Map<string, Request>();
+  readonly #backlog = new Backlog();
   readonly #decisionLog = new DecisionLog(this.context);
 
   start(): void {
@@ -55,7 +59,7 @@ export class FastPaxosNode extends Coordinator {
       if (isMessage(message)) this.dispatch(from, message);
       else context.log.warn('message-dropped', { from });
     });
-    context.clients.serve(this.#handlers());
+    context.clients.serve(withinLimits(this.#handlers()));
     this.electionTimer.start(() => this.stand());
     this.#arm();
   }
@@ -122,8 +126,6 @@ export class FastPaxosNode extends Coordinator {
    * others and collide with requests that all acceptors get at once.
    */
   #handlers(): Readonly<Record<string, RequestHandler>> {
-    const handlersFor = (service: LogService): Readonly<Record<string, RequestHandler>> =>
-      storeHandlers(service);
     const serviceFor = ({ id, classic }: JsonObject): LogService => {
       if (classic === true && this.any !== null) throw new Refusal(FAST_ROUND);
       return {
@@ -131,9 +133,9 @@ export class FastPaxosNode extends Coordinator {
         read: (query) => this.#submit(null, query, id),
       };
     };
-    const names = Object.keys(handlersFor(serviceFor({})));
+    const names = Object.keys(storeHandlers(serviceFor({})));
     return Object.fromEntries(
-      names.map((name) => [name, (body: JsonObject) => handlersFor(serviceFor(body))[name](body)]),
+      names.map((name) => [name, (body: JsonObject) => storeHandlers(serviceFor(body))[name](body)]),
     );
   }
 
@@ -144,14 +146,22 @@ export class FastPaxosNode extends Coordinator {
       );
     }
     const isDirect = typeof id === 'string' && id !== '';
-    const name = isDirect ? id : `${this.context.id}/${this.context.random.int(IDS)}`;
+    // Another request with the same id must not get this one's answer.
+    const name = isDirect
+      ? `${id}#${fingerprintOf(command ?? query)}`
+      : `${this.context.id}/${this.context.random.int(IDS)}`;
     const done = this.recent.get(name);
-    if (done !== undefined) return Promise.resolve(done);
-    return new Promise((resolve, reject) => {
-      const request = this.#requestFor({ id: name, command, query }, REQUEST_DELAYS);
-      request.waiting.push({ resolve, reject });
-      this.#route(request, isDirect);
-    });
+    if (done !== undefined) return Promise.resolve(done.outcome);
+    const entry = { id: name, command, query };
+    return this.#backlog.admit(
+      entry,
+      () =>
+        new Promise((resolve, reject) => {
+          const request = this.#requestFor(entry, REQUEST_DELAYS);
+          request.waiting.push({ resolve, reject });
+          this.#route(request, isDirect);
+        }),
+    );
   }
 
   #requestFor(entry: Entry, delays: number): Request {
@@ -191,7 +201,10 @@ export class FastPaxosNode extends Coordinator {
         this.pending.delete(id);
         for (const { reject } of request.waiting) reject(new Error('not applied in time; it may be later'));
       } else if (now - request.sentAt > this.options.resendMs)
-        this.#route(request, request.waiting.length === 0);
+        this.#route(
+          request,
+          request.waiting.length === 0 || !this.repeats.allows('propose', [request.entry]),
+        );
     }
   }
 

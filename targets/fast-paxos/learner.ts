@@ -12,6 +12,8 @@
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Ballots } from '../lib/replicated-log/ballots.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
+import { batchOf, bytesOf, Repeats } from '../lib/replicated-log/flow.ts';
+import { RecentAnswers } from '../lib/replicated-log/recent-answers.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
 import {
   compactionDue,
@@ -64,7 +66,8 @@ export abstract class Learner {
   protected applied = 0;
   protected readonly open = new Map<number, OpenSlot>();
   /** Outcomes of recently applied entries, by id. */
-  protected readonly recent = new Map<string, Outcome>();
+  protected readonly recent = new RecentAnswers<string, { readonly outcome: Outcome }>(RECENT_MAX);
+  protected readonly repeats: Repeats;
   /** Number of slots learned from votes, by kind of round. */
   protected readonly learned: Record<Kind, number> = { fast: 0, classic: 0, recovered: 0 };
   /** When this node last heard of another node that had applied more, on the monotonic clock. */
@@ -73,6 +76,8 @@ export abstract class Learner {
   readonly #decisions = new Map<number, Decision>();
   readonly #incoming = new IncomingSnapshot();
   #fetchedAt = -Infinity;
+  /** The size of the queries since the last snapshot. They fill the log as commands do. */
+  #queriedBytes = 0;
 
   constructor(context: NodeContext, storage: Storage) {
     this.context = context;
@@ -81,7 +86,11 @@ export abstract class Learner {
     this.nodes = [context.id, ...context.peers];
     this.quorums = this.quorumsFor(this.nodes.length);
     this.ballots = new Ballots(this.nodes);
-    this.machine = new AuditedMachine(new SessionStore(this.options.maxSessions), context);
+    this.machine = new AuditedMachine(
+      new SessionStore(this.options.maxSessions, this.options.maxStoreBytes),
+      context,
+    );
+    this.repeats = new Repeats(context.clock);
     this.#restoreSnapshot();
   }
 
@@ -182,7 +191,7 @@ export abstract class Learner {
       this.storage.release(this.applied);
       this.open.delete(this.applied);
       const outcome = this.#apply(this.applied, entry);
-      if (entry.id !== NO_OP.id) this.#remember(entry.id, outcome);
+      if (entry.id !== NO_OP.id && !this.recent.has(entry.id)) this.recent.set(entry.id, { outcome });
       this.entryApplied(entry, outcome, this.#decisions.get(this.applied));
       this.#decisions.delete(this.applied);
       this.#takeSnapshotIfDue();
@@ -195,16 +204,9 @@ export abstract class Learner {
 
   #apply(index: number, { command, query }: Entry): Outcome {
     const outcome = this.machine.apply(index, command);
-    return query === null ? outcome : this.machine.read(query);
-  }
-
-  #remember(id: string, outcome: Outcome): void {
-    if (!this.recent.has(id)) this.recent.set(id, outcome);
-    if (this.recent.size <= RECENT_MAX) return;
-    for (const oldest of this.recent.keys()) {
-      this.recent.delete(oldest);
-      return;
-    }
+    if (query === null) return outcome;
+    this.#queriedBytes += bytesOf(query);
+    return this.machine.read(query);
   }
 
   /** Fetches missing entries if the other node has applied more, unless an earlier fetch may still be answered. */
@@ -228,7 +230,7 @@ export abstract class Learner {
     const last = Math.min(this.applied, from + this.options.maxBatch - 1);
     const entries: Entry[] = [];
     for (let slot = from; slot <= last; slot++) entries.push(this.storage.appliedAt(slot));
-    this.send(to, { type: 'decided', from, entries });
+    this.send(to, { type: 'decided', from, entries: batchOf(entries).entries });
   }
 
   protected onDecided({ from, entries }: Decided): void {
@@ -240,8 +242,11 @@ export abstract class Learner {
   /** Compacts a long log. Each node does so by itself, from its applied state. */
   #takeSnapshotIfDue(): void {
     const { applied: index } = this;
-    const base = compactionDue(index, this.storage.snapshot, this.options);
+    const unsaved = this.machine.unsaved + this.#queriedBytes;
+    const entryAt = (slot: number): Entry | undefined => this.storage.chosenAt(slot);
+    const base = compactionDue({ applied: index, unsaved, entryAt }, this.storage.snapshot, this.options);
     if (base === undefined) return;
+    this.#queriedBytes = 0;
     this.storage.saveSnapshot({ index, state: this.machine.save() }, base);
     this.context.failPoint('snapshot-saved');
     this.context.log.info('snapshot-taken', { index });

@@ -5,6 +5,7 @@
 import type { Json } from '../../harness/base/json.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { messageCheck, natural, type Check } from '../lib/replicated-log/messages.ts';
+import { PIECE_FIELDS, type Piece } from '../lib/replicated-log/promises.ts';
 import {
   CHUNK_FIELDS,
   PART_FIELDS,
@@ -21,12 +22,12 @@ export const FAST_ROUND = 'fast-round';
 type SlotsOf = { readonly ballot: Ballot; readonly slots: readonly number[] };
 
 /** Phase 1a, for all slots. */
-export type Prepare = { readonly type: 'prepare'; readonly ballot: Ballot };
+export type Prepare = Pick<Piece, 'after'> & { readonly type: 'prepare'; readonly ballot: Ballot };
 
 /**
  * Phase 1b: the acceptor knows everything chosen up to slot `applied`, and reports its votes in later slots.
  */
-export type PromiseReply = {
+export type PromiseReply = Piece & {
   readonly type: 'promise';
   readonly ballot: Ballot;
   readonly applied: number;
@@ -97,8 +98,8 @@ const areEntries: Check = (value) => Array.isArray(value) && (value as readonly 
 const areSlots: Check = (value) => Array.isArray(value) && value.every(natural);
 
 export const isMessage = messageCheck<Message>({
-  prepare: { ballot: natural },
-  promise: { ballot: natural, applied: natural, votes: areVotes },
+  prepare: { ballot: natural, after: PIECE_FIELDS.after },
+  promise: { ballot: natural, applied: natural, votes: areVotes, ...PIECE_FIELDS },
   reject: { ballot: natural, promised: natural },
   heartbeat: { ballot: natural, fastFrom: (value) => value === null || natural(value), applied: natural },
   heard: { ballot: natural, applied: natural },

@@ -8,6 +8,7 @@
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
+import { nextPiece } from '../lib/replicated-log/promises.ts';
 import type { Accept, Prepare, Report } from './messages.ts';
 import { Replica } from './replica.ts';
 
@@ -23,7 +24,7 @@ export abstract class Acceptor extends Replica {
   protected abstract acceptedFrom(leader: NodeId, accept: Accept): void;
 
   /** Phase 1b. */
-  protected onPrepare(from: NodeId, { ballot, from: slot }: Prepare): void {
+  protected onPrepare(from: NodeId, { ballot, from: slot, after }: Prepare): void {
     if (ballot < this.promised) {
       this.reply(from, { type: 'nack', ballot, promised: this.promised });
       return;
@@ -33,8 +34,9 @@ export abstract class Acceptor extends Replica {
       this.follow(null);
       this.promise(ballot);
       this.postponeElection();
-    }
-    this.reply(from, { type: 'promise', ballot, base: this.log.base, accepted: this.acceptedFromSlot(slot) });
+    } else if (after !== undefined) this.postponeElection();
+    const [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
+    this.reply(from, { type: 'promise', ballot, base: this.log.base, accepted, ...piece });
   }
 
   protected acceptedFromSlot(slot: number): Report[] {

@@ -9,6 +9,7 @@
 import type { NodeId } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
+import { PartialPromises } from '../lib/replicated-log/promises.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
 import { Learner } from './learner.ts';
 import type { Nack, Promise as PromiseMessage, Report } from './messages.ts';
@@ -22,6 +23,7 @@ export abstract class Candidate extends Learner {
   /** The highest ballot that this node has heard of. */
   private latest: Ballot = NO_BALLOT;
   private reports = new Map<NodeId, readonly Report[]>();
+  private partial = new PartialPromises<Report>();
   private readonly timer = new ElectionTimer(this.context, this.options.electionTimeoutMs);
 
   /**
@@ -50,13 +52,14 @@ export abstract class Candidate extends Learner {
     this.ballot = this.ballots.next(Math.max(this.promised, this.latest), this.context.id);
     this.latest = this.ballot;
     this.reports = new Map();
+    this.partial = new PartialPromises();
     this.timer.reset();
     this.context.log.info('became-candidate', { ballot: this.ballots.text(this.ballot) });
     this.broadcast({ type: 'prepare', ballot: this.ballot, from: this.applied + 1 });
     this.promiseMyselfIfDue();
   }
 
-  protected onPromise(from: NodeId, { ballot, base, accepted }: PromiseMessage): void {
+  protected onPromise(from: NodeId, { ballot, base, accepted, ...piece }: PromiseMessage): void {
     if (this.role !== 'candidate' || ballot !== this.ballot) return;
     if (base > this.applied) {
       // This acceptor has compacted slots that the candidate lacks. The candidate must learn them before it
@@ -65,7 +68,14 @@ export abstract class Candidate extends Learner {
       this.askFor(from);
       return;
     }
-    this.reports.set(from, accepted);
+    const reports = this.partial.add(from, piece, accepted);
+    if (reports === 'misplaced') return;
+    if (reports === 'unfinished') {
+      this.timer.reset();
+      this.send(from, { type: 'prepare', ballot, from: this.applied + 1, ...this.partial.wanted(from) });
+      return;
+    }
+    this.reports.set(from, reports);
     this.promiseMyselfIfDue();
   }
 

@@ -8,6 +8,7 @@
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import { REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
+import { batchesOf, batchOf, bytesOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
 import { mayFollow } from '../lib/replicated-log/pipeline.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
@@ -29,6 +30,7 @@ export interface Client extends Waiting {
 /** Commands proposed together, in successive slots. */
 interface Batch {
   readonly commands: readonly (Command | null)[];
+  readonly bytes: number;
   /** Message delays between the clients' requests and this proposal. */
   readonly delays: number;
   /** The highest count of message delays among the acceptances received so far. */
@@ -91,10 +93,7 @@ export abstract class Leader extends Candidate {
     this.lost = new Set();
     this.batches = new Map();
     this.nextSlot = this.applied + 1;
-    const commands = [...open.values()];
-    for (let at = 0; at < commands.length; at += this.options.maxBatch) {
-      this.propose(commands.slice(at, at + this.options.maxBatch), 0);
-    }
+    for (const commands of batchesOf([...open.values()], this.options.maxBatch)) this.propose(commands, 0);
     this.inherited = this.nextSlot - 1;
     this.beginRound();
     this.armHeartbeat(this.ballot);
@@ -124,8 +123,12 @@ export abstract class Leader extends Candidate {
   }
 
   private mayPropose(now: number): boolean {
-    const pipeline = { inflight: this.batches.size, waiting: this.waiting.length, sentAt: this.proposedAt };
-    return mayFollow(pipeline, this.options, now);
+    const { batches, inflightBytes: bytes, waiting, proposedAt: sentAt } = this;
+    return mayFollow({ inflight: batches.size, bytes, waiting: waiting.length, sentAt }, this.options, now);
+  }
+
+  private get inflightBytes(): number {
+    return [...this.batches.values()].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Waits for more commands before it proposes an incomplete batch. */
@@ -139,12 +142,10 @@ export abstract class Leader extends Candidate {
   }
 
   private proposeWaiting(): void {
-    const taken = this.waiting.splice(0, this.options.maxBatch);
+    const { entries } = batchOf(this.waiting.slice(0, this.options.maxBatch).map(({ command }) => command));
+    const taken = this.waiting.splice(0, entries.length);
     taken.forEach(({ client }, offset) => this.proposed(this.nextSlot + offset, client));
-    this.propose(
-      taken.map(({ command }) => command),
-      REQUEST_DELAYS,
-    );
+    this.propose(entries, REQUEST_DELAYS);
   }
 
   /**
@@ -156,7 +157,17 @@ export abstract class Leader extends Candidate {
     this.nextSlot += commands.length;
     this.proposedAt = this.context.clock.monotonic();
     const acceptedBy = new Set<NodeId>();
-    const batch: Batch = { commands, delays, acceptedAfter: delays, acceptedBy, sentAt: this.proposedAt };
+    const bytes = commands.reduce((sum, command) => sum + bytesOf(command), 0);
+    // A new leader may take over more than a link can hold. `sendAgain` sends the rest in its turn.
+    const hasRoom = this.inflightBytes < INFLIGHT_BYTES_MAX;
+    const batch: Batch = {
+      commands,
+      bytes,
+      delays,
+      acceptedAfter: delays,
+      acceptedBy,
+      sentAt: this.proposedAt,
+    };
     this.batches.set(from, batch);
     const entries = commands.map((command) => ({ ballot, command }));
     this.storage.saveEntries(from, entries);
@@ -165,7 +176,13 @@ export abstract class Leader extends Candidate {
       this.context.failPoint('leader-synced');
       if (this.role === 'leader' && this.ballot === ballot) this.accepted(this.context.id, from, delays);
     });
-    for (const peer of this.context.peers) this.sendAccept(peer, from, batch);
+    if (hasRoom) this.sendBatch(from, batch);
+  }
+
+  private sendBatch(from: number, batch: Batch): void {
+    if (!this.repeats.allows(`accept ${from} in ${this.ballot}`, batch.commands)) return;
+    for (const peer of this.context.peers)
+      if (!batch.acceptedBy.has(peer)) this.sendAccept(peer, from, batch);
   }
 
   private sendAccept(
@@ -249,7 +266,7 @@ export abstract class Leader extends Candidate {
       this.stand();
       return;
     }
-    for (const [from, batch] of this.batches) this.sendAgain(from, batch, now);
+    this.sendAgain(now);
     this.beginRound();
   }
 
@@ -260,11 +277,15 @@ export abstract class Leader extends Candidate {
     return this.configuration.hasQuorum(new Set([this.context.id, ...heard]));
   }
 
-  private sendAgain(from: number, batch: Batch, now: number): void {
-    if (now - batch.sentAt < this.options.heartbeatMs) return;
-    batch.sentAt = now;
-    for (const peer of this.context.peers) {
-      if (!batch.acceptedBy.has(peer)) this.sendAccept(peer, from, batch);
+  /** Repeats the first batches, as many as may be in flight. */
+  private sendAgain(now: number): void {
+    let bytes = 0;
+    for (const [from, batch] of this.batches) {
+      if (bytes >= INFLIGHT_BYTES_MAX) return;
+      bytes += batch.bytes;
+      if (now - batch.sentAt < this.options.heartbeatMs) continue;
+      batch.sentAt = now;
+      this.sendBatch(from, batch);
     }
   }
 

@@ -7,6 +7,7 @@
  * chunk by chunk from its snapshot (PML 5.5, PMMC 4.2).
  */
 import type { NodeId } from '../../harness/node/program.ts';
+import { batchOf } from '../lib/replicated-log/flow.ts';
 import {
   IncomingSnapshot,
   nextChunk,
@@ -40,8 +41,9 @@ export abstract class Learner extends Acceptor {
     const { snapshot } = this.storage;
     if (slot > this.log.base || snapshot === null) {
       const last = Math.min(this.applied, slot + this.options.maxBatch - 1);
-      const entries = this.log.run(slot, last);
-      this.send(from, { type: 'chosen', from: slot, entries, chosen: this.applied });
+      const { entries } = batchOf(this.log.run(slot, last));
+      if (this.repeats.allows(`chosen ${slot} for ${from}`, entries))
+        this.send(from, { type: 'chosen', from: slot, entries, chosen: this.applied });
       return;
     }
     this.send(from, nextChunk(snapshot, part, this.options.snapshotChunk));

@@ -5,6 +5,7 @@
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { messageCheck, natural } from '../lib/replicated-log/messages.ts';
+import { PIECE_FIELDS, type Piece } from '../lib/replicated-log/promises.ts';
 import {
   CHUNK_FIELDS,
   PART_FIELDS,
@@ -18,13 +19,17 @@ import type { Accepted } from './log.ts';
 export type Report = readonly [slot: number, ballot: Ballot, command: Command | null];
 
 /** Phase 1a, for all slots from `from` on. */
-export type Prepare = { readonly type: 'prepare'; readonly ballot: Ballot; readonly from: number };
+export type Prepare = Pick<Piece, 'after'> & {
+  readonly type: 'prepare';
+  readonly ballot: Ballot;
+  readonly from: number;
+};
 
 /**
  * Phase 1b: the acceptor ignores lower ballots from now on, and reports what it has accepted. It has
  * compacted the slots up to `base`.
  */
-export type Promise = {
+export type Promise = Piece & {
   readonly type: 'promise';
   readonly ballot: Ballot;
   readonly base: number;
@@ -94,8 +99,8 @@ export function areEntries(value: Json | undefined): value is readonly Accepted[
 }
 
 export const isMessage = messageCheck<Message>({
-  prepare: { ballot: natural, from: natural },
-  promise: { ballot: natural, base: natural, accepted: listOf(isReport) },
+  prepare: { ballot: natural, from: natural, after: PIECE_FIELDS.after },
+  promise: { ballot: natural, base: natural, accepted: listOf(isReport), ...PIECE_FIELDS },
   accept: {
     ballot: natural,
     from: natural,

@@ -4,9 +4,11 @@
 import type { Json } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { DecisionLog } from '../lib/replicated-log/decisions.ts';
+import { Backlog } from '../lib/replicated-log/flow.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import { storeHandlers } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome, Query } from '../lib/replicated-log/state-machine.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { Leader, type Client } from './leader.ts';
 import { ReadLease } from './lease.ts';
 import { isMessage, type Message } from './messages.ts';
@@ -16,6 +18,7 @@ import type { Storage } from './storage.ts';
 export class PaxosNode extends Leader {
   /** Clients that wait for a proposed command to be applied, by slot. */
   private readonly proposals = new Map<number, Client>();
+  private readonly backlog = new Backlog();
   private readonly decisions = new DecisionLog(this.context);
   private readonly reads = new ReadQueue();
   protected readonly lease = new ReadLease(this.options.electionTimeoutMs[0]);
@@ -26,10 +29,12 @@ export class PaxosNode extends Leader {
     this.context.log.info('recovered', { promised, lastIndex: log.last, snapshotIndex: applied, tornBytes });
     this.context.network.receive((from, message) => this.receive(from, message));
     this.context.clients.serve(
-      storeHandlers({
-        propose: (command) => this.command(command),
-        read: (query) => this.read(query),
-      }),
+      withinLimits(
+        storeHandlers({
+          propose: (command) => this.command(command),
+          read: (query) => this.read(query),
+        }),
+      ),
     );
     this.startElectionTimer();
   }
@@ -75,7 +80,10 @@ export class PaxosNode extends Leader {
   private command(command: Command): Promise<Outcome> {
     this.requireLeadership();
     const cameAt = this.context.clock.monotonic();
-    return new Promise((resolve, reject) => this.submit(command, { resolve, reject, cameAt }));
+    return this.backlog.admit(
+      command,
+      () => new Promise((resolve, reject) => this.submit(command, { resolve, reject, cameAt })),
+    );
   }
 
   /**

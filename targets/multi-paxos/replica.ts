@@ -16,6 +16,7 @@ import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
 import { Ballots, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Configuration } from '../lib/replicated-log/configuration.ts';
+import { Repeats } from '../lib/replicated-log/flow.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
 import { compactionDue } from '../lib/replicated-log/snapshots.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
@@ -34,6 +35,7 @@ export abstract class Replica {
   protected readonly ballots: Ballots;
   protected readonly configuration: Configuration;
   protected readonly machine: AuditedMachine;
+  protected readonly repeats: Repeats;
 
   /** This node accepts nothing in lower ballots; durable. */
   protected promised: Ballot;
@@ -51,7 +53,11 @@ export abstract class Replica {
     this.log = storage.log;
     this.ballots = new Ballots(ids);
     this.configuration = new Configuration(ids);
-    this.machine = new AuditedMachine(new SessionStore(this.options.maxSessions), context);
+    this.machine = new AuditedMachine(
+      new SessionStore(this.options.maxSessions, this.options.maxStoreBytes),
+      context,
+    );
+    this.repeats = new Repeats(context.clock);
     this.promised = storage.promised;
     this.restoreSnapshot();
   }
@@ -109,7 +115,12 @@ export abstract class Replica {
   /** Compacts a long log (PML 5.5, PMMC 4.2). Each node does so by itself, from its applied state. */
   private takeSnapshotIfDue(): void {
     const { applied } = this;
-    const base = compactionDue(applied, this.storage.snapshot, this.options);
+    const log = {
+      applied,
+      unsaved: this.machine.unsaved,
+      entryAt: (slot: number): Json | undefined => this.log.at(slot),
+    };
+    const base = compactionDue(log, this.storage.snapshot, this.options);
     if (base === undefined) return;
     this.storage.saveSnapshot({ index: applied, state: this.machine.save() }, base);
     this.context.failPoint('snapshot-saved');

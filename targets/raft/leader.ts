@@ -4,6 +4,7 @@
  * and the rounds of messages that confirm its leadership (section 6.4).
  */
 import type { NodeId } from '../../harness/node/program.ts';
+import { batchOf } from '../lib/replicated-log/flow.ts';
 import { Follower } from './follower.ts';
 import type { Entry } from './log.ts';
 import type { AppendReject, AppendReply, SnapshotReply } from './messages.ts';
@@ -164,8 +165,8 @@ export abstract class Leader extends Follower {
     }
     const now = this.context.clock.monotonic();
     const more = progress.mayAppend(this.log.lastIndex, now);
-    const entries = more ? this.log.slice(progress.next, this.options.maxBatch) : [];
-    if (more) progress.appended(entries.length, now);
+    const { entries, bytes } = batchOf(more ? this.log.slice(progress.next, this.options.maxBatch) : []);
+    if (more) progress.appended(entries.length, bytes, now);
     this.sendAppend(peer, previousIndex, previousTerm, entries);
   }
 

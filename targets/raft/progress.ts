@@ -24,6 +24,8 @@ export class Progress {
   readonly #limits: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>;
   #probing = true;
   #inflight = 0;
+  /** The last index and the size of each batch that the follower has not acknowledged. */
+  #batches: { readonly last: number; readonly bytes: number }[] = [];
   #sentAt = 0;
   #heardSinceTick = false;
 
@@ -48,14 +50,16 @@ export class Progress {
   }
 
   #pipeline(lastIndex: number): Pipeline {
-    return { inflight: this.#inflight, waiting: lastIndex - this.next + 1, sentAt: this.#sentAt };
+    const bytes = this.#batches.reduce((sum, batch) => sum + batch.bytes, 0);
+    return { inflight: this.#inflight, bytes, waiting: lastIndex - this.next + 1, sentAt: this.#sentAt };
   }
 
   /** Call this after sending `count` entries from `next` on. */
-  appended(count: number, now: number): void {
+  appended(count: number, bytes: number, now: number): void {
     this.#inflight += 1;
     this.#sentAt = now;
     this.next += count;
+    this.#batches.push({ last: this.next - 1, bytes });
   }
 
   /** Call this for every answer in the leader's term. */
@@ -68,6 +72,7 @@ export class Progress {
   /** The follower's log matches up to this index. */
   matched(index: number): void {
     this.match = Math.max(this.match, index);
+    while (this.#batches.length > 0 && this.#batches[0].last <= this.match) this.#batches.shift();
     if (this.installing !== null && this.match < this.installing.snapshot.index) return;
     if (this.installing !== null || this.#probing) this.next = this.match + 1;
     this.next = Math.max(this.next, this.match + 1);
@@ -100,5 +105,6 @@ export class Progress {
     this.installing = null;
     this.#probing = true;
     this.#inflight = 0;
+    this.#batches = [];
   }
 }

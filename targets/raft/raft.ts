@@ -4,8 +4,10 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
+import { Backlog } from '../lib/replicated-log/flow.ts';
 import { storeHandlers, type Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { isMessage, type Message } from './messages.ts';
 import { Reads } from './reads.ts';
 import type { Storage } from './storage.ts';
@@ -21,6 +23,7 @@ interface Transfer extends Waiting {
 export class RaftNode extends Reads {
   /** Clients that wait for a command to be applied, by log index. */
   private readonly proposals = new Map<number, Waiting>();
+  private readonly backlog = new Backlog();
   private transfer: Transfer | null = null;
   /** The last term in which this server asked a successor to start an election. */
   private lastTransfer = 0;
@@ -34,7 +37,7 @@ export class RaftNode extends Reads {
       tornBytes: storage.tornBytes,
     });
     this.context.network.receive((from, message) => this.receive(from, message));
-    this.context.clients.serve(this.clientHandlers());
+    this.context.clients.serve(withinLimits(this.clientHandlers()));
     this.startElectionTimer();
   }
 
@@ -94,8 +97,10 @@ export class RaftNode extends Reads {
     this.requireLeadership();
     if (this.transfer !== null)
       throw new Refusal('leadership is being handed over', { leader: this.transfer.to });
-    const index = this.append({ command });
-    return new Promise((resolve, reject) => this.proposals.set(index, { resolve, reject }));
+    return this.backlog.admit(command, () => {
+      const index = this.append({ command });
+      return new Promise((resolve, reject) => this.proposals.set(index, { resolve, reject }));
+    });
   }
 
   protected override requireLeadership(): void {

@@ -14,6 +14,7 @@ import type { Json } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
+import { compactionDue } from '../lib/replicated-log/snapshots.ts';
 import type { Command, Outcome, StateMachine } from '../lib/replicated-log/state-machine.ts';
 import type { RaftLog } from './log.ts';
 import { Electorate } from './members.ts';
@@ -60,7 +61,7 @@ export abstract class Replica {
    * can use only `options`.
    */
   protected createMachine(): StateMachine {
-    return new SessionStore(this.options.maxSessions);
+    return new SessionStore(this.options.maxSessions, this.options.maxStoreBytes);
   }
 
   /** Voters and learners, by the latest log entry that sets them. */
@@ -131,12 +132,15 @@ export abstract class Replica {
   /** Compacts a long log (chapter 5). Each server does so by itself, from its applied state. */
   private takeSnapshotIfDue(): void {
     const { index, term } = this.applied;
-    if (index - (this.storage.snapshot?.index ?? 0) < this.options.snapshotThreshold) return;
-    const members = this.log.membersAt(index);
-    this.storage.saveSnapshot(
-      { index, term, members, state: this.machine.save() },
-      this.options.snapshotTrailing,
+    const { log, machine, storage } = this;
+    const entryAt = (at: number): Json => (at > log.baseIndex ? log.entryAt(at) : null);
+    const base = compactionDue(
+      { applied: index, unsaved: machine.unsaved, entryAt },
+      storage.snapshot,
+      this.options,
     );
+    if (base === undefined) return;
+    storage.saveSnapshot({ index, term, members: log.membersAt(index), state: machine.save() }, index - base);
     this.context.log.info('snapshot-taken', { index, term });
   }
 

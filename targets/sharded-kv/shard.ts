@@ -46,7 +46,7 @@ export class Shard {
   }
 
   query(query: StoreQuery): Outcome {
-    return { ok: true, value: this.#store.query(query) };
+    return this.#store.query(query);
   }
 
   update(command: ShardCommand): Outcome {

@@ -36,6 +36,7 @@ export class AuditedMachine implements StateMachine {
   readonly #context: Pick<NodeContext, 'log' | 'clock'>;
   #progress: Progress = { index: 0, digest: FNV_BASIS };
   #reported = 0;
+  #unsaved = 0;
   /** Start of the current window on the monotonic clock, and the digests and commands logged in it. */
   #window = { began: -Infinity, lines: 0, commands: 0 };
   /** The commands of the last slots that are not logged yet, with their times on the monotonic clock. */
@@ -46,6 +47,11 @@ export class AuditedMachine implements StateMachine {
     this.#context = context;
   }
 
+  /** The length of the commands that were applied since the last snapshot, in characters. */
+  get unsaved(): number {
+    return this.#unsaved;
+  }
+
   apply(index: number, command: Command | null): Outcome {
     const { index: before, digest } = this.#progress;
     if (index !== before + 1) {
@@ -54,6 +60,7 @@ export class AuditedMachine implements StateMachine {
     }
     const text = JSON.stringify(command);
     this.#progress = { index, digest: fnv1a(text, digest) };
+    this.#unsaved += text.length;
     this.#recent.push([this.#context.clock.monotonic(), text]);
     if (index % INTERVAL === 0 || this.#hasRoom()) this.report();
     return this.#machine.apply(index, command);
@@ -98,6 +105,7 @@ export class AuditedMachine implements StateMachine {
   }
 
   save(): string {
+    this.#unsaved = 0;
     return `${JSON.stringify(this.#progress)}\n${this.#machine.save()}`;
   }
 
@@ -105,6 +113,7 @@ export class AuditedMachine implements StateMachine {
     const end = text.indexOf('\n');
     this.#progress = JSON.parse(text.slice(0, end)) as Progress;
     this.#recent = [];
+    this.#unsaved = 0;
     this.#machine.restore(text.slice(end + 1));
   }
 }

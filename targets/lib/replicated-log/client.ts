@@ -17,6 +17,7 @@ import type {
 import type { Json } from '../../../harness/base/json.ts';
 import { LeaderSearch, type Attempts } from './leader-search.ts';
 import { isReadOnly } from './operations.ts';
+import { STORE_ERRORS } from './store.ts';
 
 /** How the client's requests reach the replica that can answer them. */
 export type Requests = Pick<LeaderSearch, 'request'>;
@@ -61,7 +62,10 @@ export class LogClient implements Client {
 
 function completionOfRead(attempts: Attempts): Completion {
   if (attempts.kind === 'none') return { type: 'fail', error: attempts.error };
-  return { type: 'ok', value: attempts.body.value ?? null, node: attempts.node };
+  const { body, node } = attempts;
+  return body.ok === false
+    ? { type: 'fail', error: body.error ?? null, node }
+    : { type: 'ok', value: body.value ?? null, node };
 }
 
 function completionOfCommand(attempts: Attempts, value: Json): Completion {
@@ -72,7 +76,7 @@ function completionOfCommand(attempts: Attempts, value: Json): Completion {
   if (body.ok === true) return { type: 'ok', value: body.value ?? value, node };
   const error = body.error ?? 'the answer says neither ok nor error';
   // After any other error, such as an expired session, an unanswered earlier attempt may have been applied.
-  const certain = !uncertain || error === 'cas-mismatch' || error === 'not-a-list';
+  const certain = !uncertain || STORE_ERRORS.some((known) => known === error);
   return { type: certain ? 'fail' : 'info', error, node };
 }
 

@@ -70,16 +70,23 @@ export class LeaderSearch {
       }
       if (reply.kind !== 'refused') uncertain = true;
       error = reply.kind === 'answer' ? 'the answer is no object' : `${node}: ${reply.error}`;
+      // Every node would refuse a malformed request.
+      if (reply.kind === 'refused' && reply.error.startsWith('bad-request'))
+        return { kind: 'none', error, uncertain };
       await this.#moveOn(reply, deadline);
     }
   }
 
-  /** Moves to the leader if the reply names it, otherwise to the next node. The pause prevents a busy loop. */
+  /**
+   * Moves to the leader if the reply names it, otherwise to the next node. The pause prevents a busy loop. The leader
+   * need not be in the client's list of members: a change of members whose answer was lost can still take effect.
+   */
   async #moveOn(reply: Reply, deadline: number): Promise<void> {
     const { random } = this.#context;
     const nodes = this.#nodes;
     const hint = reply.kind === 'refused' ? reply.details.leader : undefined;
-    const leader = nodes.find((node) => node === hint && node !== this.#node);
+    const isNew = typeof hint === 'string' && hint !== this.#node && (this.#given?.includes(hint) ?? true);
+    const leader = isNew ? hint : undefined;
     this.#node = leader ?? nodes[(nodes.indexOf(this.#node) + 1) % nodes.length];
     if (reply.kind === 'lost') return;
     const pause = random.between(0, leader === undefined ? BACK_OFF_MS : BACK_OFF_MS / 10);

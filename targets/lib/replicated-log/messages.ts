@@ -9,6 +9,10 @@ export type Check = (value: Json | undefined) => boolean;
 export const natural: Check = (value) => Number.isSafeInteger(value) && Number(value) >= 0;
 export const flag: Check = (value) => typeof value === 'boolean';
 export const string: Check = (value) => typeof value === 'string';
+export const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value);
 
 /** A check for every field of every message type. The compiler keeps this table complete. */
 export type FieldChecks<M extends { readonly type: string }> = {

@@ -4,30 +4,37 @@
  * which can be a list. So an operation on the wrong kind of object is refused before it enters the log.
  */
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { fits, KEY_BYTES_MAX } from '../sizes.ts';
+import { count } from './options.ts';
 
 /** An operation that changes the store. */
 export type Update = { readonly f: UpdateName; readonly key: Json; readonly value: Json };
 
 /**
- * `write` sets a value, `cas` takes `[expected, next]`, `append` adds one element to a list. `add` adds a
- * number to a counter or an element to a set, and `remove` takes an element out of a set. `txn` takes a list
- * of `["r", key, null]` and `["append", key, element]`, which take effect atomically; its own key is null.
+ * `write` sets a value, `delete` forgets a key of any kind, `cas` takes `[expected, next]`, and `append` adds one
+ * element to a list. `add` adds a number to a counter or an element to a set, and `remove` takes an element out of a
+ * set. `txn` takes a list of `["r", key, null]` and `["append", key, element]`, which take effect atomically; its own
+ * key is null.
  */
-export type UpdateName = 'write' | 'cas' | 'append' | 'add' | 'remove' | 'txn';
+export type UpdateName = 'write' | 'delete' | 'cas' | 'append' | 'add' | 'remove' | 'txn';
 
 export type Kind = 'value' | 'counter' | 'set';
 
 /** One step of a transaction. */
 export type MicroOperation = readonly ['r', Json, null] | readonly ['append', Json, Json];
 
+/** Each append copies its list, so a longer transaction could hold up the node for seconds. */
+const STEPS_MAX = 256;
+
 /** The arguments of each operation, quoted in refusals. */
 export const TAKES: Readonly<Record<UpdateName, string>> = {
   write: '{key, value}',
+  delete: '{key}',
   cas: '{key, value}, where the value is [expected, next]',
   append: '{key, value}',
   add: '{key, value}, where the key is ["counter", name] and the value a whole number, or the key is ["set", name]',
   remove: '{key, value}, where the key is ["set", name]',
-  txn: '{value}, a list of ["r", key, null] and ["append", key, element]',
+  txn: `{value}, a list of up to ${STEPS_MAX} steps ["r", key, null] and ["append", key, element]`,
 };
 
 export function kindOf(key: Json): Kind {
@@ -39,16 +46,19 @@ export function kindOf(key: Json): Kind {
 function isMicroOperation(item: Json): item is MicroOperation {
   if (!Array.isArray(item) || item.length !== 3) return false;
   const [f, key, value] = item as readonly Json[];
-  if (kindOf(key) !== 'value') return false;
+  if (kindOf(key) !== 'value' || !fits(key, KEY_BYTES_MAX)) return false;
   return f === 'append' || (f === 'r' && value === null);
 }
 
 export function isTransaction(value: Json | undefined): value is readonly MicroOperation[] {
-  return Array.isArray(value) && value.length > 0 && value.every(isMicroOperation);
+  return (
+    Array.isArray(value) && value.length > 0 && value.length <= STEPS_MAX && value.every(isMicroOperation)
+  );
 }
 
 const CHECKS: Readonly<Record<UpdateName, (key: Json, value: Json) => boolean>> = {
   write: (key) => kindOf(key) === 'value',
+  delete: () => true,
   cas: (key, value) => kindOf(key) === 'value' && Array.isArray(value) && value.length === 2,
   append: (key) => kindOf(key) === 'value',
   add: (key, value) => kindOf(key) === 'set' || (kindOf(key) === 'counter' && Number.isSafeInteger(value)),
@@ -85,7 +95,9 @@ export type StoreQuery = {
 };
 
 function isOnce(value: Json | undefined): value is Once {
-  return isJsonObject(value) && Number.isSafeInteger(value.session) && Number.isSafeInteger(value.sequence);
+  return (
+    isJsonObject(value) && [value.session, value.sequence].every((number) => count.accepts(number ?? null))
+  );
 }
 
 /** True for a well-formed command from a client. */

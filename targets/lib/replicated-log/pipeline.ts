@@ -5,12 +5,15 @@
  * and fsyncs, while a slow link carries several batches at a time. The cost is a delay of up to `gatherMs`
  * for a command that follows shortly after another.
  */
+import { INFLIGHT_BYTES_MAX } from './flow.ts';
 import type { LogOptions } from './options.ts';
 
 /** The state of replication to one follower (Raft) or to all (Paxos). */
 export interface Pipeline {
   /** Unanswered batches. */
   readonly inflight: number;
+  /** The size of the unanswered batches. */
+  readonly bytes: number;
   /** Entries not yet sent. */
   readonly waiting: number;
   /** When the last batch was sent, on the monotonic clock. */
@@ -19,10 +22,10 @@ export interface Pipeline {
 
 /** True if a batch can be sent now. `now` is on the monotonic clock. */
 export function mayFollow(
-  { inflight, waiting, sentAt }: Pipeline,
+  { inflight, bytes, waiting, sentAt }: Pipeline,
   { maxInflight, maxBatch, gatherMs }: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>,
   now: number,
 ): boolean {
-  if (waiting === 0 || inflight >= maxInflight) return false;
+  if (waiting === 0 || inflight >= maxInflight || bytes >= INFLIGHT_BYTES_MAX) return false;
   return inflight === 0 || waiting >= maxBatch || now - sentAt >= gatherMs;
 }

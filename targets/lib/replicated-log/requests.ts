@@ -43,6 +43,7 @@ export function storeHandlers(service: LogService): Readonly<Record<string, Requ
     read: ({ key }) => service.read({ f: 'read', key: required(key), value: null }),
     contains: (body) => service.read(containsOf(body)),
     write: update('write'),
+    delete: ({ value: _, ...rest }) => service.propose(commandOf('delete', rest)),
     cas: update('cas'),
     append: update('append'),
     add: update('add'),
@@ -57,19 +58,25 @@ export function storeHandlers(service: LogService): Readonly<Record<string, Requ
 }
 
 function required(key: Json | undefined): Json {
-  if (key === undefined) throw new Refusal('the body must have a "key"');
+  if (key === undefined) throw new Refusal('bad-request: the body must have a "key"');
   return key;
 }
 
 function containsOf({ key, value = null }: JsonObject): StoreQuery {
-  if (kindOf(required(key)) !== 'set') throw new Refusal('contains takes a key that is ["set", name]');
+  if (kindOf(required(key)) !== 'set')
+    throw new Refusal('bad-request: contains takes a key that is ["set", name]');
   return { f: 'contains', key: required(key), value };
 }
 
 /** The command in a client's request. Without a session, each copy that arrives is applied. */
 function commandOf(f: UpdateName, { key, value, session, sequence }: Partial<JsonObject>): StoreCommand {
-  const once = session === undefined ? null : { session, sequence: sequence ?? null };
+  const once =
+    session === undefined && sequence === undefined
+      ? null
+      : { session: session ?? null, sequence: sequence ?? null };
   const command: Json = { f, key: required(key), value: value ?? null, once };
   if (isStoreCommand(command)) return command;
-  throw new Refusal(`${f} takes ${TAKES[f]}; and optionally {session, sequence}, both whole numbers`);
+  throw new Refusal(
+    `bad-request: ${f} takes ${TAKES[f]}; and optionally {session, sequence}, both whole numbers from 1`,
+  );
 }

@@ -1,42 +1,58 @@
 /**
  * The store as a state machine, with client sessions that make a retried command take effect once (Ongaro's
  * dissertation, section 6.3; the idea comes from the Viewstamped Replication papers). A duplicate gets the
- * answer of the first copy.
+ * answer of the first copy. Another command with the same number gets an error, because it is not applied.
  *
- * Every replica expires sessions by the same rule: when there are too many, the session whose last command is
- * oldest in the log goes. The client of an expired session gets an error. Its session is never taken for a
- * new one.
+ * Every replica expires sessions by the same rule: when there are too many, or their answers are too large, the
+ * session whose last command is oldest in the log goes. The client of an expired session gets an error. Its session is
+ * never taken for a new one.
  */
-import type { Json } from '../../../harness/base/json.ts';
+import { fnv1a } from '../../../harness/base/fnv.ts';
+import { canonical, type Json } from '../../../harness/base/json.ts';
 import type { StoreCommand, StoreQuery } from './operations.ts';
+import { RecentAnswers } from './recent-answers.ts';
 import { NOTHING, type Command, type Outcome, type Query, type StateMachine } from './state-machine.ts';
 import { Store } from './store.ts';
 
 /** The last command of a session and its outcome. One is enough, because a client sends one command at a time. */
-export type LastCommand = { readonly sequence: number; readonly outcome: Outcome };
+export type LastCommand = {
+  readonly sequence: number;
+  readonly outcome: Outcome;
+  readonly fingerprint?: number;
+};
+
+/** Tells a retry from another command that a client gave the same number by mistake. */
+export function fingerprintOf(command: Json): number {
+  return fnv1a(canonical(command));
+}
 
 /**
  * The answer to a command that must not be applied: the earlier outcome for a duplicate, or an error if the
- * session expired. Undefined for a new command.
+ * session expired or the number is used up. Undefined for a new command.
  */
-export function answeredBefore(session: LastCommand | undefined, sequence: number): Outcome | undefined {
+export function answeredBefore(
+  session: LastCommand | undefined,
+  sequence: number,
+  fingerprint?: number,
+): Outcome | undefined {
   if (session === undefined) return { ok: false, error: 'session-expired' };
-  if (sequence === session.sequence) return session.outcome;
-  return sequence < session.sequence ? { ok: false, error: 'stale-sequence' } : undefined;
+  if (sequence > session.sequence) return undefined;
+  // A new session has the number 0, but no command yet.
+  const isRetry = sequence > 0 && sequence === session.sequence && fingerprint === session.fingerprint;
+  return isRetry ? session.outcome : { ok: false, error: 'stale-sequence' };
 }
 
 export class SessionStore implements StateMachine {
-  readonly #maxSessions: number;
-  readonly #store = new Store();
-  /** Ordered by last command, oldest first. */
-  #sessions = new Map<number, LastCommand>();
+  readonly #store: Store;
+  readonly #sessions: RecentAnswers<number, LastCommand>;
 
-  constructor(maxSessions: number) {
-    this.#maxSessions = maxSessions;
+  constructor(maxSessions: number, maxStoreBytes?: number) {
+    this.#store = new Store(maxStoreBytes);
+    this.#sessions = new RecentAnswers(maxSessions);
   }
 
   read(query: Query): Outcome {
-    return { ok: true, value: this.#store.query(query as StoreQuery) };
+    return this.#store.query(query as StoreQuery);
   }
 
   /** Commands were validated when they arrived from clients (requests.ts). */
@@ -44,36 +60,26 @@ export class SessionStore implements StateMachine {
     if (given === null) return NOTHING;
     const command = given as StoreCommand;
     if (command.f === 'open-session') {
-      this.#touch(index, { sequence: 0, outcome: NOTHING });
+      this.#sessions.set(index, { sequence: 0, outcome: NOTHING });
       return { ok: true, value: index };
     }
     const { once } = command;
     if (once === null) return this.#store.update(command);
-    const before = answeredBefore(this.#sessions.get(once.session), once.sequence);
+    const fingerprint = fingerprintOf(command);
+    const before = answeredBefore(this.#sessions.get(once.session), once.sequence, fingerprint);
     if (before !== undefined) return before;
     const outcome = this.#store.update(command);
-    this.#touch(once.session, { sequence: once.sequence, outcome });
+    this.#sessions.set(once.session, { sequence: once.sequence, outcome, fingerprint });
     return outcome;
   }
 
-  /** Marks a session as the most recently used, and expires the oldest if there are too many. */
-  #touch(id: number, session: LastCommand): void {
-    this.#sessions.delete(id);
-    this.#sessions.set(id, session);
-    if (this.#sessions.size <= this.#maxSessions) return;
-    for (const oldest of this.#sessions.keys()) {
-      this.#sessions.delete(oldest);
-      return;
-    }
-  }
-
   save(): string {
-    return JSON.stringify({ values: this.#store.save(), sessions: [...this.#sessions] });
+    return JSON.stringify({ values: this.#store.save(), sessions: this.#sessions.save() });
   }
 
   restore(text: string): void {
     const saved = JSON.parse(text) as { values: [string, Json][]; sessions: [number, LastCommand][] };
     this.#store.restore(saved.values);
-    this.#sessions = new Map(saved.sessions);
+    this.#sessions.restore(saved.sessions);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Snapshots for the Paxos logs: when to take one, how to read it from disk, and how a replica gets one, chunk
+ * When a log takes a snapshot. For the Paxos logs also: how to read one from disk, and how a replica gets one, chunk
  * by chunk, if it lacks slots that the others have compacted ("Paxos Made Live", section 5.5; "Paxos Made
  * Moderately Complex", section 4.2).
  *
@@ -9,6 +9,8 @@
  */
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
+import { PIECE_BYTES_MAX } from '../sizes.ts';
+import { bytesOf } from './flow.ts';
 import { flag, natural, string } from './messages.ts';
 import type { LogOptions } from './options.ts';
 import { CorruptFileError } from '../storage/record.ts';
@@ -35,17 +37,34 @@ export type SnapshotChunk = {
 
 export const CHUNK_FIELDS = { index: natural, offset: natural, text: string, last: flag };
 
+/** A log of fewer bytes is compacted only because of the number of its entries. */
+const LOG_BYTES = 2 * PIECE_BYTES_MAX;
+
+/** The applied part of a log. */
+interface AppliedLog {
+  readonly applied: number;
+  /** The length of the commands since the newest snapshot. */
+  readonly unsaved: number;
+  /** Undefined for an entry that is compacted already. */
+  readonly entryAt: (index: number) => Json | undefined;
+}
+
 /**
- * The slot up to which the log can be compacted, or undefined if no snapshot is due. Some slots before the
+ * The index up to which the log can be compacted, or undefined if no snapshot is due. One is due after many entries,
+ * or when they are larger than the last snapshot (Ongaro's dissertation, section 5.1.2). Some entries before the
  * snapshot stay, so that a replica slightly behind needs no snapshot.
  */
 export function compactionDue(
-  applied: number,
+  { applied, unsaved, entryAt }: AppliedLog,
   newest: Snapshot | null,
   { snapshotThreshold, snapshotTrailing }: Pick<LogOptions, 'snapshotThreshold' | 'snapshotTrailing'>,
 ): number | undefined {
-  const isDue = applied - (newest?.index ?? 0) >= snapshotThreshold;
-  return isDue ? Math.max(0, applied - snapshotTrailing) : undefined;
+  const areMany = applied - (newest?.index ?? 0) >= snapshotThreshold;
+  if (!areMany && unsaved < Math.max(LOG_BYTES, newest?.state.length ?? 0)) return undefined;
+  let base = applied;
+  for (let bytes = 0; base > Math.max(0, applied - snapshotTrailing) && bytes < LOG_BYTES; base--)
+    bytes += bytesOf(entryAt(base) ?? null);
+  return base;
 }
 
 /**

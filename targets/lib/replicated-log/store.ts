@@ -1,28 +1,58 @@
 /**
  * The replicated store: values, lists, counters and sets (operations.ts says which keys hold which), and
  * transactions over lists. It knows neither logs nor clients; sessions.ts turns it into a state machine.
+ *
+ * The store knows the size of each value. So it can refuse an update after which a value would not fit into a message,
+ * or the store into a node's memory. An update first works out its changes, and makes them only if all are allowed.
  */
-import { canonical, equal, type Json } from '../../../harness/base/json.ts';
+import { canonical, equal, textBytes, type Json } from '../../../harness/base/json.ts';
+import { PIECE_BYTES_MAX, VALUE_BYTES_MAX } from '../sizes.ts';
 import { kindOf, type MicroOperation, type StoreQuery, type Update } from './operations.ts';
+import { STORE_BYTES_DEFAULT } from './options.ts';
 import { NOTHING, type Outcome } from './state-machine.ts';
 
-/** The initial content of each kind of key. */
-const EMPTY = { value: null, counter: 0, set: [] } as const;
+/** Why an update changed nothing. A session remembers these errors, so they hold for all copies of a command. */
+export const STORE_ERRORS = ['cas-mismatch', 'not-a-list', 'too-large', 'store-full'] as const;
 
-const NOT_A_LIST: Outcome = { ok: false, error: 'not-a-list' };
+const failed = (error: (typeof STORE_ERRORS)[number]): Outcome => ({ ok: false, error });
+
+/** A value and its size as JSON. Values are replaced, never changed in place: a reader may still hold the old one. */
+interface Cell {
+  readonly value: Json;
+  readonly bytes: number;
+}
+
+const cellOf = (value: Json): Cell => ({ value, bytes: textBytes(value) });
+
+/** The initial content of each kind of key. */
+const EMPTY = { value: cellOf(null), counter: cellOf(0), set: cellOf([]) };
+
+/** The list with one more element; undefined if the cell holds something else. */
+function appended({ value: list, bytes }: Cell, element: Json): Cell | undefined {
+  if (list === null || equal(list, [])) return cellOf([element]);
+  if (!Array.isArray(list)) return undefined;
+  return { value: [...(list as Json[]), element], bytes: bytes + ','.length + textBytes(element) };
+}
 
 export class Store {
-  /** By canonical key. Values are replaced, never changed in place: a reader may still hold the old one. */
-  #values = new Map<string, Json>();
+  readonly #bytesMax: number;
+  /** By canonical key. */
+  readonly #cells = new Map<string, Cell>();
+  /** The size of all keys and values. */
+  #bytes = 0;
 
-  query({ f, key, value }: StoreQuery): Json {
+  constructor(bytesMax = STORE_BYTES_DEFAULT) {
+    this.#bytesMax = bytesMax;
+  }
+
+  query({ f, key, value }: StoreQuery): Outcome {
     switch (f) {
       case 'read':
-        return this.#held(key);
+        return { ok: true, value: this.#held(key).value };
       case 'contains':
-        return this.#elements(key).some((element) => equal(element, value));
+        return { ok: true, value: this.#elements(key).some((element) => equal(element, value)) };
       case 'txn':
-        return (value as readonly MicroOperation[]).map(([step, from]) => [step, from, this.#held(from)]);
+        return this.#transact(value as readonly MicroOperation[]);
     }
   }
 
@@ -30,17 +60,21 @@ export class Store {
   update({ f, key, value }: Update): Outcome {
     switch (f) {
       case 'write':
-        return this.#set(key, value);
+        return this.#set(key, cellOf(value));
+      case 'delete':
+        this.#put(canonical(key), undefined);
+        return NOTHING;
       case 'cas': {
         const [expected, next] = value as Json[];
-        return equal(this.#held(key), expected) ? this.#set(key, next) : { ok: false, error: 'cas-mismatch' };
+        return equal(this.#held(key).value, expected) ? this.#set(key, cellOf(next)) : failed('cas-mismatch');
       }
       case 'append':
-        return this.#append(key, value);
-      case 'add':
-        return kindOf(key) === 'counter'
-          ? this.#set(key, Number(this.#held(key)) + Number(value))
-          : this.#set(key, [...this.#without(key, value), value]);
+        return this.#set(key, appended(this.#held(key), value));
+      case 'add': {
+        if (kindOf(key) === 'set') return this.#set(key, appended(this.#without(key, value), value));
+        const sum = Number(this.#held(key).value) + Number(value);
+        return Number.isSafeInteger(sum) ? this.#set(key, cellOf(sum)) : failed('too-large');
+      }
       case 'remove':
         return this.#set(key, this.#without(key, value));
       case 'txn':
@@ -48,46 +82,77 @@ export class Store {
     }
   }
 
-  #held(key: Json): Json {
-    return this.#values.get(canonical(key)) ?? EMPTY[kindOf(key)];
+  #held(key: Json): Cell {
+    return this.#cells.get(canonical(key)) ?? EMPTY[kindOf(key)];
   }
 
   #elements(key: Json): readonly Json[] {
-    return this.#held(key) as readonly Json[];
+    return this.#held(key).value as readonly Json[];
   }
 
-  #without(key: Json, value: Json): readonly Json[] {
-    return this.#elements(key).filter((element) => !equal(element, value));
+  #without(key: Json, value: Json): Cell {
+    const rest = this.#elements(key).filter((element) => !equal(element, value));
+    return rest.length === this.#elements(key).length ? this.#held(key) : cellOf(rest);
   }
 
-  #set(key: Json, value: Json): Outcome {
-    this.#values.set(canonical(key), value);
-    return NOTHING;
+  #set(key: Json, cell: Cell | undefined): Outcome {
+    return cell === undefined
+      ? failed('not-a-list')
+      : this.#commit(new Map([[canonical(key), cell]]), NOTHING);
   }
 
-  #append(key: Json, value: Json): Outcome {
-    const list = this.#held(key) ?? [];
-    return Array.isArray(list) ? this.#set(key, [...(list as Json[]), value]) : NOT_A_LIST;
-  }
-
-  /** Runs a transaction atomically. Only an append can fail, and all appends are checked before the first step runs. */
+  /** Runs a transaction atomically. Its answer repeats each list that it reads, and must fit into one message. */
   #transact(steps: readonly MicroOperation[]): Outcome {
-    const fails = ([step, key]: MicroOperation): boolean =>
-      step === 'append' && !Array.isArray(this.#held(key) ?? []);
-    if (steps.some(fails)) return NOT_A_LIST;
-    const done = steps.map(([step, key, value]): Json => {
-      if (step === 'r') return [step, key, this.#held(key)];
-      this.#append(key, value);
-      return [step, key, value];
-    });
-    return { ok: true, value: done };
+    const changes = new Map<string, Cell>();
+    const done: Json[] = [];
+    let readBytes = 0;
+    for (const [step, key, element] of steps) {
+      const name = canonical(key);
+      const held = changes.get(name) ?? this.#held(key);
+      done.push([step, key, step === 'r' ? held.value : element]);
+      if (step === 'r') readBytes += held.bytes;
+      else {
+        const longer = appended(held, element);
+        if (longer === undefined) return failed('not-a-list');
+        changes.set(name, longer);
+      }
+    }
+    return readBytes > PIECE_BYTES_MAX
+      ? failed('too-large')
+      : this.#commit(changes, { ok: true, value: done });
+  }
+
+  /** Makes all changes and returns `outcome`, or makes none and returns the error. */
+  #commit(changes: ReadonlyMap<string, Cell>, outcome: Outcome): Outcome {
+    let growth = 0;
+    for (const [name, cell] of changes) {
+      if (cell.bytes > VALUE_BYTES_MAX) return failed('too-large');
+      growth += this.#growth(name, cell);
+    }
+    if (growth > 0 && this.#bytes + growth > this.#bytesMax) return failed('store-full');
+    for (const [name, cell] of changes) this.#put(name, cell);
+    return outcome;
+  }
+
+  #growth(name: string, next: Cell | undefined): number {
+    const sizeOf = (cell: Cell | undefined): number => (cell === undefined ? 0 : name.length + cell.bytes);
+    return sizeOf(next) - sizeOf(this.#cells.get(name));
+  }
+
+  #put(name: string, cell: Cell | undefined): void {
+    this.#bytes += this.#growth(name, cell);
+    if (cell === undefined) this.#cells.delete(name);
+    else this.#cells.set(name, cell);
   }
 
   save(): [string, Json][] {
-    return [...this.#values].sort(([a], [b]) => (a < b ? -1 : 1));
+    const values = Array.from(this.#cells, ([name, { value }]): [string, Json] => [name, value]);
+    return values.sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
   restore(values: readonly (readonly [string, Json])[]): void {
-    this.#values = new Map(values);
+    this.#cells.clear();
+    this.#bytes = 0;
+    for (const [name, value] of values) this.#put(name, cellOf(value));
   }
 }

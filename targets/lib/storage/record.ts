@@ -18,6 +18,9 @@ const UTF8_BYTES_MAX = 3;
 /** Usually enough for the records that gather during one fsync. */
 const SPACE_BYTES = 4096;
 
+/** A buffer that a burst has made larger than this is not kept. */
+const SPACE_BYTES_KEPT = 2 ** 20;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -62,14 +65,17 @@ export class RecordWriter {
 
   clear(): void {
     this.#length = 0;
+    if (this.#space.length > SPACE_BYTES_KEPT) this.#moveTo(new Uint8Array(SPACE_BYTES));
   }
 
   #reserve(length: number): void {
-    if (length <= this.#space.length) return;
-    const more = new Uint8Array(2 * length);
-    more.set(this.bytes);
-    this.#space = more;
-    this.#view = new DataView(more.buffer);
+    if (length > this.#space.length) this.#moveTo(new Uint8Array(Math.max(length, 2 * this.#space.length)));
+  }
+
+  #moveTo(space: Uint8Array<ArrayBuffer>): void {
+    space.set(this.bytes);
+    this.#space = space;
+    this.#view = new DataView(space.buffer);
   }
 }
 

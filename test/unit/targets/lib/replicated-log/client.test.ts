@@ -66,7 +66,7 @@ describe('client of a replicated log', () => {
     );
   });
 
-  it('should follow the hint to a leader that joined later, but not to a node that is not a member', async () => {
+  it('should follow the hint to a leader that joined later, also if the client has not heard that it joined', async () => {
     const leaders = async (change: (members: string[]) => void): Promise<string[]> => {
       const { client, asked, members } = clientWith(DONE, refused('n4'), DONE);
       await write(client);
@@ -75,7 +75,13 @@ describe('client of a replicated log', () => {
       return asked.map(({ node }) => node);
     };
     assert.deepEqual(await leaders((members) => members.push('n4')), ['n1', 'n1', 'n4']);
-    assert.deepEqual(await leaders(() => undefined), ['n1', 'n1', 'n2']);
+    assert.deepEqual(await leaders(() => undefined), ['n1', 'n1', 'n4']);
+  });
+
+  it('should not repeat a request that is refused as malformed', async () => {
+    const { client, asked } = clientWith({ kind: 'refused', error: 'bad-request: too large', details: {} });
+    assert.deepEqual(await write(client), { type: 'fail', error: 'n1: bad-request: too large' });
+    assert.equal(asked.length, 1);
   });
 
   it('should retry a command on another node under the same number', async () => {

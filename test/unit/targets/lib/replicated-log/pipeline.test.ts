@@ -7,7 +7,7 @@ import { mayFollow, type Pipeline } from '../../../../../targets/lib/replicated-
 
 const LIMITS = { maxInflight: 2, maxBatch: 16, gatherMs: 5 };
 const may = (pipeline: Partial<Pipeline>, now = 100): boolean =>
-  mayFollow({ inflight: 1, waiting: 1, sentAt: 100, ...pipeline }, LIMITS, now);
+  mayFollow({ inflight: 1, bytes: 100, waiting: 1, sentAt: 100, ...pipeline }, LIMITS, now);
 
 describe('pipelining', () => {
   it('should send at once if all batches are answered, and nothing if no entry waits', () => {
@@ -23,6 +23,11 @@ describe('pipelining', () => {
   it('should send an incomplete batch that has waited long enough', () => {
     assert.equal(may({}, 105), true);
     assert.equal(may({}, 104), false);
+  });
+
+  it('should send nothing behind 4 MiB that are unanswered', () => {
+    assert.equal(may({ bytes: 2 ** 22, waiting: 16 }), false);
+    assert.equal(may({ bytes: 2 ** 22 - 1, waiting: 16 }), true);
   });
 
   it('should never have more unanswered batches than allowed', () => {
