@@ -25,6 +25,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string | undefined>> = {
   'splitbrain/maelstrom': moduleBeside(import.meta.url, '../../targets/maelstrom/index'),
   'splitbrain/mocha': moduleBeside(import.meta.url, '../cli/suite/mocha'),
   'splitbrain/nemesis': moduleBeside(import.meta.url, '../../nemesis/index'),
+  'splitbrain/primitives': moduleBeside(import.meta.url, '../api/primitives'),
   'splitbrain/reports': moduleBeside(import.meta.url, '../api/reports'),
   'splitbrain/suite': moduleBeside(import.meta.url, '../cli/suite/index'),
   'splitbrain/workloads': moduleBeside(import.meta.url, '../../targets/workloads/index'),

@@ -9,7 +9,7 @@ import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { MEMORY_MIB_MIN } from '../../runtimes/docker/settings.ts';
 import { ownMark } from '../../engine/owner.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
-import { clusterNodes, nodesOn } from '../../run/cluster-nodes.ts';
+import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
 import type { Target } from '../../run/target.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { noteFacts } from '../../store/running.ts';
@@ -24,6 +24,8 @@ export interface OwnCluster extends Host {
   readonly target: Target;
   readonly variant?: string;
   readonly nodes: number;
+  /** The number of nodes that run, but are no members at first. */
+  readonly spares?: number;
   readonly directory: string;
 }
 
@@ -60,9 +62,11 @@ export async function withOwnCluster<T>(
   // Keeps `splitbrain serve` from deleting the directory.
   noteFacts(directory, { owner: ownMark() });
   const nodes = nodesOn(runtime, rest.nodes);
+  const spares = nodeNames(rest.spares ?? 0, nodes.length);
+  const all = [...nodes, ...spares];
   const seed = randomUUID().slice(0, 8);
   const cluster = runtime.create({
-    ...clusterNodes({ ...rest, nodes }, target, new Set()),
+    ...clusterNodes({ ...rest, nodes, spares }, target, new Set()),
     runId: `${target.name}-${seed}`,
     seed,
     settings,
@@ -70,8 +74,9 @@ export async function withOwnCluster<T>(
     progress: say,
   });
   try {
-    say(`starting ${nodes.join(' ')} on ${runtime.name}`);
-    await Promise.race([cluster.start(), untilAborted(signal)]);
+    say(`starting ${all.join(' ')} on ${runtime.name}`);
+    const started = cluster.start().then(() => Promise.all(spares.map((spare) => cluster.restart(spare))));
+    await Promise.race([started, untilAborted(signal)]);
     return signal.aborted ? undefined : await work(cluster);
   } finally {
     await cluster.collect({ disks: false }).catch((error: unknown) => {
@@ -79,8 +84,7 @@ export async function withOwnCluster<T>(
     });
     await cluster.stop();
     rmSync(join(directory, RUN_FILES.running), { force: true });
-    for (const node of nodes)
-      rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
+    for (const node of all) rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
   }
 }
 

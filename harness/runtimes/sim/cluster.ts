@@ -246,6 +246,11 @@ export class SimCluster implements Cluster {
     return this.#member(node).log;
   }
 
+  /** The size of all files of the node. */
+  diskBytes(node: NodeId): number {
+    return [...this.#member(node).disk.contents().values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
   collect({ disks }: { readonly disks: boolean }): Promise<void> {
     return this.#act(() => {
       const { now, events, checksum } = this.#world;

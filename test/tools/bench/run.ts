@@ -13,6 +13,7 @@ import { exploration } from './exploration.ts';
 import { fastPaxos } from './fast-paxos.ts';
 import { faults } from './faults.ts';
 import { generator } from './generator.ts';
+import { growth } from './growth.ts';
 import { hashRing } from './hash-ring.ts';
 import { isolation } from './checkers/isolation.ts';
 import { linearizable } from './checkers/linearizable.ts';
@@ -41,6 +42,7 @@ const benchmarks = [
   aim,
   reportPage,
   hashRing,
+  ...growth,
   ...batch,
   ...suite,
 ];

@@ -1,0 +1,70 @@
+/** A whole cluster inside the user's process, for examples and for tests of code that uses a primitive. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { targets } from '../../targets/index.ts';
+import { importUserModule } from '../base/entry-points.ts';
+import type { JsonObject } from '../base/json.ts';
+import { reservePort, type ReservedPort } from '../cluster/ports.ts';
+import { startNode, type EmbeddedNode } from '../node/embedded.ts';
+import type { NodeId, NodeProgram } from '../node/program.ts';
+import { programIn } from '../node/start.ts';
+import { nodeNames } from '../run/cluster-nodes.ts';
+import { loadTarget, targetModuleOf } from '../run/load-target.ts';
+
+const NODES = 3;
+
+/** The settings of `startCluster`. */
+export interface ClusterSettings {
+  /** The number of nodes. Default: the target's own, or 3. */
+  readonly nodes?: number;
+  /** The program's options. Those of a target are as in `splitbrain up`, unless these replace them. */
+  readonly options?: JsonObject;
+  /** Keeps the nodes' files, so that a later cluster goes on from there. Default: they end with the cluster. */
+  readonly directory?: string;
+}
+
+/** A cluster that runs inside this process. */
+export interface LocalCluster {
+  /** Each node's address for clients. */
+  readonly addresses: Readonly<Record<NodeId, string>>;
+  stop(): Promise<void>;
+}
+
+/** Starts the nodes of a target, given by its name, or of a node program, inside this process on 127.0.0.1. */
+export async function startCluster(
+  what: string | NodeProgram,
+  settings: ClusterSettings = {},
+): Promise<LocalCluster> {
+  const own = typeof what === 'string' ? await ofTarget(what) : { program: what, nodes: NODES, options: {} };
+  const options = { ...own.options, ...settings.options };
+  const names = nodeNames(settings.nodes ?? own.nodes);
+  const directory = settings.directory ?? (await mkdtemp(join(tmpdir(), 'splitbrain-cluster-')));
+  const ports: ReservedPort[] = [];
+  const running = new Map<NodeId, EmbeddedNode>();
+  const stop = async (): Promise<void> => {
+    await Promise.all([...running.values()].map((node) => node.stop()));
+    running.clear();
+    if (settings.directory === undefined) await rm(directory, { recursive: true, force: true });
+  };
+  try {
+    while (ports.length < 2 * names.length) ports.push(await reservePort());
+    const nodes = Object.fromEntries(names.map((id, at) => [id, `127.0.0.1:${ports[at].port}`]));
+    for (const [at, id] of names.entries()) {
+      const place = { clientPort: ports[names.length + at].port, directory: join(directory, id) };
+      running.set(id, await startNode(own.program, { id, nodes, options, ...place }));
+    }
+  } catch (error) {
+    await stop();
+    throw error;
+  } finally {
+    for (const port of ports) port.release();
+  }
+  return { addresses: Object.fromEntries([...running].map(([id, { address }]) => [id, address])), stop };
+}
+
+async function ofTarget(name: string): Promise<{ program: NodeProgram; nodes: number; options: JsonObject }> {
+  const { nodeModule, nodes, options, upOptions } = await loadTarget(targetModuleOf(name, targets));
+  const program = programIn(await importUserModule(nodeModule), nodeModule);
+  return { program, nodes, options: { ...options, ...upOptions } };
+}

@@ -1,0 +1,41 @@
+/** `up --option name=value`: settings of a target's nodes. A name that the target does not list is a mistake. */
+import { didYouMean, UsageError } from '../base/errors.ts';
+import type { Json, JsonObject } from '../base/json.ts';
+import type { Target } from '../run/target.ts';
+
+/** The target's options for people, with these changes. */
+export function upOptionsOf(target: Target, changes: readonly string[] = []): JsonObject {
+  const usual = { ...target.options, ...target.upOptions };
+  const names = Object.keys(usual);
+  const changed = changes.map((change): [string, Json] => {
+    const [name, text] = change.split(/=(.*)/s) as [string, string?];
+    if (text === undefined) throw new UsageError(`--option: expected name=value, got "${change}"`);
+    if (Object.hasOwn(usual, name)) return [name, valueOf(name, text, usual[name])];
+    const known = names.length === 0 ? 'list its options in its upOptions' : `it has ${names.join(', ')}`;
+    throw new UsageError(
+      `--option: ${target.name} has no option "${name}"${didYouMean(name, names)}; ${known}`,
+    );
+  });
+  return { ...usual, ...Object.fromEntries(changed) };
+}
+
+/** The value has the type of the usual one. A text needs no quotes, and all else is JSON. */
+function valueOf(name: string, text: string, usual: Json): Json {
+  if (typeof usual === 'string') return text;
+  const value = parsed(text);
+  if (usual === null || typeOf(value) === typeOf(usual)) return value;
+  throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(usual)}, got "${text}"`);
+}
+
+function parsed(text: string): Json {
+  try {
+    return JSON.parse(text) as Json;
+  } catch {
+    return text;
+  }
+}
+
+function typeOf(value: Json): string {
+  if (value === null || value === Infinity || value === -Infinity) return 'null';
+  return Array.isArray(value) ? 'list' : typeof value;
+}

@@ -1,0 +1,146 @@
+/**
+ * Runs a node program on the real network and disk, inside the present process. main.ts makes a process of its own
+ * from this, with the means to inject faults. A user's program gets a node without them, which it can stop.
+ */
+import { randomUUID } from 'node:crypto';
+import { UsageError } from '../base/errors.ts';
+import type { JsonObject } from '../base/json.ts';
+import { createRandom } from '../base/random.ts';
+import { openClientPort } from './client-port.ts';
+import { realClock, realTimers } from './clock.ts';
+import { parseAddress, type NodeConfig } from './config.ts';
+import { DiskGate } from './disk-gate.ts';
+import { openDisk } from './disk.ts';
+import type { NodeFaults } from './faults.ts';
+import { createLog } from './log.ts';
+import { startNetwork } from './network/network.ts';
+import type { NodeFunctions, NodeId, NodeLog, NodeProgram, NodeTimers } from './program.ts';
+import { hasFunctions, startProgram } from './start.ts';
+
+/** Where and how `startNode` runs a node. */
+export interface NodeSettings {
+  readonly id: NodeId;
+  /** Where each node of the cluster, this one included, listens for the others: `{ n1: '10.0.0.1:7000', … }`. */
+  readonly nodes: Readonly<Record<NodeId, string>>;
+  /** The port for clients, on the same host. Neither port has authentication or encryption. */
+  readonly clientPort: number;
+  /** Holds the node's durable files. Give each node its own. */
+  readonly directory: string;
+  /** The nodes that are not members at first. */
+  readonly spares?: readonly NodeId[];
+  /** The program's options. They must be the same on all nodes. */
+  readonly options?: JsonObject;
+  /** Receives each line of the node's log. Default: the log is dropped. */
+  readonly log?: (line: string) => void;
+}
+
+/** A node that runs inside this process. */
+export interface EmbeddedNode {
+  /** The address for clients, such as `http://127.0.0.1:41001`. */
+  readonly address: string;
+  /** Ends the node as a crash would. It can start again on the same directory. */
+  stop(): Promise<void>;
+}
+
+/** Starts a node inside this process. An error that the program does not catch is an uncaught exception of yours. */
+export async function startNode(program: NodeProgram, settings: NodeSettings): Promise<EmbeddedNode> {
+  const { id, nodes, clientPort, directory, spares = [], options = {} } = settings;
+  if (hasFunctions(program))
+    throw new UsageError('a program with functions needs a process of its own: start it with splitbrain up');
+  if (!Object.hasOwn(nodes, id)) throw new UsageError(`nodes: expected an address for ${id} itself`);
+  const { [id]: own, ...peers } = nodes;
+  const { host, port: peerPort } = parseAddress(own, `nodes.${id}`);
+  const seed = randomUUID();
+  const nothing = (): void => undefined;
+  const gate = new DiskGate({ trouble: () => ({}), random: createRandom(seed), beforeEvent: nothing });
+  const stop = await openNode(program, {
+    config: { id, peers, spares, host, peerPort, clientPort, dataDirectory: directory, seed, options },
+    log: createLog(id, realClock, settings.log ?? nothing),
+    faults: { clock: realClock, gate, handlers: () => ({}), beforeEvent: nothing, failPoint: nothing },
+  });
+  return { address: `http://${host}:${clientPort}`, stop };
+}
+
+interface Surroundings {
+  readonly config: NodeConfig;
+  readonly log: NodeLog;
+  readonly faults: Pick<NodeFaults, 'clock' | 'gate' | 'handlers' | 'beforeEvent' | 'failPoint'>;
+  readonly functions?: NodeFunctions;
+}
+
+/** Opens disk, network and client port, and starts the program. Returns the function that stops it. */
+export async function openNode(
+  program: NodeProgram,
+  { config, log, faults, functions }: Surroundings,
+): Promise<() => Promise<void>> {
+  const { id, host, clientPort: port, spares = [], options } = config;
+  const { clock, gate } = faults;
+  const beforeEvent = (): void => faults.beforeEvent();
+  const disk = await openDisk(config.dataDirectory, gate);
+  const timers = stoppableTimers(beforeEvent);
+  const opened: { close(): Promise<void> | void }[] = [timers];
+  const stop = async (): Promise<void> => {
+    await Promise.all(opened.splice(0).map(async (part) => part.close()));
+    await disk.cutPower(createRandom(config.seed));
+  };
+  try {
+    const network = await startNetwork(config, log);
+    opened.push(network);
+    const own = faults.handlers(disk);
+    const clients = await openClientPort({ id, host, port, network, disk, log, clock, own, beforeEvent });
+    opened.push(clients);
+    const running = await startProgram(program, {
+      id,
+      peers: Object.keys(config.peers),
+      spares,
+      clock,
+      timers: { after: (ms, run) => timers.after(ms, run) },
+      random: createRandom(config.seed),
+      network: {
+        send: (...message) => network.send(...message),
+        receive: (handler) =>
+          network.receive((...message) => {
+            beforeEvent();
+            handler(...message);
+          }),
+      },
+      disk,
+      log,
+      clients: { serve: (handlers) => clients.serve(handlers) },
+      ...(functions && { functions }),
+      options,
+      failPoint: (name) => faults.failPoint(name),
+    });
+    clients.started(running);
+    log.info('started');
+    return stop;
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
+
+/** Real timers that neither fire nor keep the process alive after `close`. */
+function stoppableTimers(beforeEvent: () => void): NodeTimers & { close(): void } {
+  const pending = new Set<() => void>();
+  let isClosed = false;
+  return {
+    after(ms, run) {
+      if (isClosed) return () => undefined;
+      const clear = realTimers.after(ms, () => {
+        pending.delete(clear);
+        beforeEvent();
+        run();
+      });
+      pending.add(clear);
+      return () => {
+        pending.delete(clear);
+        clear();
+      };
+    },
+    close() {
+      isClosed = true;
+      for (const clear of pending) clear();
+    },
+  };
+}
