@@ -1,0 +1,24 @@
+/**
+ * A `repro.json` of each target, written by an earlier version. It holds times and a seed, so it loses its failure if
+ * the target's nodes or clients act otherwise than they did. Never write these files again to mend this test.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { evaluatorHere } from '../../../harness/explore/evaluate/evaluate.ts';
+import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { testbedOf } from '../../support/simulate.ts';
+
+const FOLDER = join(import.meta.dirname, '../../fixtures/stored/repros');
+
+describe('stored repros', () => {
+  for (const file of readdirSync(FOLDER))
+    it(`should fail as before, and not without the variant: ${file}`, async () => {
+      const { scenario, failure } = readRepro(join(FOLDER, file));
+      const { variant: _variant, ...mended } = scenario;
+      const evaluator = evaluatorHere(await testbedOf(scenario.target));
+      const broken = await evaluator.evaluate(scenario);
+      assert.deepEqual([broken.valid, broken.failure?.checker], [false, failure.checker]);
+      assert.notEqual((await evaluator.evaluate(mended)).valid, false);
+    });
+});
