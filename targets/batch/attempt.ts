@@ -1,65 +1,59 @@
 /**
  * One attempt of a task on a worker: it fetches the inputs, computes, and stores the output under the attempt's own
- * name. Nothing reads that output unless the master commits the attempt.
+ * name. Nothing reads that output unless the master commits the attempt. A task with much data pauses in between
+ * (task/io.ts), and the attempt reads or writes for it.
  */
-import { messageOf } from '../../harness/base/errors.ts';
-import { Refusal, type NodeFunctions } from '../../harness/node/program.ts';
-import type { Calls } from '../lib/calls.ts';
-import type { FileSystem } from '../dfs/file-system.ts';
-import { fetchBlock, type MapOutputs } from './map-outputs.ts';
+import type { NodeContext, NodeFunctions } from '../../harness/node/program.ts';
+import type { DataFile } from '../lib/batch-jobs/api.ts';
+import { pausedName } from './functions.ts';
 import {
   JobError,
-  MIB,
+  Lost,
   SCRATCH,
+  throwAsLost,
   type Assignment,
-  type Failure,
-  type Input,
-  type Location,
   type Replay,
   type Report,
+  type Stored,
   type TaskCall,
+  type TaskFailure,
   type TaskStep,
 } from './protocol.ts';
-import { readSplit } from './splits.ts';
+import { linesBefore } from './splits.ts';
+import { Inputs, spillsOf, type InputParts } from './task/inputs.ts';
+import type { Given } from './task/io.ts';
 
-/** Limit for all blocks that a task fetches. The node's heap limit does not cover buffers. */
-const FETCHED_BYTES_MAX = 24 * MIB;
-const FETCHES_AT_ONCE = 8;
-const TOO_LARGE = 'use more partitions or smaller splits';
-
-export interface WorkerParts {
+export interface WorkerParts extends InputParts, Pick<NodeContext, 'log'> {
   readonly functions: NodeFunctions;
-  readonly files: FileSystem;
-  readonly calls: Calls;
-  readonly outputs: MapOutputs;
   /** The data for a replay of the driver. Undefined if the master does not send it. */
   replay(): Promise<Replay | undefined>;
-}
-
-/** Thrown if an attempt cannot go on for a reason that is not the job's fault. */
-class Lost extends Error {
-  readonly report: Report;
-
-  constructor(why: string, unfetched?: Location) {
-    super(why);
-    this.report = { lost: why, ...(unfetched && { unfetched }) };
-  }
+  /** Whether the master has said that the job is over. */
+  hasEnded(): boolean;
 }
 
 export class Attempt {
   readonly #assignment: Assignment;
   readonly #worker: WorkerParts;
-  #inputs: { readonly input: Input; readonly blocks: readonly Uint8Array[] }[] = [];
-  #fetchedBytes = 0;
+  readonly #stopped: TaskCall['stopped'];
+  readonly #inputs: Inputs;
+  readonly #written: DataFile[] = [];
+  #shuffleFiles = 0;
+  #spills = 0;
+  /** The task's latest pause. Undefined before the first. */
+  #pause: Extract<TaskStep, { steps: number }> | undefined;
 
-  constructor(assignment: Assignment, worker: WorkerParts) {
+  /** @param stopped if set, this run only finds the function and the record to blame, and writes no output */
+  constructor(assignment: Assignment, worker: WorkerParts, stopped?: TaskCall['stopped']) {
     this.#assignment = assignment;
     this.#worker = worker;
+    this.#stopped = stopped;
+    this.#inputs = new Inputs(assignment, worker);
   }
 
   async run(): Promise<Report> {
     try {
-      return await this.#work();
+      const end = await this.#work().finally(() => this.#cleanUp());
+      return 'stopped' in end ? await new Attempt(this.#assignment, this.#worker, end.stopped).run() : end;
     } catch (error) {
       if (error instanceof Lost) return error.report;
       if (error instanceof JobError) return { failed: error.message };
@@ -67,31 +61,66 @@ export class Attempt {
     }
   }
 
-  async #work(): Promise<Report> {
-    let more: Pick<TaskCall, 'replay'> = {};
+  async #work(): Promise<Report | Required<Pick<TaskCall, 'stopped'>>> {
+    let given: Given[] = [];
+    let replay: Replay | undefined;
     for (;;) {
-      const [step, blocks] = await this.#compute(more);
-      if ('failed' in step) return step;
-      if ('made' in step) return this.#store(step, blocks);
-      if (step.missing === 'replay') more = { replay: await this.#replay() };
-      else for (const input of step.missing) this.#inputs.push({ input, blocks: await this.#fetch(input) });
+      const outcome = await this.#call(given, replay);
+      if (outcome.kind !== 'returned') return { stopped: this.#blamed(outcome) };
+      const [step, blocks] = [outcome.value as TaskStep | TaskFailure, outcome.blocks ?? []];
+      if ('failed' in step) return { failed: (await this.#placeOf(step)) + step.failed };
+      if ('made' in step) return this.#finish(step, blocks);
+      if ('steps' in step) {
+        [this.#pause, given, replay] = [step, [], undefined];
+        if (this.#worker.hasEnded()) throw new Lost('the job has ended');
+        if ('read' in step) given.push(await this.#inputs.read(step.read));
+        else await this.#write(step.write, blocks);
+      } else if (step.missing === 'state') throw new Lost('the task was interrupted');
+      else if (step.missing === 'replay') replay = await this.#replay();
+      else for (const input of step.missing) given.push(await this.#inputs.read(input));
     }
   }
 
-  async #compute(
-    more: Pick<TaskCall, 'replay' | 'stopped'>,
-  ): Promise<[TaskStep | Failure, readonly Uint8Array[]]> {
-    const { job, action, stage, task, deadlineMs } = this.#assignment;
-    const given = this.#inputs.map(({ input, blocks }) => ({ input, blocks: blocks.length }));
-    const value: TaskCall = { job, action, stage, task, given, ...more };
-    const blocks = this.#inputs.flatMap((input) => input.blocks);
-    const limitMs = (deadlineMs ?? Infinity) * (more.stopped === undefined ? 1 : 2);
-    const outcome = await this.#worker.functions.run('task', { value, blocks }, limitMs);
-    if (outcome.kind === 'returned') return [outcome.value as TaskStep | Failure, outcome.blocks ?? []];
-    const { steps, error } = outcome;
+  #call(given: readonly Given[], replay: Replay | undefined): ReturnType<NodeFunctions['run']> {
+    const { job, action, stage, task, attempt, deadlineMs } = this.#assignment;
+    const value: TaskCall = {
+      ...{ job, action, stage, task, attempt, isPaused: this.#pause !== undefined },
+      given: given.map((each) => ({ ...each, blocks: each.blocks.length })),
+      ...(replay && { replay }),
+      ...(this.#stopped && { stopped: this.#stopped }),
+    };
+    const limitMs = (deadlineMs ?? Infinity) * (this.#stopped === undefined ? 1 : 2);
+    return this.#worker.functions.run(
+      'task',
+      { value, blocks: given.flatMap(({ blocks }) => blocks) },
+      limitMs,
+    );
+  }
+
+  /** Where a function of the job was stopped. Throws a JobError if the cause is another one. */
+  #blamed({
+    kind,
+    steps,
+    error,
+  }: {
+    kind: string;
+    steps: number;
+    error: string;
+  }): NonNullable<TaskCall['stopped']> {
+    const { steps: before = 0, strain } = this.#pause ?? {};
+    if (kind === 'out-of-memory' && strain !== undefined) throw new JobError(`${strain} (the task ${error})`);
     // An odd count of steps means that a function of the job was running (user-code.ts).
-    if (steps % 2 === 0 || more.stopped !== undefined) throw new JobError(`the task ${error}: ${TOO_LARGE}`);
-    return this.#compute({ replay: await this.#replay(), stopped: { steps, error } });
+    if (steps % 2 === 1 && this.#stopped === undefined) return { steps: before + steps, error };
+    const remedy =
+      kind === 'timed-out' ? 'raise deadlineMs' : 'lower spillBytes, or give the workers more memory';
+    throw new JobError(`the task ${error}: ${remedy}`);
+  }
+
+  /** `path:line: `, if a line of the job's input caused the failure. */
+  async #placeOf({ place }: TaskFailure): Promise<string> {
+    if (place === undefined || place.split.path.startsWith(`${SCRATCH}/`)) return '';
+    const before = await linesBefore(this.#worker.files, place.split).catch(throwAsLost);
+    return `${place.split.path}:${before + place.line}: `;
   }
 
   async #replay(): Promise<Replay> {
@@ -100,44 +129,44 @@ export class Attempt {
     return replay;
   }
 
-  async #fetch(input: Input): Promise<Uint8Array[]> {
-    if ('split' in input) return [await readSplit(this.#worker.files, input.split).catch(throwAsLost)];
-    const { [input.stage]: sources = [] } = this.#assignment.sources;
-    if (sources.length === 0)
-      throw new JobError('the driver is not deterministic: it made other stages this time');
-    const blocks: Uint8Array[] = [];
-    for (let at = 0; at < sources.length; at += FETCHES_AT_ONCE) {
-      const some = sources.slice(at, at + FETCHES_AT_ONCE);
-      blocks.push(...(await Promise.all(some.map((source) => this.#fetchFrom(source)))));
+  async #write(kind: Stored, blocks: readonly Uint8Array[]): Promise<void> {
+    const { job, task, attempt } = this.#assignment;
+    const { outputs, files } = this.#worker;
+    if (kind === 'spill') {
+      this.#spills++;
+      return outputs.write(spillsOf(this.#assignment), blocks);
     }
-    return blocks;
+    if (this.#stopped !== undefined) return;
+    if (kind === 'shuffle') {
+      this.#shuffleFiles++;
+      return outputs.write(attempt, blocks);
+    }
+    const further = this.#written.length === 0 ? '' : `.${padded(this.#written.length)}`;
+    const path = `${SCRATCH}/${job}/part-${padded(task)}-${attempt}${further}`;
+    await files.write(path, blocks[0]).catch(throwAsLost);
+    this.#written.push({ path, length: blocks[0].length });
   }
 
-  async #fetchFrom(source: Location): Promise<Uint8Array> {
-    const block = await fetchBlock(this.#worker.calls, source, this.#assignment, (length) => {
-      this.#fetchedBytes += length;
-      if (this.#fetchedBytes <= FETCHED_BYTES_MAX) return new Uint8Array(length);
-      throw new JobError(`the partition has more than ${FETCHED_BYTES_MAX / MIB} MiB: use more partitions`);
-    });
-    if (block === undefined) throw new Lost(`no map output came from ${source.worker}`, source);
-    return block;
-  }
-
-  async #store(
+  async #finish(
     { made, value, counts }: Extract<TaskStep, { made: string }>,
     blocks: readonly Uint8Array[],
   ): Promise<Report> {
-    const { job, task, attempt } = this.#assignment;
-    this.#inputs = [];
-    if (made === 'shuffle') await this.#worker.outputs.write(attempt, blocks);
-    if (made !== 'file') return { value, isLocal: made === 'shuffle', counts };
-    const path = `${SCRATCH}/${job}/part-${String(task).padStart(5, '0')}-${attempt}`;
-    await this.#worker.files.write(path, blocks[0]).catch(throwAsLost);
-    return { value: { path, length: blocks[0].length }, isLocal: false, counts };
+    if (this.#stopped !== undefined) throw new Lost(`a function ${this.#stopped.error}, but only once`);
+    if (made !== 'value') await this.#write(made, blocks);
+    const values = { value, shuffle: this.#shuffleFiles, file: this.#written };
+    return { value: values[made], isLocal: made === 'shuffle', counts };
+  }
+
+  #cleanUp(): void {
+    if (this.#pause === undefined) return;
+    const { outputs, functions, log } = this.#worker;
+    const { job, attempt } = this.#assignment;
+    if (this.#spills > 0) log.info('spilled', { serial: job, attempt, files: this.#spills });
+    outputs.remove([spillsOf(this.#assignment)]);
+    void functions.run('forget', { value: [pausedName(this.#assignment)] }, Infinity);
   }
 }
 
-function throwAsLost(error: unknown): never {
-  const isFinal = error instanceof Refusal || error instanceof JobError;
-  throw isFinal ? new JobError(error.message) : new Lost(`the file system failed: ${messageOf(error)}`);
+function padded(number: number): string {
+  return String(number).padStart(5, '0');
 }

@@ -73,13 +73,20 @@ async function resultOf(call: Call, id: string, waitMs: number): Promise<JsonObj
   const status = reply.body as JobStatus;
   if (status.state === 'running') throw new Error('the job is running');
   if (status.state === 'failed') return status;
+  return { ...status, parts: await partsOf(call, id) };
+}
+
+/** The output of each committed attempt. A long one goes on in further files, whose names add a dot and a number. */
+async function partsOf(call: Call, id: string): Promise<JsonObject[]> {
   const files = new RemoteFiles(call);
-  const parts = (await files.list(outputOf(id))).map(async ({ path }) => {
+  const byAttempt = Map.groupBy(await files.list(outputOf(id)), ({ path }) =>
+    path.replace(/^.*\/|\.\d+$/g, ''),
+  );
+  const parts = Array.from(byAttempt, async ([file, own]) => {
     const pieces: Uint8Array[] = [];
-    for await (const piece of files.get(path)) pieces.push(piece);
-    const file = path.slice(path.lastIndexOf('/') + 1);
+    for (const { path } of own) for await (const piece of files.get(path)) pieces.push(piece);
     const lines = Buffer.concat(pieces).toString().split('\n').slice(0, -1);
     return { partition: Number(file.split('-')[1]), file, lines };
   });
-  return { ...status, parts: await Promise.all(parts) };
+  return Promise.all(parts);
 }

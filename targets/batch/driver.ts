@@ -13,34 +13,37 @@ import {
   type DriverStep,
   type JobSpec,
   type Replay,
-  type Split,
   type StagePlan,
 } from './protocol.ts';
+import type { TaskIo, Work, Writer } from './task/io.ts';
 import { describeError, type UserCode } from './user-code.ts';
 
 const TASKS_MAX = 10_000;
 /** A driver with more stages is taken to be in an endless loop. */
 const STAGES_MAX = 1000;
 
-/** What a stage uses to compute one partition. `lines` and `shuffled` declare an input and return its reader. */
+/** What a stage uses to compute one partition. */
 export interface Task {
   readonly job: number;
   readonly partition: number;
   readonly user: UserCode;
   /** Outlives the task. Entries whose names begin with `<job>/` are removed after the job. */
   readonly memory: Map<string, unknown>;
-  lines(split: Split): () => readonly string[];
-  /** This partition's block from each task of a parent stage, in the order of the tasks. */
-  shuffled(stage: number): () => readonly Uint8Array[];
+  readonly io: TaskIo;
+  readonly groupBytes: number;
   /** Defers a change of `memory` until the task succeeds, so that a rerun of a failed task takes the same steps. */
   onSuccess(run: () => void): void;
 }
 
-export type TaskOutput =
-  { readonly shuffle: readonly Uint8Array[] } | { readonly file: Uint8Array } | { readonly value: Json };
+export interface OpenedTask {
+  /** The computation, which runs when the declared inputs have arrived. */
+  readonly compute: () => Work;
+  /** Where the records go. A function gives the task's value for the driver, after the computation. */
+  readonly output: Writer | (() => Json);
+}
 
-/** Declares the inputs of a task. Returns the computation, which runs when they have arrived. */
-export type OpenTask = (task: Task) => () => TaskOutput;
+/** Declares the inputs of a task. */
+export type OpenTask = (task: Task) => OpenedTask;
 
 /** Runs the driver program of `job`, an export of a job module. Returns the files of the job's output. */
 export type Engine = (job: object, driver: Driver) => readonly DataFile[];
@@ -99,7 +102,7 @@ export class Driver {
     return this.#stages.push({ plan, open }) - 1;
   }
 
-  /** Runs a stage as an action. Returns each task's value, which is a `DataFile` if the task makes a file. */
+  /** Runs a stage as an action. Returns each task's value, which is a list of `DataFile` if the task writes text. */
   run(plan: StagePlan, open: OpenTask): readonly Json[] {
     this.stage(plan, open);
     const result = this.#results.at(this.#actions++);
@@ -111,14 +114,19 @@ export class Driver {
     return received(result.values) as readonly Json[];
   }
 
-  open(stage: number, task: Task): () => TaskOutput {
+  open(stage: number, task: Task): OpenedTask {
     const defined = this.#stages.at(stage);
     if (defined === undefined)
       throw new JobError(
         `the driver of ${this.job.name} is not deterministic: it made other stages this time`,
       );
-    this.#user = task.user;
+    this.enter(task);
     return defined.open(task);
+  }
+
+  /** Call this whenever a task goes on, because paused tasks take turns and share the accumulators. */
+  enter({ user }: Task): void {
+    this.#user = user;
   }
 
   #accumulator(name: string): Accumulator {

@@ -1,24 +1,26 @@
 /**
  * The functions that a node runs outside its event loop. All code of a job runs within them. They cannot wait for files
- * or messages, so `task` returns a list of the inputs that it lacks, and the worker calls it again with them.
+ * or messages, so `task` returns a list of the inputs that it lacks, and the worker calls it again with them. A task
+ * that pauses (task/io.ts) waits in the functions' memory for the next call.
  */
-import { equal } from '../../harness/base/json.ts';
 import type { FunctionData, FunctionScope, NodeFunction } from '../../harness/node/program.ts';
-import { Driver, type Engine, type Task, type TaskOutput } from './driver.ts';
-import {
-  JobError,
-  MIB,
-  RESULTS_BYTES_MAX,
-  type Count,
-  type Input,
-  type Replay,
-  type TaskCall,
-  type TaskStep,
-} from './protocol.ts';
-import { linesOf } from './splits.ts';
+import { Driver, type Engine, type OpenedTask, type Task } from './driver.ts';
+import { JobError, MIB, RESULTS_BYTES_MAX, type Replay, type TaskCall, type TaskStep } from './protocol.ts';
+import { TaskIo, type Given, type Work } from './task/io.ts';
 import { UserCode, WrongRecord } from './user-code.ts';
 
 type TaskAnswer = FunctionData & { readonly value: TaskStep };
+
+interface RunningTask {
+  readonly driver: Driver;
+  readonly task: Task;
+  readonly work: Work<TaskAnswer>;
+}
+
+/** The name of a paused task in the memory. */
+export function pausedName({ job, attempt }: Pick<TaskCall, 'job' | 'attempt'>): string {
+  return `${job}/paused/${attempt}/`;
+}
 
 export function functionsOf(
   engine: Engine,
@@ -31,6 +33,14 @@ export function functionsOf(
 
   const task: NodeFunction = ({ value, blocks = [] }, scope): TaskAnswer => {
     const call = value as TaskCall;
+    const rest = [...blocks];
+    const given = call.given.map((each): Given => ({ ...each, blocks: rest.splice(0, each.blocks) }));
+    if (call.isPaused) {
+      const paused = scope.memory.get(pausedName(call)) as RunningTask | undefined;
+      // A call can be stopped and started again. It must not find the task that it has left half done.
+      scope.memory.delete(pausedName(call));
+      return paused === undefined ? { value: { missing: 'state' } } : advance(paused, call, given[0]);
+    }
     let driver = scope.memory.get(`${call.job}/driver`) as Driver | undefined;
     if (driver?.action !== call.action) {
       if (call.replay === undefined) return { value: { missing: 'replay' } };
@@ -38,12 +48,13 @@ export function functionsOf(
       driver.replay(engine, jobs[driver.job.name]);
       scope.memory.set(`${call.job}/driver`, driver);
     }
-    return runTask(driver, call, blocks, scope);
+    return begin(driver, call, given, scope);
   };
 
   const forget: NodeFunction = ({ value }, { memory }) => {
-    const ended = value as readonly number[];
-    for (const name of memory.keys()) if (ended.includes(parseInt(name))) memory.delete(name);
+    const prefixes = value as readonly string[];
+    for (const name of memory.keys())
+      if (prefixes.some((prefix) => name.startsWith(prefix))) memory.delete(name);
     return { value: null };
   };
 
@@ -57,56 +68,55 @@ function orFailure(run: NodeFunction): NodeFunction {
       return run(input, scope);
     } catch (error) {
       if (error instanceof WrongRecord) return { value: { failed: `the stage got ${error.message}` } };
-      if (error instanceof JobError) return { value: { failed: error.message } };
-      throw error;
+      if (!(error instanceof JobError)) throw error;
+      return { value: { failed: error.message, ...(error.place && { place: error.place }) } };
     }
   };
 }
 
-function runTask(
-  driver: Driver,
-  call: TaskCall,
-  blocks: readonly Uint8Array[],
-  scope: FunctionScope,
-): TaskAnswer {
-  const rest = [...blocks];
-  const given = call.given.map(({ input, blocks: count }) => ({ input, blocks: rest.splice(0, count) }));
-  const missing: Input[] = [];
-  const need = (wanted: Input): readonly Uint8Array[] => {
-    const found = given.find(({ input }) => equal(input, wanted));
-    if (found === undefined && !missing.some((input) => equal(input, wanted))) missing.push(wanted);
-    return found?.blocks ?? [];
-  };
+function begin(driver: Driver, call: TaskCall, given: readonly Given[], scope: FunctionScope): TaskAnswer {
   const afterwards: (() => void)[] = [];
   const task: Task = {
     job: call.job,
     partition: call.task,
     user: new UserCode(call.task, scope.step, call.stopped),
     memory: scope.memory,
-    lines(split) {
-      const [bytes] = need({ split });
-      return () => linesOf(bytes, split);
-    },
-    shuffled(stage) {
-      const own = need({ stage });
-      return () => own;
-    },
+    io: new TaskIo(given, driver.job.spillBytes),
+    groupBytes: driver.job.groupBytes,
     onSuccess: (run) => void afterwards.push(run),
   };
-  const compute = driver.open(call.stage, task);
-  if (missing.length > 0) return { value: { missing } };
-  const answer = answerOf(compute(), task.user.counts);
-  for (const run of afterwards) run();
-  return answer;
+  const { compute, output } = driver.open(call.stage, task);
+  if (task.io.missing.length > 0) return { value: { missing: task.io.missing } };
+  if (typeof output !== 'function') task.io.writer = output;
+  function* work(): Work<TaskAnswer> {
+    yield* compute();
+    const answer = answerOf(output, task);
+    for (const run of afterwards) run();
+    return answer;
+  }
+  return advance({ driver, task, work: work() }, call, given[0]);
 }
 
-function answerOf(output: TaskOutput, all: readonly Count[]): TaskAnswer {
-  const counts = all.filter(({ counters }) => Object.keys(counters).length > 0);
-  if ('shuffle' in output) return { value: { made: 'shuffle', value: null, counts }, blocks: output.shuffle };
-  if ('file' in output) return { value: { made: 'file', value: null, counts }, blocks: [output.file] };
-  if (JSON.stringify(output.value).length > RESULTS_BYTES_MAX)
+/** Runs the task to its next pause, or to its end. */
+function advance(running: RunningTask, call: TaskCall, given: Given): TaskAnswer {
+  const { driver, task, work } = running;
+  driver.enter(task);
+  const { done, value: next } = work.next(given);
+  if (done === true) return next;
+  task.memory.set(pausedName(call), running);
+  const { strain } = task.io;
+  const state = { steps: task.user.steps, ...(strain !== undefined && { strain }) };
+  if ('read' in next) return { value: { ...state, read: next.read } };
+  return { value: { ...state, write: next.write }, blocks: next.blocks };
+}
+
+function answerOf(output: OpenedTask['output'], { user }: Task): TaskAnswer {
+  const [made, value, blocks] =
+    typeof output === 'function' ? (['value', output(), []] as const) : [output.kind, null, output.take()];
+  if (JSON.stringify(value).length > RESULTS_BYTES_MAX)
     throw new JobError(
       `the driver asked for more than ${RESULTS_BYTES_MAX / MIB} MiB: reduce the data first`,
     );
-  return { value: { made: 'value', value: output.value, counts } };
+  const counts = user.counts.filter(({ counters }) => Object.keys(counters).length > 0);
+  return { value: { made, value, counts }, blocks };
 }

@@ -93,11 +93,19 @@ export class Job {
     const started = this.#stages.start(slot);
     if (started === undefined) return undefined;
     const { id, sources } = started;
-    const { serial, deadlineMs, fetchMs: firstMs } = this.spec;
+    const { serial, deadlineMs, spillBytes, fetchMs: firstMs } = this.spec;
     const fetchMs = Math.max(firstMs, Math.min(FETCH_MS_MAX, firstMs * 2 ** (id.stageAttempt - 1)));
     const address = { job: serial, action: this.#results.length, stage: id.stage, task: id.task };
     return {
-      assignment: { ...address, attempt: slot.name, life: slot.life, deadlineMs, fetchMs, sources },
+      assignment: {
+        ...address,
+        attempt: slot.name,
+        life: slot.life,
+        deadlineMs,
+        fetchMs,
+        spillBytes,
+        sources,
+      },
       report: (report) => this.#stages.report(id, report),
     };
   }

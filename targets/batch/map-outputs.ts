@@ -1,12 +1,13 @@
 /**
- * Map output on a worker's own disk, and how other workers fetch it. An attempt's output is one file with a block for
- * each partition. It has no replica, and its index is only in memory: computing it again is cheaper than keeping it
- * safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as lost too.
+ * Map output on a worker's own disk, and how other workers fetch it. An attempt's output is one or more files, each with
+ * a block for each partition. It has no replica, and its index is only in memory: computing it again is cheaper than
+ * keeping it safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as lost
+ * too. The spills of an attempt are kept in the same way.
  */
-import type { NodeDisk } from '../../harness/node/program.ts';
+import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
 import { WithBytes, type Calls } from '../lib/calls.ts';
 import { crc32 } from '../lib/storage/checksum.ts';
-import { MIB, type Assignment, type Location, type WorkerRequest } from './protocol.ts';
+import { MIB, type Piece, type WorkerRequest } from './protocol.ts';
 
 /** The file that counts the output files, with one byte for each. It is needed because a disk cannot list files. */
 const NUMBERS = 'map-outputs';
@@ -19,7 +20,7 @@ const fileName = (number: number): string => `map-output-${number}`;
 /** The map output on this worker's disk. A failed write is not handled, and ends the node. */
 export class MapOutputs {
   readonly #disk: NodeDisk;
-  readonly #outputs = new Map<string, { readonly file: number; readonly blocks: readonly Block[] }>();
+  readonly #outputs = new Map<string, { readonly file: number; readonly blocks: readonly Block[] }[]>();
   readonly #free: number[] = [];
   #numbers = 0;
 
@@ -33,6 +34,7 @@ export class MapOutputs {
     void this.#release(Array.from({ length: used }, (_, file) => file));
   }
 
+  /** Adds a file to the attempt's output. */
   async write(attempt: string, partitions: readonly Uint8Array[]): Promise<void> {
     const file = this.#free.pop() ?? (await this.#newNumber());
     const bytes = new Uint8Array(partitions.reduce((sum, { length }) => sum + length, 0));
@@ -44,12 +46,17 @@ export class MapOutputs {
       return { start, length: partition.length, checksum: crc32(partition) };
     });
     await this.#disk.replace(fileName(file), bytes);
-    this.#outputs.set(attempt, { file, blocks });
+    this.#outputs.set(attempt, [...(this.#outputs.get(attempt) ?? []), { file, blocks }]);
   }
 
   /** A piece of a block, with the length and the checksum of the whole block. Undefined if the output is lost. */
-  async read(attempt: string, partition: number, offset: number): Promise<WithBytes | undefined> {
-    const output = this.#outputs.get(attempt);
+  async read(
+    attempt: string,
+    partition: number,
+    offset: number,
+    file: number,
+  ): Promise<WithBytes | undefined> {
+    const output = this.#outputs.get(attempt)?.at(file);
     const block = output?.blocks[partition];
     if (output === undefined || block === undefined) return undefined;
     if (block.length === 0) return new WithBytes(block);
@@ -59,7 +66,9 @@ export class MapOutputs {
   }
 
   remove(attempts: readonly string[]): void {
-    void this.#release(attempts.flatMap((attempt) => this.#outputs.get(attempt)?.file ?? []));
+    void this.#release(
+      attempts.flatMap((attempt) => this.#outputs.get(attempt) ?? []).map(({ file }) => file),
+    );
     for (const attempt of attempts) this.#outputs.delete(attempt);
   }
 
@@ -78,25 +87,29 @@ export class MapOutputs {
   }
 }
 
-/**
- * Resolves with undefined if the block is lost or damaged, or if its worker does not answer.
- *
- * @param allocate gives the memory for the block, and throws if the task has too much already
- */
-export async function fetchBlock(
+/** Resolves with undefined if the block is lost, or if its worker does not answer. */
+export async function fetchPiece(
   calls: Calls,
-  { worker, attempt }: Location,
-  { task: partition, fetchMs }: Pick<Assignment, 'task' | 'fetchMs'>,
-  allocate: (length: number) => Uint8Array,
+  worker: NodeId,
+  piece: Piece,
+  timeoutMs: number,
+): Promise<WithBytes | undefined> {
+  const request: WorkerRequest = { kind: 'fetch', ...piece };
+  const answerBytes = piece.offset === 0 ? 0 : PIECE_BYTES;
+  const answer = await calls.transfer(worker, request, { timeoutMs, answerBytes });
+  return answer === undefined || 'lost' in answer.body ? undefined : answer;
+}
+
+/** Puts a block together. Resolves with undefined if a piece is missing or the block is damaged. */
+export async function wholeBlock(
+  pieceAt: (offset: number) => WithBytes | undefined | Promise<WithBytes | undefined>,
 ): Promise<Uint8Array | undefined> {
   let bytes: Uint8Array | undefined;
   for (let offset = 0; ; offset += PIECE_BYTES) {
-    const request: WorkerRequest = { kind: 'fetch', attempt, partition, offset };
-    const answerBytes = offset === 0 ? 0 : PIECE_BYTES;
-    const piece = await calls.transfer(worker, request, { timeoutMs: fetchMs, answerBytes });
-    if (piece === undefined || 'lost' in piece.body) return undefined;
+    const piece = await pieceAt(offset);
+    if (piece === undefined) return undefined;
     const { length, checksum } = piece.body as Block;
-    (bytes ??= allocate(length)).set(piece.bytes, offset);
+    (bytes ??= new Uint8Array(length)).set(piece.bytes, offset);
     if (offset + PIECE_BYTES >= length) return crc32(bytes) === checksum ? bytes : undefined;
   }
 }

@@ -2,8 +2,9 @@
  * The data that master, workers and their functions exchange. A job is a driver program. Each action of the driver asks
  * for the result of a stage. A stage has a task for each partition, and a task has attempts on workers.
  */
+import { messageOf } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
-import type { NodeId } from '../../harness/node/program.ts';
+import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import type { DataFile } from '../lib/batch-jobs/api.ts';
 
 /** The lines of a file that begin in this range of bytes. */
@@ -30,11 +31,15 @@ export type JobSpec = {
   readonly parameters: JsonObject;
   readonly partitions: number;
   readonly splitBytes: number;
-  /** Processor time for one task or one run of the driver; null for no limit. */
+  /** Processor time for a run of the driver, or for a task until it pauses or ends; null for no limit. */
   readonly deadlineMs: number | null;
   /** How long a task waits for map output before it reports the output as lost. */
   readonly fetchMs: number;
   readonly backups: Backups;
+  /** The estimated memory that a task fills with records before it writes them to a disk. */
+  readonly spillBytes: number;
+  /** The most values of one key, as JSON, that a task gathers in an array after a spill. */
+  readonly groupBytes: number;
 };
 
 /** Sums of accumulators by name. */
@@ -80,24 +85,50 @@ export type TaskAddress = {
   readonly task: number;
 };
 
-/** An input of a task: a split, or this task's partition of each map output of a stage. */
-export type Input = { readonly split: Split } | { readonly stage: number };
+/** An input of a task: a split, a partition of a stage's map output from its nth block on, or a block of a spill. */
+export type Input =
+  | { readonly split: Split }
+  | { readonly stage: number; readonly partition: number; readonly from: number }
+  | { readonly spill: number; readonly block: number };
 
-/** What the function `task` returns. The blocks that come with it are a shuffle's partitions or a file's content. */
+/** What a task can write: a block for each partition of a shuffle, the content of a file, or blocks to read back. */
+export type Stored = 'shuffle' | 'file' | 'spill';
+
+/** What the function `task` returns, with the blocks to write. `state` is missing if a paused task is gone. */
 export type TaskStep =
-  | { readonly missing: 'replay' | readonly Input[] }
+  | { readonly missing: 'replay' | 'state' | readonly Input[] }
+  | (({ readonly read: Input } | { readonly write: Stored }) & {
+      readonly steps: number;
+      readonly strain?: string;
+    })
   | { readonly made: 'shuffle' | 'file' | 'value'; readonly value: Json; readonly counts: readonly Count[] };
+
+/** A line of a split, counted from 1. */
+type Place = { readonly split: Split; readonly line: number };
+
+export type TaskFailure = Failure & { readonly place?: Place };
 
 /** The argument of the function `task`. `given` says how many of the call's blocks belong to each input. */
 export type TaskCall = TaskAddress & {
-  readonly given: readonly { readonly input: Input; readonly blocks: number }[];
+  readonly attempt: string;
+  /** Whether the call resumes the task, instead of starting it. */
+  readonly isPaused: boolean;
+  readonly given: readonly { readonly input: Input; readonly blocks: number; readonly isPart: boolean }[];
   readonly replay?: Replay;
   /** Where and why an earlier call was stopped. If set, this call only finds the function and record to blame. */
   readonly stopped?: { readonly steps: number; readonly error: string };
 };
 
-/** Map output: the attempt that made it, and the worker that has it. */
-export type Location = { readonly attempt: string; readonly worker: NodeId };
+/** Map output: the attempt that made it, the worker that has it, and the number of its files if that is not 1. */
+export type Location = { readonly attempt: string; readonly worker: NodeId; readonly files?: number };
+
+/** A piece of map output, from an offset in the block that one file has for a partition. */
+export type Piece = {
+  readonly attempt: string;
+  readonly file: number;
+  readonly partition: number;
+  readonly offset: number;
+};
 
 /** An attempt, as the master sends it. `life` names the incarnation of the worker that it is for. */
 export type Assignment = TaskAddress & {
@@ -105,6 +136,7 @@ export type Assignment = TaskAddress & {
   readonly life: string;
   readonly deadlineMs: number | null;
   readonly fetchMs: number;
+  readonly spillBytes: number;
   /** Where the map output is, by the number of each parent stage. */
   readonly sources: Readonly<Record<number, readonly Location[]>>;
 };
@@ -119,7 +151,7 @@ export type WorkerRequest =
   /** All jobs up to `newest` that are not `running` have ended. */
   | { readonly kind: 'ping'; readonly newest: number; readonly running: readonly number[] }
   | { readonly kind: 'run'; readonly assignment: Assignment }
-  | { readonly kind: 'fetch'; readonly attempt: string; readonly partition: number; readonly offset: number };
+  | ({ readonly kind: 'fetch' } & Piece);
 
 /** Attempts write their files to `<SCRATCH>/<serial number of the job>/`. */
 export const SCRATCH = '/_attempts';
@@ -132,4 +164,22 @@ export const RESULTS_BYTES_MAX = 4 * MIB;
 /** Thrown for an error that is the job's own fault. Its message becomes the text of a `Failure`. */
 export class JobError extends Error {
   override readonly name = 'JobError';
+  /** The line that the task was working on. */
+  place: Place | undefined;
+}
+
+/** Thrown if an attempt cannot go on for a reason that is not the job's fault. */
+export class Lost extends Error {
+  readonly report: Report;
+
+  constructor(why: string, unfetched?: Location) {
+    super(why);
+    this.report = { lost: why, ...(unfetched && { unfetched }) };
+  }
+}
+
+/** Handles an error of the file system. A refusal is final, and anything else may pass. */
+export function throwAsLost(error: unknown): never {
+  const isFinal = error instanceof Refusal || error instanceof JobError;
+  throw isFinal ? new JobError(error.message) : new Lost(`the file system failed: ${messageOf(error)}`);
 }

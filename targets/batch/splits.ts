@@ -41,6 +41,16 @@ export async function readSplit(files: Pick<FileSystem, 'read'>, split: Split): 
   throw new JobError(`${path} has a line of more than ${BEYOND_BYTES[1] / MIB} MiB at byte ${end}`);
 }
 
+/** The number of lines that begin before the split. It reads the file up to there, so use it only for an error. */
+export async function linesBefore(files: Pick<FileSystem, 'read'>, { path, start }: Split): Promise<number> {
+  let lines = Math.min(1, start);
+  for (let offset = 0; offset < start - 1; offset += MIB) {
+    const bytes = await files.read(path, { offset, length: Math.min(MIB, start - 1 - offset) });
+    for (let at = 0; (at = bytes.indexOf(NEWLINE, at) + 1) > 0;) lines++;
+  }
+  return lines;
+}
+
 /** Accepts a byte-order mark and Windows line ends. */
 export function linesOf(bytes: Uint8Array, { path, start, end }: Split): string[] {
   let text: string;

@@ -121,7 +121,13 @@ export class Stages {
   }
 
   #locations(stage: number): Location[] {
-    return this.#commits.outputsOf(stage).map(({ name, by }) => ({ attempt: name, worker: by.worker }));
+    return this.#commits
+      .outputsOf(stage)
+      .map(({ name, by, value: files }) => ({
+        attempt: name,
+        worker: by.worker,
+        ...(Number(files) > 1 && { files: Number(files) }),
+      }));
   }
 
   #begin(stage: number): StageAttempt {

@@ -16,10 +16,15 @@ const FIELDS = [
   'deadlineMs',
   'fetchMs',
   'backups',
+  'spillBytes',
+  'groupBytes',
 ];
 const SPLIT_BYTES = { usual: 2 * MIB, most: 16 * MIB };
 const DEADLINE_MS = { usual: 10_000, most: 3_600_000 };
 const FETCH_MS = { usual: 1500, most: 600_000 };
+/** Both defaults suit a heap of 80 MiB, which two tasks and the cache share. */
+const SPILL_BYTES = { usual: 12 * MIB, most: 256 * MIB };
+const GROUP_BYTES = { usual: 40 * MIB, most: 1024 * MIB };
 const PARTITIONS_MAX = 10_000;
 /** By default, a shuffle has a partition for this much of the input, and at least one for each worker. */
 const PARTITION_BYTES = 4 * MIB;
@@ -71,6 +76,8 @@ export async function specOf(
     deadlineMs: body.deadlineMs === null ? null : countIn(body, 'deadlineMs', DEADLINE_MS),
     fetchMs: countIn(body, 'fetchMs', FETCH_MS),
     backups,
+    spillBytes: countIn(body, 'spillBytes', SPILL_BYTES),
+    groupBytes: countIn(body, 'groupBytes', GROUP_BYTES),
   };
 }
 

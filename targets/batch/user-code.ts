@@ -27,7 +27,7 @@ export class WrongRecord extends Error {
 
 /** Wraps the job's functions for one task, and counts their steps and accumulators. */
 export class UserCode {
-  readonly #partition: number;
+  #partition: number;
   readonly #step: () => void;
   readonly #stopped: TaskCall['stopped'];
   /** One entry for each function that was wrapped, in that order. */
@@ -40,6 +40,19 @@ export class UserCode {
     this.#partition = partition;
     this.#step = step;
     this.#stopped = stopped;
+  }
+
+  get steps(): number {
+    return this.#steps;
+  }
+
+  /** The functions that `open` wraps count for this partition instead of the task's own. */
+  within<T>(partition: number, open: () => T): T {
+    const own = this.#partition;
+    this.#partition = partition;
+    const opened = open();
+    this.#partition = own;
+    return opened;
   }
 
   /** Adds to an accumulator, on behalf of the function that is running. */
@@ -120,7 +133,7 @@ function listOf(result: unknown): readonly unknown[] {
 }
 
 /** Formats a value for an error message: JSON, with names for the values that JSON would hide. */
-function shown(value: unknown): string {
+export function shown(value: unknown): string {
   try {
     return (
       oddName(value) ??

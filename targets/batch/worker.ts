@@ -13,6 +13,7 @@ const REPLAY_MS = 3000;
 interface LocalJob {
   readonly reports: Map<string, Promise<Report>>;
   running: number;
+  hasEnded?: boolean;
   /** The data for replaying the driver, with the values of broadcast variables. Fetched once for each action. */
   replay?: { readonly action: number; readonly answer: Promise<JsonObject | undefined> };
 }
@@ -45,12 +46,10 @@ export class Worker {
         return { life: this.#calls.incarnation };
       case 'run':
         return this.#runOnce(request.assignment);
-      case 'fetch':
-        return (
-          (await this.#parts.outputs.read(request.attempt, request.partition, request.offset)) ?? {
-            lost: true,
-          }
-        );
+      case 'fetch': {
+        const { attempt, partition, offset, file } = request;
+        return (await this.#parts.outputs.read(attempt, partition, offset, file)) ?? { lost: true };
+      }
     }
   }
 
@@ -65,8 +64,13 @@ export class Worker {
 
   async #run(job: LocalJob, assignment: Assignment): Promise<Report> {
     job.running++;
-    const place = { ...this.#parts, calls: this.#calls, replay: () => this.#replay(job, assignment) };
-    const report = await new Attempt(assignment, place).run();
+    const report = await new Attempt(assignment, {
+      ...this.#parts,
+      calls: this.#calls,
+      log: this.#context.log,
+      replay: () => this.#replay(job, assignment),
+      hasEnded: () => job.hasEnded === true,
+    }).run();
     this.#context.failPoint('before-report');
     job.running--;
     return report;
@@ -83,12 +87,13 @@ export class Worker {
   }
 
   #forget(hasEnded: (job: number) => boolean): void {
+    for (const [job, local] of this.#jobs) local.hasEnded = hasEnded(job);
     const ended = [...this.#jobs].filter(([job, { running }]) => running === 0 && hasEnded(job));
     for (const [job, { reports }] of ended) {
       this.#jobs.delete(job);
       this.#parts.outputs.remove([...reports.keys()]);
     }
     if (ended.length > 0)
-      void this.#parts.functions.run('forget', { value: ended.map(([job]) => job) }, Infinity);
+      void this.#parts.functions.run('forget', { value: ended.map(([job]) => `${job}/`) }, Infinity);
   }
 }

@@ -5,11 +5,9 @@
  */
 import type { Task } from '../batch/driver.ts';
 import { MIB, type Count } from '../batch/protocol.ts';
-import { sampleOf } from '../batch/records.ts';
+import { sizeOf } from '../batch/records.ts';
 
-const CAPACITY_BYTES = 32 * MIB;
-/** The size of a partition is estimated from samples of its lists, down to this depth. */
-const ESTIMATE = { sample: 16, depth: 5, slotBytes: 8, headerBytes: 24 };
+export const CAPACITY_BYTES = 32 * MIB;
 
 class CachedPartition {
   readonly records: readonly unknown[];
@@ -20,7 +18,7 @@ class CachedPartition {
   constructor(records: readonly unknown[], counts: readonly Count[]) {
     this.records = records;
     this.counts = counts;
-    this.bytes = sizeOf(records, ESTIMATE.depth);
+    this.bytes = sizeOf(records);
   }
 }
 
@@ -57,13 +55,4 @@ export function keepPartition(
   if (excess > 0) return;
   for (const name of evicted) memory.delete(name);
   memory.set(`${prefix}${partition}`, kept);
-}
-
-function sizeOf(value: unknown, depth: number): number {
-  const { sample, slotBytes, headerBytes } = ESTIMATE;
-  if (typeof value === 'string') return headerBytes + value.length;
-  if (typeof value !== 'object' || value === null || depth === 0) return slotBytes;
-  const parts: unknown[] = value instanceof Map || value instanceof Set ? [...value] : Object.values(value);
-  const sizes = sampleOf(parts, sample).map((part) => sizeOf(part, depth - 1));
-  return 2 * headerBytes + sizes.reduce((sum, size) => sum + (size * parts.length) / sizes.length, 0);
 }

@@ -1,11 +1,13 @@
 /** Datasets. A transformation only adds to the lineage (lineage.ts), and an action runs the stages that it needs. */
-import type { Json } from '../../harness/base/json.ts';
+import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Driver } from '../batch/driver.ts';
-import type { DataFile, Dataset as JobDataset, Key, Pair, Round } from '../lib/batch-jobs/api.ts';
+import type { AnyRound, Dataset as JobDataset, Files, Key, Pair } from '../lib/batch-jobs/api.ts';
 import { rangePartitioner } from '../lib/batch-jobs/keys.ts';
-import { asJson, asPair, sampleOf, TextFile } from '../batch/records.ts';
+import { asJson, asPair } from '../batch/records.ts';
+import { folded, gathered, reducer } from '../batch/task/shuffle.ts';
 import { WrongRecord, type Sink, type UserCode } from '../batch/user-code.ts';
-import { cached, joined, shuffled, stageOf, type Lineage, type Shuffle } from './lineage.ts';
+import { collect, count, sampleKeys, take, write } from './actions.ts';
+import { cached, concatenated, joined, restored, shuffled, type Lineage, type Shuffle } from './lineage.ts';
 
 /** The number of keys that a sort samples for each of its partitions. */
 const SAMPLE = 50;
@@ -58,6 +60,39 @@ export class Dataset<out T> implements JobDataset<T> {
     return new Dataset(this.#graph, cached(this.#lineage, ++this.#graph.datasets));
   }
 
+  checkpoint(): Dataset<T> {
+    const parts = write(this.#graph.driver, this.#lineage, 'checkpoint', (record) =>
+      JSON.stringify(asJson(record)),
+    );
+    return new Dataset(this.#graph, restored(parts, this.#lineage.isHashed === true));
+  }
+
+  union<U>(other: Dataset<U>): Dataset<T | U> {
+    if (!(other instanceof Dataset)) throw new TypeError('union takes a dataset');
+    const [first, second] = [this.#lineage, other.#lineage];
+    return new Dataset(
+      this.#graph,
+      concatenated('union', [first, second], 0, first.partitions + second.partitions),
+    );
+  }
+
+  distinct(partitions = this.#usualPartitions): Dataset<T> {
+    return this.#narrow(
+      'encode',
+      false,
+      (_, __, sink) => (record) => sink([canonical(asJson(record)), 0]),
+    ).#wide({
+      operation: 'distinct',
+      partitions,
+      combine: () => 0,
+      consumer:
+        (_, sink) =>
+        ({ key }) =>
+          sink(JSON.parse(key as string)),
+      dropsKeys: true,
+    });
+  }
+
   partitionByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V> {
     if (this.#lineage.isHashed === true && this.#lineage.partitions === partitions) return this;
     return this.#wide({ operation: 'partitionByKey', partitions });
@@ -73,20 +108,33 @@ export class Dataset<out T> implements JobDataset<T> {
   }
 
   groupByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V[]> {
-    return this.#wide({ operation: 'groupByKey', partitions, isGrouped: true });
+    return this.#wide({
+      operation: 'groupByKey',
+      partitions,
+      consumer: (task, sink) => gathered(task, 'groupByKey', (key, values) => sink([key, values])),
+    });
+  }
+
+  foldByKey<K extends Key, V, S>(
+    this: Pairs<K, V>,
+    start: (key: K) => S,
+    fold: (state: S, value: V) => S,
+    partitions = this.#usualPartitions,
+  ): Pairs<K, S> {
+    return this.#wide({
+      operation: 'foldByKey',
+      partitions,
+      consumer: (task, sink, label) =>
+        folded(task, `in ${label}`, { start, fold }, (key, state) => sink([key, state])),
+    });
   }
 
   sortByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V> {
     const each = Math.ceil((SAMPLE * partitions) / this.#lineage.partitions);
-    const samples = this.#act(
-      'sample',
-      (record) => asPair(record)[0],
-      (keys) => sampleOf(keys, each),
-    );
     return this.#wide({
       operation: 'sortByKey',
       partitions,
-      partition: rangePartitioner(samples.flat(), partitions),
+      partition: rangePartitioner(sampleKeys(this.#graph.driver, this.#lineage, each), partitions),
       order: 'sorted',
     });
   }
@@ -98,38 +146,32 @@ export class Dataset<out T> implements JobDataset<T> {
     return new Dataset(this.#graph, joined(left.#lineage, right.#lineage));
   }
 
-  mapReduce<K extends Key, V extends Json>(this: Dataset<string>, round: Round<K, V>): Dataset<string> {
-    const { map, combine, partition, reduce, partitions = this.#usualPartitions } = round;
-    return this.#narrow('map', false, (user, label, sink) => user.many(label, map, sink))
-      .#wide({ operation: 'combine', partitions, combine, partition, order: 'sorted', isGrouped: true })
-      .#narrow('reduce', false, (user, label, sink) => {
-        const call = user.many(label, reduce, sink);
-        return (record) => call(...asPair(record));
-      });
+  mapReduce<K extends Key, V extends Json, S>(
+    this: Dataset<string>,
+    round: AnyRound<K, V, S>,
+  ): Dataset<string> {
+    const { map, combine, partition, partitions = this.#usualPartitions } = round;
+    return this.#narrow('map', false, (user, label, sink) => user.many(label, map, sink)).#wide({
+      ...{ operation: 'mapReduce', partitions, combine, partition, order: 'sorted', dropsKeys: true },
+      consumer: (task, sink, label) => reducer(task, `in ${label}`, round, sink),
+    });
   }
 
   collect(): T[] {
-    return this.#act('collect', asJson, (records) => records).flatMap((records) => records as T[]);
+    return collect(this.#graph.driver, this.#lineage, 'collect', Infinity) as T[];
+  }
+
+  take(wanted: number): T[] {
+    return take(this.#graph.driver, this.#lineage, wanted) as T[];
   }
 
   count(): number {
-    return this.#act(
-      'count',
-      () => null,
-      ({ length }) => length,
-    ).reduce((sum, count) => sum + count, 0);
+    return count(this.#graph.driver, this.#lineage);
   }
 
-  /** The last action of every job. It writes a file of lines for each partition. */
-  static save(lines: Dataset<unknown>): readonly DataFile[] {
-    return lines.#graph.driver.run(stageOf(lines.#lineage, 'save'), (task) => {
-      const file = new TextFile();
-      const compute = lines.#lineage.open(task, file.sink);
-      return () => {
-        compute();
-        return { file: file.bytes() };
-      };
-    }) as readonly DataFile[];
+  /** The last action of every job. It writes the lines of each partition to files. */
+  static save(lines: Dataset<unknown>): Files {
+    return write(lines.#graph.driver, lines.#lineage, 'save', (line) => line).flat();
   }
 
   get #usualPartitions(): number {
@@ -158,22 +200,6 @@ export class Dataset<out T> implements JobDataset<T> {
   #wide<U>(own: Omit<Shuffle, 'label'>): Dataset<U> {
     const shuffle = { ...own, label: this.#label(own.operation) };
     return new Dataset(this.#graph, shuffled(this.#graph.driver, this.#lineage, shuffle));
-  }
-
-  /** Returns a summary of each partition. */
-  #act<Item, Summary extends Json>(
-    name: string,
-    pick: (record: unknown) => Item,
-    summarize: (items: Item[]) => Summary,
-  ): readonly Summary[] {
-    return this.#graph.driver.run(stageOf(this.#lineage, name), (task) => {
-      const items: Item[] = [];
-      const compute = this.#lineage.open(task, (record) => void items.push(pick(record)));
-      return () => {
-        compute();
-        return { value: summarize(items) };
-      };
-    }) as readonly Summary[];
   }
 }
 

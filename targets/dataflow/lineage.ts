@@ -6,13 +6,19 @@
 import type { Driver, Task } from '../batch/driver.ts';
 import type { Split, StagePlan } from '../batch/protocol.ts';
 import { hashPartition } from '../lib/batch-jobs/keys.ts';
-import type { Key } from '../lib/batch-jobs/api.ts';
-import { asJson, asPartition, Groups, type KeyOrder } from '../batch/records.ts';
+import type { Files, Key } from '../lib/batch-jobs/api.ts';
+import { asJson, asPartition, sizeOf } from '../batch/records.ts';
+import { linesOf } from '../batch/splits.ts';
+import type { Combiner, KeyOrder } from '../batch/task/groups.ts';
+import type { Work } from '../batch/task/io.ts';
+import { shuffleReader, shuffleWriter, type Consumer } from '../batch/task/shuffle.ts';
 import type { Sink, UserFunction } from '../batch/user-code.ts';
-import { findPartition, keepPartition } from './cache.ts';
+import { CAPACITY_BYTES, findPartition, keepPartition } from './cache.ts';
 
 /** A stage's name lists at most this many of its operations. */
 const NAMED_MAX = 5;
+const JOIN_STRAIN =
+  'a partition of the right side of a join does not fit into memory: swap the sides, because the left can have any size';
 
 export interface Lineage {
   readonly operation: string;
@@ -20,13 +26,15 @@ export interface Lineage {
   /** Whether each pair is in the partition that its key's hash gives. A join then needs no shuffle. */
   readonly isHashed?: boolean;
   readonly narrow?: readonly Lineage[];
+  /** Whether a partition has another number than its parent. Tasks are then placed without regard to their data. */
+  readonly isRenumbered?: boolean;
   /** The wide dependency: returns the number of the stage that writes the shuffle. */
   readonly wide?: () => number;
   readonly splits?: readonly Split[];
   /** The number under which workers keep the partitions in memory. */
   readonly cachedAs?: number;
   /** Declares the task's inputs. Returns the function that feeds the partition's records to the sink. */
-  open(task: Task, sink: Sink): () => void;
+  open(task: Task, sink: Sink): () => Work;
 }
 
 /** Plans the stage that computes a dataset. The stage includes all ancestors back to the nearest shuffles. */
@@ -35,12 +43,13 @@ export function stageOf(last: Lineage, purpose: string): StagePlan {
   for (const { narrow = [] } of found) for (const parent of narrow) found.add(parent);
   const members = [...found];
   const operations = [purpose, ...members.map(({ operation }) => operation)];
-  const splits = members.find((member) => member.splits !== undefined)?.splits;
+  const placed = members.some(({ isRenumbered }) => isRenumbered) ? [] : members;
+  const splits = placed.find((member) => member.splits !== undefined)?.splits;
   return {
     name: operations.slice(0, NAMED_MAX).reverse().join(', '),
     tasks: last.partitions,
     parents: members.flatMap(({ wide }) => wide?.() ?? []),
-    caches: members.flatMap(({ cachedAs }) => cachedAs ?? []),
+    caches: placed.flatMap(({ cachedAs }) => cachedAs ?? []),
     ...(splits && { hosts: splits.map(({ hosts }) => hosts) }),
   };
 }
@@ -50,11 +59,45 @@ export function textOf(splits: readonly Split[]): Lineage {
     operation: 'input',
     partitions: splits.length,
     splits,
+    open({ io, partition }, sink) {
+      const lines = io.lines(splits[partition]);
+      return () => io.feed(lines(), sink, splits[partition]);
+    },
+  };
+}
+
+/** Reads a checkpoint, which has files for each partition and a line of JSON for each record. It has no parent. */
+export function restored(parts: readonly Files[], isHashed: boolean): Lineage {
+  return {
+    operation: 'restore',
+    partitions: parts.length,
+    isHashed,
+    open: ({ io, partition }, sink) =>
+      function* () {
+        for (const { path, length } of parts[partition]) {
+          const split = { path, fileLength: length, start: 0, end: length, hosts: [] };
+          yield* io.feed(linesOf(yield* io.read({ split }), split), (line) => sink(JSON.parse(line)));
+        }
+      },
+  };
+}
+
+/** A dataset whose partitions are those of its parents, one after another, from the partition `from` on. */
+export function concatenated(
+  operation: string,
+  parents: readonly Lineage[],
+  from: number,
+  partitions: number,
+): Lineage {
+  return {
+    operation,
+    partitions,
+    narrow: parents,
+    isRenumbered: true,
     open(task, sink) {
-      const lines = task.lines(splits[task.partition]);
-      return () => {
-        for (const line of lines()) sink(line);
-      };
+      let [parent, partition] = [0, from + task.partition];
+      while (partition >= parents[parent].partitions) partition -= parents[parent++].partitions;
+      return task.user.within(partition, () => parents[parent].open({ ...task, partition }, sink));
     },
   };
 }
@@ -70,18 +113,22 @@ export function cached(parent: Lineage, dataset: number): Lineage {
       const found = findPartition(task, dataset);
       if (found !== undefined) {
         task.user.counts.push(...found.counts);
-        return () => {
-          for (const record of found.records) sink(record);
-        };
+        return () => task.io.feed(found.records, sink);
       }
       const records: unknown[] = [];
+      let bytes = 0;
       const before = task.user.counts.length;
       const compute = parent.open(task, (record) => {
-        records.push(record);
+        // A partition that is larger than the cache must not fill the memory on its way.
+        if (bytes <= CAPACITY_BYTES) bytes += sizeOf(record);
+        if (bytes <= CAPACITY_BYTES) records.push(record);
+        else records.length = 0;
         sink(record);
       });
       const counts = [...new Set(task.user.counts.slice(before))];
-      task.onSuccess(() => keepPartition(task, dataset, { records, counts }));
+      task.onSuccess(() => {
+        if (bytes <= CAPACITY_BYTES) keepPartition(task, dataset, { records, counts });
+      });
       return compute;
     },
   };
@@ -96,41 +143,42 @@ export interface Shuffle {
   /** Merges the values of a key, both before and after the shuffle. */
   readonly combine?: UserFunction | undefined;
   readonly order?: KeyOrder;
-  /** Whether the output has one record per key, with a list of its values, instead of one record per value. */
-  readonly isGrouped?: boolean;
+  /** Makes records from the values of each key. Default: a pair for each value. */
+  readonly consumer?: (task: Task, sink: Sink, label: string) => Consumer;
+  /** Set if the records are no longer pairs with the keys of the shuffle. */
+  readonly dropsKeys?: boolean;
 }
 
 export function shuffled(driver: Driver, parent: Lineage, shuffle: Shuffle): Lineage {
-  const { operation, label, partitions, partition, combine, order = 'unsorted', isGrouped = false } = shuffle;
-  const groupsIn = ({ user }: Task, side: string): Groups =>
-    new Groups(combine && user.one(`${label} ${side} the shuffle`, combine, asJson));
+  const { operation, label, partitions, partition, combine, order = 'unsorted', consumer = pairs } = shuffle;
+  const combinerIn = ({ user }: Task, side: string): Combiner | undefined =>
+    combine && user.one(`combine in ${label} ${side} the shuffle`, combine, asJson);
   // The stage is defined once, so that later actions find its output.
   let stage: number | undefined;
   const wide = (): number =>
     (stage ??= driver.stage(stageOf(parent, 'shuffle'), (task) => {
-      const groups = groupsIn(task, 'before');
-      const compute = parent.open(task, groups.sink);
-      return () => {
-        compute();
-        const partitionOf = partition
+      const output = shuffleWriter(
+        { order: 'unsorted', combine: combinerIn(task, 'before') },
+        partitions,
+        partition
           ? task.user.one(`partition in ${label}`, partition, asPartition(partitions))
-          : hashPartition;
-        return { shuffle: groups.blocks('unsorted', partitions, partitionOf) };
-      };
+          : hashPartition,
+      );
+      return { output, compute: parent.open(task, output.sink) };
     }));
   return {
     operation,
     partitions,
-    isHashed: partition === undefined,
+    isHashed: partition === undefined && shuffle.dropsKeys !== true,
     wide,
-    open(task, sink) {
-      const [blocks, groups] = [task.shuffled(wide()), groupsIn(task, 'after')];
-      return () =>
-        groups.read(blocks()).each(order, (key, values) => {
-          if (isGrouped) sink([key, values]);
-          else for (const value of values) sink([key, value]);
-        });
-    },
+    open: (task, sink) =>
+      shuffleReader(task, wide(), { order, combine: combinerIn(task, 'after') }, consumer(task, sink, label)),
+  };
+}
+
+function pairs(_: Task, sink: Sink): Consumer {
+  return ({ key, values }) => {
+    for (const value of values) sink([key, value]);
   };
 }
 
@@ -143,8 +191,11 @@ export function joined(left: Lineage, right: Lineage): Lineage {
     narrow: [left, right],
     open(task, sink) {
       const table = new Map<Key, unknown[]>();
+      let bytes = 0;
       const build = right.open(task, (record) => {
         const [key, value] = record as [Key, unknown];
+        if (bytes <= task.io.spillBytes && (bytes += sizeOf(value)) > task.io.spillBytes)
+          task.io.strain = JOIN_STRAIN;
         const values = table.get(key);
         if (values === undefined) table.set(key, [value]);
         else values.push(value);
@@ -153,9 +204,9 @@ export function joined(left: Lineage, right: Lineage): Lineage {
         const [key, value] = record as [Key, unknown];
         for (const other of table.get(key) ?? []) sink([key, [value, other]]);
       });
-      return () => {
-        build();
-        probe();
+      return function* () {
+        yield* build();
+        yield* probe();
       };
     },
   };

@@ -6,10 +6,11 @@
 import type { Driver, Engine, OpenTask } from '../batch/driver.ts';
 import type { Split, StagePlan } from '../batch/protocol.ts';
 import { hashPartition } from '../lib/batch-jobs/keys.ts';
-import { asJson, asPartition, Groups, sampleOf, TextFile } from '../batch/records.ts';
+import { asJson, asPartition, sampleOf, textWriter } from '../batch/records.ts';
 import { splitsOf } from '../batch/splits.ts';
+import { reducer, shuffleReader, shuffleWriter } from '../batch/task/shuffle.ts';
 import { synchronous, WrongRecord } from '../batch/user-code.ts';
-import type { Files, MapReduceJob, Round, Rounds } from '../lib/batch-jobs/api.ts';
+import type { AnyRound, Files, MapReduceJob, Rounds } from '../lib/batch-jobs/api.ts';
 
 export const mapReduce: Engine = (exported, driver) => {
   const job = exported as MapReduceJob;
@@ -29,51 +30,46 @@ export const mapReduce: Engine = (exported, driver) => {
   return output;
 };
 
-function runRound(driver: Driver, input: Files, round: Round, of: string): Files {
+function runRound(driver: Driver, input: Files, round: AnyRound, of: string): Files {
   const { partitions = driver.job.partitions } = round;
   const splits = splitsOf(input, driver.job.splitBytes);
   const maps = driver.stage(planOver(splits, `map ${of}`), mapTask(splits, { ...round, partitions }, of));
   const plan = { name: `reduce ${of}`, tasks: partitions, parents: [maps] };
-  return driver.run(plan, reduceTask(maps, round, of)) as Files;
+  return driver.run(plan, reduceTask(maps, round, of)).flat() as Files;
 }
 
 function mapTask(
   splits: readonly Split[],
-  round: Round & { readonly partitions: number },
+  round: AnyRound & { readonly partitions: number },
   of: string,
 ): OpenTask {
   const { combine, partition, partitions } = round;
-  return (task) => {
-    const lines = task.lines(splits[task.partition]);
-    return () => {
-      const groups = new Groups(combine && task.user.one(`combine ${of}`, combine, asJson));
-      const map = task.user.many(`map ${of}`, round.map, groups.sink);
-      for (const line of lines()) map(line);
-      const partitionOf = partition
-        ? task.user.one(`partition ${of}`, partition, asPartition(partitions))
-        : hashPartition;
-      return { shuffle: groups.blocks('sorted', partitions, partitionOf) };
-    };
+  return ({ io, user, partition: task }) => {
+    const lines = io.lines(splits[task]);
+    const output = shuffleWriter(
+      { order: 'sorted', combine: combine && user.one(`combine ${of}`, combine, asJson) },
+      partitions,
+      partition ? user.one(`partition ${of}`, partition, asPartition(partitions)) : hashPartition,
+    );
+    const map = user.many(`map ${of}`, round.map, output.sink);
+    return { output, compute: () => io.feed(lines(), map, splits[task]) };
   };
 }
 
-function reduceTask(maps: number, round: Round, of: string): OpenTask {
+function reduceTask(maps: number, round: AnyRound, of: string): OpenTask {
   return (task) => {
-    const blocks = task.shuffled(maps);
-    return () => {
-      const file = new TextFile();
-      const reduce = task.user.many(`reduce ${of}`, round.reduce, file.sink);
-      new Groups().read(blocks()).each('sorted', reduce);
-      return { file: file.bytes() };
-    };
+    const output = textWriter();
+    const reduce = reducer(task, of, round, output.sink);
+    return { output, compute: shuffleReader(task, maps, { order: 'sorted' }, reduce) };
   };
 }
 
 function readLines(driver: Driver, files: Files, sample: number): string[] {
   const splits = splitsOf(files, driver.job.splitBytes);
-  const parts = driver.run(planOver(splits, 'read'), (task) => {
-    const lines = task.lines(splits[task.partition]);
-    return () => ({ value: sampleOf(lines(), Math.ceil(sample / splits.length)) });
+  const parts = driver.run(planOver(splits, 'read'), ({ io, partition }) => {
+    const [lines, kept] = [io.lines(splits[partition]), [] as string[]];
+    const some = (): string[] => sampleOf(lines(), Math.ceil(sample / splits.length));
+    return { output: () => kept, compute: () => io.feed(some(), (line) => kept.push(line)) };
   });
   return (parts as string[][]).flat();
 }

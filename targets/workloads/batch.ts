@@ -21,6 +21,7 @@ import type { Workload } from '../../harness/run/target.ts';
 import { readEveryKey } from './keys.ts';
 import { examples } from '../lib/batch-jobs/index.ts';
 
+const CLASSICS = ['word-count', 'inverted-index', 'sort', 'page-rank', 'join', 'k-means'];
 const MOST = { lines: 12, splits: 4, partitions: 6, parameter: 3 };
 const FETCH_MS = [25, 100, 1500];
 /** Time between two operations, over all clients. A job costs as much as hundreds of reads and writes. */
@@ -28,7 +29,7 @@ const GAP_MS = 80;
 
 const RESULTS = repeat(op('result'));
 
-function submission(random: Random, name = random.pick(Object.keys(examples))): JsonObject {
+function submission(random: Random, name = random.pick(CLASSICS)): JsonObject {
   const upTo = (most: number): number => 1 + random.int(most);
   const lines = [...examples[name].generate(random, upTo(MOST.lines))];
   return {

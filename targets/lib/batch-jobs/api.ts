@@ -44,18 +44,37 @@ export interface Round<K extends Key = Key, V extends Json = Json> {
   readonly partitions?: number;
 }
 
+/**
+ * A round that takes the values of a key one by one, in the order of the input, so that a key can be larger than a
+ * worker's memory. The state need not be JSON, and `fold` may change it.
+ */
+export interface FoldingRound<K extends Key = Key, V extends Json = Json, S = unknown> extends Omit<
+  Round<K, V>,
+  'reduce'
+> {
+  /** Returns the state of a key before its first value. */
+  start(this: void, key: K): S;
+  /** Returns the state after the value. */
+  fold(this: void, state: S, value: V): S;
+  /** Returns lines of the output. Keys come in ascending order. */
+  finish(this: void, key: K, state: S): Iterable<string>;
+}
+
+export type AnyRound<K extends Key = Key, V extends Json = Json, S = unknown> =
+  Round<K, V> | FoldingRound<K, V, S>;
+
 export type Files = readonly DataFile[];
 
 /** The context of a MapReduce driver. The driver returns the output files of one of its rounds. */
 export interface Rounds extends JobContext {
   readonly input: Files;
   /** Runs a round, and returns its output. */
-  readonly run: <K extends Key, V extends Json>(input: Files, round: Round<K, V>) => Files;
+  readonly run: <K extends Key, V extends Json, S = unknown>(input: Files, round: AnyRound<K, V, S>) => Files;
   /** Brings lines to the driver: all of them, or an even sample of about this size. */
   readonly read: (files: Files, sample?: number) => string[];
 }
 
-export type MapReduceJob = Round | { mapreduce(rounds: Rounds): Files };
+export type MapReduceJob = AnyRound | { mapreduce(rounds: Rounds): Files };
 
 type Pairs<K extends Key, V> = Dataset<Pair<K, V>>;
 
@@ -71,6 +90,15 @@ export interface Dataset<out T> {
   mapValues<K extends Key, V, U>(this: Pairs<K, V>, change: (value: V) => U): Pairs<K, U>;
   /** The same records, which workers keep in memory once they are computed. */
   cache(): Dataset<T>;
+  /**
+   * An action that writes the records to the file system. The result reads them from there, so a lost worker costs
+   * nothing that came before.
+   */
+  checkpoint(): Dataset<T>;
+  /** The partitions of this dataset, followed by those of the other. Repeated records stay. */
+  union<U>(other: Dataset<U>): Dataset<T | U>;
+  /** Each record once. Records are compared as JSON, whatever the order of their fields. */
+  distinct(partitions?: number): Dataset<T>;
   /** Moves each pair to the partition of its key, unless it is there already. */
   partitionByKey<K extends Key, V>(this: Pairs<K, V>, partitions?: number): Pairs<K, V>;
   /** `combine` must be associative. */
@@ -79,15 +107,28 @@ export interface Dataset<out T> {
     combine: (a: V, b: V) => V,
     partitions?: number,
   ): Pairs<K, V>;
+  /** The values of each key must fit into memory. */
   groupByKey<K extends Key, V>(this: Pairs<K, V>, partitions?: number): Pairs<K, V[]>;
+  /** Folds any number of values of a key into a state, in the order of the input. `fold` may change the state. */
+  foldByKey<K extends Key, V, S>(
+    this: Pairs<K, V>,
+    start: (key: K) => S,
+    fold: (state: S, value: V) => S,
+    partitions?: number,
+  ): Pairs<K, S>;
   /** Sorts within and across partitions. It begins with an action, which takes a sample of the keys. */
   sortByKey<K extends Key, V>(this: Pairs<K, V>, partitions?: number): Pairs<K, V>;
-  /** An inner join. It shuffles only a side that is not partitioned by key already. */
+  /** An inner join. It shuffles only a side that is not partitioned by key, and holds partitions of `other` in memory. */
   join<K extends Key, V, W>(this: Pairs<K, V>, other: Pairs<K, W>): Pairs<K, readonly [V, W]>;
   /** A round of MapReduce, with the same output as on that engine. */
-  mapReduce<K extends Key, V extends Json>(this: Dataset<string>, round: Round<K, V>): Dataset<string>;
+  mapReduce<K extends Key, V extends Json, S = unknown>(
+    this: Dataset<string>,
+    round: AnyRound<K, V, S>,
+  ): Dataset<string>;
   /** An action that brings all records to the driver. */
   collect(): T[];
+  /** An action that brings the first records to the driver. It stops at the partitions that have enough. */
+  take(count: number): T[];
   /** An action that counts the records. */
   count(): number;
 }
@@ -103,4 +144,4 @@ export interface Flow extends JobContext {
   readonly broadcast: <T extends Json>(value: T) => { readonly value: T };
 }
 
-export type DataflowJob = Round | { dataflow(flow: Flow): Dataset<string> };
+export type DataflowJob = AnyRound | { dataflow(flow: Flow): Dataset<string> };

@@ -22,6 +22,20 @@ export function wordsOf(line: string): string[] {
   return line.match(/\S+/g) ?? [];
 }
 
+/**
+ * The words of a line that begins with a name, such as that of a page. Throws for a row of a CSV file or a comment,
+ * which would otherwise be taken for one odd name.
+ */
+export function fieldsOf(line: string): string[] {
+  const words = wordsOf(line);
+  const mark = /^["#]|[,;|]/.exec(words.at(0) ?? '')?.[0];
+  if (mark === undefined) return words;
+  if (mark === '#') throw new TypeError('a name cannot begin with #: remove the comments from the input');
+  throw new TypeError(
+    `the first field has a ${mark} in it: separate fields by spaces or tabs, and use no quotes`,
+  );
+}
+
 export function add(a: number, b: number): number {
   return a + b;
 }

@@ -1,5 +1,6 @@
 /** The jobs that both engines know, by name. */
 import type { Example } from './example.ts';
+import { fingerprint } from './fingerprint.ts';
 import { invertedIndex } from './inverted-index.ts';
 import { join } from './join.ts';
 import { kMeans } from './k-means.ts';
@@ -14,4 +15,5 @@ export const examples: Readonly<Record<string, Example>> = {
   'page-rank': pageRank,
   join,
   'k-means': kMeans,
+  fingerprint,
 };

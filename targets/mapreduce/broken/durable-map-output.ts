@@ -16,8 +16,8 @@ class NeverRevoked extends Commits {
 }
 
 class NeverLost extends MapOutputs {
-  override async read(attempt: string, partition: number, offset: number): Promise<WithBytes> {
-    return (await super.read(attempt, partition, offset)) ?? new WithBytes({ length: 0, checksum: 0 });
+  override async read(...piece: Parameters<MapOutputs['read']>): Promise<WithBytes> {
+    return (await super.read(...piece)) ?? new WithBytes({ length: 0, checksum: 0 });
   }
 }
 

@@ -1,9 +1,9 @@
 /**
  * The batch engines in containers, with four workers and 256 MiB a node. `batch` selects all parts, `batch-sort` both
- * engines, and `batch-sort-dataflow` one.
+ * engines, and `batch-sort-dataflow` one. `batch-large-key` has one key with 500 MB, or with SPLITBRAIN_KEY_MB.
  *
- * A time runs from the submission to the job's end, without upload and download. Each cluster first runs its job once
- * to warm up, so that no time in a comparison includes compilation. Every result is compared with the sequential one,
+ * A time runs from the submission to the job's end, without upload and download. For a comparison, a cluster first
+ * runs its job once to warm up, so that no time includes compilation. Every result is compared with the sequential one,
  * and a node that dies by itself makes the measurement wrong.
  */
 import { randomUUID } from 'node:crypto';
@@ -17,6 +17,11 @@ import { terminalObserver } from '../../../harness/cli/common/terminal.ts';
 import type { Cluster, NodeState } from '../../../harness/cluster/cluster.ts';
 import { probeHealth } from '../../../harness/cluster/probe.ts';
 import { messageOf } from '../../../harness/base/errors.ts';
+import { findEngine } from '../../../harness/engine/docker/engine.ts';
+import { execIn } from '../../../harness/engine/docker/exec.ts';
+import { LABEL } from '../../../harness/engine/docker/labels.ts';
+import { PID_PATH } from '../../../harness/engine/docker/layout.ts';
+import { ownMark } from '../../../harness/engine/owner.ts';
 import { equal, type JsonObject } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { loadTarget } from '../../../harness/run/load-target.ts';
@@ -30,6 +35,9 @@ const ENGINES = ['mapreduce', 'dataflow'];
 const WORKERS = 4;
 const MEMORY = '256MB';
 const INPUT_BYTES = 100e6;
+const KEY_MB = Number(process.env['SPLITBRAIN_KEY_MB'] ?? 500);
+/** The lines of the large key have 100 bytes each, without the newline. */
+const LINES_PER_MB = 10_000;
 const PAGES = 50_000;
 const ITERATIONS = 20;
 const RUNS = 3;
@@ -37,14 +45,15 @@ const GOAL = { slowdown: 2.5, speedup: 3 };
 const [KILLED, PAUSED] = ['n2', 'n3'];
 const PROBE_MS = 500;
 /** Ends a job that hangs, for example because its workers ran out of memory. */
-const JOB_LIMIT_MS = 300_000;
+const JOB_LIMIT_MS = 900_000;
 
 /** A job with its input and its sequential result. */
 interface Case {
   readonly name: string;
   readonly parameters: JsonObject;
   readonly lines: number;
-  readonly input: Buffer;
+  readonly bytes: number;
+  input(): Iterable<Buffer>;
   isResult(lines: string[], counters: JsonObject): boolean;
 }
 
@@ -59,11 +68,13 @@ function caseOf(name: string, lines: readonly string[], parameters: JsonObject =
     example.ordered ? result : result.toSorted();
   const sequential = example.sequential(lines, parameters);
   const expected = comparable(sequential.lines);
+  const input = Buffer.from(`${lines.join('\n')}\n`);
   return {
     name,
     parameters,
     lines: lines.length,
-    input: Buffer.from(`${lines.join('\n')}\n`),
+    bytes: input.length,
+    input: () => [input],
     isResult: (result, counters) =>
       equal(comparable(result), expected) && equal(counters, sequential.counters),
   };
@@ -81,6 +92,40 @@ function largeCase(name: string): Case {
     if (bytes >= INPUT_BYTES) return caseOf(name, lines);
     count = Math.ceil((1.005 * count * INPUT_BYTES) / bytes);
   }
+}
+
+/** All lines have the same key. They are made as they are needed, a megabyte at a time. */
+function largeKeyCase(): Case {
+  const linesOf = (megabyte: number): string[] =>
+    Array.from({ length: LINES_PER_MB }, (_, at) => `key ${megabyte} ${at} `.padEnd(100, 'text '));
+  const megabytes = () => new Array(KEY_MB).keys();
+  const { lines: expected } = examples['fingerprint'].sequential(megabytes().flatMap(linesOf), {});
+  return {
+    name: 'fingerprint',
+    parameters: {},
+    lines: KEY_MB * LINES_PER_MB,
+    bytes: KEY_MB * 1e6,
+    input: () => megabytes().map((megabyte) => Buffer.from(`${linesOf(megabyte).join('\n')}\n`)),
+    isResult: (lines) => equal(lines, expected),
+  };
+}
+
+/** The largest resident memory that a node of this process's cluster has had. */
+async function peakMiB(): Promise<number> {
+  const engine = findEngine();
+  const filters = { label: [`${LABEL.owner}=${ownMark()}`, LABEL.node] };
+  const containers = await engine.ask('list containers', (docker) => docker.listContainers({ filters }));
+  const peaks = containers.map(async ({ Id }) => {
+    const { output } = await execIn(engine, Id, ['sh', '-c', `cat /proc/$(cat ${PID_PATH})/status`]);
+    return Number(/VmHWM:\s*(\d+) kB/.exec(output)?.[1]) / 1024;
+  });
+  return Math.max(...(await Promise.all(peaks)));
+}
+
+async function once(cluster: Cluster, subject: Case): Promise<Omit<Measurement, 'name'>> {
+  const { ms, job } = await timed(cluster, subject);
+  await check(cluster, subject, job);
+  return { operations: subject.lines, ms, peakMiB: await peakMiB(), outcome: effortWords(job) };
 }
 
 function masterOf(cluster: Cluster): Master {
@@ -164,8 +209,13 @@ async function disturbed(cluster: Cluster, subject: Case, calmMs: number): Promi
 }
 
 /** Measures the case on a new cluster: undisturbed, and then with `more`. After a failure, the nodes' logs are kept. */
-async function measureOn(engine: string, subject: Case, more?: typeof disturbed): Promise<Measurement[]> {
-  const name = `${subject.name} of ${(subject.input.length / 1e6).toFixed(1)} MB on ${engine}`;
+async function measureOn(
+  engine: string,
+  subject: Case,
+  more?: typeof disturbed,
+  first = undisturbed,
+): Promise<Measurement[]> {
+  const name = `${subject.name} of ${(subject.bytes / 1e6).toFixed(1)} MB on ${engine}`;
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-bench-'));
   const target = await loadTarget(targets[engine]);
   const own = { ...hostOf({ runtime: 'docker', memory: MEMORY }), target, nodes: WORKERS + 1, directory };
@@ -173,8 +223,8 @@ async function measureOn(engine: string, subject: Case, more?: typeof disturbed)
   const measurements: Measurement[] = [];
   try {
     await withOwnCluster(own, watch, async (cluster) => {
-      await masterOf(cluster).files.put('/input', [subject.input]);
-      const calm = await undisturbed(cluster, subject);
+      await masterOf(cluster).files.put('/input', subject.input());
+      const calm = await first(cluster, subject);
       measurements.push({ name, ...calm });
       if (more !== undefined) measurements.push(await more(cluster, subject, calm.ms));
     });
@@ -210,6 +260,10 @@ export const batch: readonly Benchmark[] = [
   ...ENGINES.map((engine) => ({
     name: `batch-sort-${engine}`,
     run: () => measureOn(engine, largeCase('sort')),
+  })),
+  ...ENGINES.map((engine) => ({
+    name: `batch-large-key-${engine}`,
+    run: () => measureOn(engine, largeKeyCase(), undefined, once),
   })),
   { name: 'batch-page-rank', run: pageRank },
 ];

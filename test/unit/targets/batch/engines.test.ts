@@ -83,15 +83,15 @@ async function race(settings) {
 
 const MISTAKES = {
   throws:
-    /^function map .*threw TypeError: Cannot read .*, on record "bad" \(stage 0, task 0, attempt 3 on n\d\)$/,
-  spins: /^function map .*did not end within 200 ms, on record "bad" .*attempt 3/,
-  returnsNothing: /^function map .*returned <undefined> instead of a list of records, on record "bad"/,
-  returnsWords: /^function map .*returned "word" instead of a pair .*, on record "bad"/,
-  returnsNaN: /^function map .*<NaN>.* instead of a JSON value, on record "bad"/,
-  isAsync: /^function map .*must not be async\), on record "bad"/,
-  yieldsForEver: /^function map .*at most 1000000 records, on record "bad"/,
+    /^\/input\/\S+:2: function map .*threw TypeError: Cannot read .*, on record "bad" \(stage 0, task 0, attempt 3 on n\d\)$/,
+  spins: /:2: function map .*did not end within 200 ms, on record "bad" .*attempt 3/,
+  returnsNothing: /:2: function map .*returned <undefined> instead of a list of records, on record "bad"/,
+  returnsWords: /:2: function map .*returned "word" instead of a pair .*, on record "bad"/,
+  returnsNaN: /:2: function map .*<NaN>.* instead of a JSON value, on record "bad"/,
+  isAsync: /:2: function map .*must not be async\), on record "bad"/,
+  yieldsForEver: /:2: function map .*at most 1000000 records, on record "bad"/,
   reducesToNumber: /^function reduce .*returned 5 instead of one line of text, on record \["bad",\[1\]\]/,
-  combinesToSet: /^function combine .*returned <Set> .*, on record \["good","bad"\]/,
+  combinesToSet: /:2: function combine .*returned <Set> .*, on record \["good","bad"\]/,
   partitionsBeyond:
     /^function partition .*returned 99 instead of a whole number from 0 to 3, on record \["bad"/,
   lacksReduce: /^reduce .* is <undefined> instead of a function/,

@@ -1,0 +1,46 @@
+/**
+ * Counts the lines of each key, and hashes them in their order. No combiner can do that, so all lines of a key go to one
+ * task. The task folds them one by one, and so a key can be larger than its memory.
+ */
+import { fnv1a } from '../../../harness/base/fnv.ts';
+import type { Pair } from './api.ts';
+import { fieldsOf, sentence, zipf, type Example } from './example.ts';
+
+type State = readonly [lines: number, hash: number];
+
+const KEYS = 5;
+
+const start = (): State => [0, 0];
+
+function keyed(line: string): Pair<string, string>[] {
+  const key = fieldsOf(line).at(0);
+  return key === undefined ? [] : [[key, line]];
+}
+
+function fold([lines, hash]: State, line: string): State {
+  return [lines + 1, (Math.imul(hash, 31) + fnv1a(line)) >>> 0];
+}
+
+function finish(key: string, [lines, hash]: State): string[] {
+  return [`${key} ${lines} ${hash.toString(16)}`];
+}
+
+export const fingerprint: Example = {
+  parameters: [],
+  mapreduce: ({ input, run }) => run(input, { map: keyed, start, fold, finish }),
+  dataflow: ({ input }) =>
+    input
+      .flatMap(keyed)
+      .foldByKey(start, fold)
+      .flatMap(([key, state]) => finish(key, state)),
+  ordered: false,
+  sequential(input) {
+    const states = new Map<string, State>();
+    for (const whole of input)
+      for (const [key, line] of keyed(whole)) states.set(key, fold(states.get(key) ?? start(), line));
+    return { lines: [...states].flatMap(([key, state]) => finish(key, state)), counters: {} };
+  },
+  *generate(random, lines) {
+    for (let line = 0; line < lines; line++) yield `key${zipf(random, KEYS)} ${sentence(random, 6)}`;
+  },
+};
