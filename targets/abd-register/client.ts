@@ -7,6 +7,7 @@
  */
 import type { ClientFactory, Completion } from '../../harness/client/client.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
+import { withLargeValues } from '../lib/large-values.ts';
 import { waryCalls } from '../lib/wary-calls.ts';
 
 /** Time for one attempt to read. */
@@ -14,7 +15,7 @@ const ATTEMPT_MS = 1000;
 /** Longest pause between two attempts. */
 const BACK_OFF_MS = 50;
 
-export const registerClient: ClientFactory = (context) => {
+export const registerClient: ClientFactory = withLargeValues((context) => {
   const call = waryCalls(context);
   return {
     async invoke({ f, key = null, value }, timeoutMs): Promise<Completion> {
@@ -33,9 +34,10 @@ export const registerClient: ClientFactory = (context) => {
         }
         const { error } = reply;
         if (reply.kind === 'lost' && !isRead) return { type: 'info', error, node };
-        if (context.now() + BACK_OFF_MS >= deadline) return { type: 'fail', error, node };
+        const isHopeless = error.startsWith('bad-request') || context.now() + BACK_OFF_MS >= deadline;
+        if (isHopeless) return { type: 'fail', error, node };
         await context.sleep(context.random.between(0, BACK_OFF_MS));
       }
     },
   };
-};
+});

@@ -11,6 +11,8 @@
  * Without its second phase, a read could return a value that only one owner has yet, and a later read could ask the
  * other owners and return the previous value.
  *
+ * A delete writes null. Its version stays as a tombstone, or an owner that missed it would bring the value back.
+ *
  * Every node performs operations for clients, and there is no leader. The price is that a register has no
  * compare-and-set: that needs consensus.
  */
@@ -25,6 +27,7 @@ import {
 import { Calls } from '../lib/calls.ts';
 import { askUntil } from '../lib/quorum.ts';
 import { Configuration } from '../lib/replicated-log/configuration.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import type { Replica } from './replica.ts';
 import { newestIn, versionedIn, type Versioned } from './versions.ts';
 
@@ -52,13 +55,14 @@ export class Registers implements RunningNode {
   }
 
   start(): void {
-    this.context.clients.serve({
-      read: async (body) => ({ value: await this.read(keyIn(body)) }),
-      write: async (body) => {
-        await this.write(keyIn(body), valueIn(body));
-        return {};
-      },
-    });
+    const written = (key: string, value: Json): Promise<Json> => this.write(key, value).then(() => ({}));
+    this.context.clients.serve(
+      withinLimits({
+        read: async (body) => ({ value: await this.read(keyIn(body)) }),
+        write: (body) => written(keyIn(body), valueIn(body)),
+        delete: (body) => written(keyIn(body), null),
+      }),
+    );
   }
 
   async read(key: string): Promise<Json> {

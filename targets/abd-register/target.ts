@@ -5,7 +5,7 @@ import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { readWrite } from '../workloads/index.ts';
+import { readWrite, readWriteDelete } from '../workloads/read-write.ts';
 import { registerClient } from './client.ts';
 import { minorityOfOwners } from './owners.ts';
 
@@ -18,7 +18,7 @@ export default defineTarget({
   nodes: 5,
   mayMiss: minorityOfOwners,
   client: registerClient,
-  workloads: [readWrite],
+  workloads: [readWrite, readWriteDelete],
   checkers: [progress],
   claims: [
     safe('linearizable', 'linearizable'),

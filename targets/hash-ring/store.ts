@@ -6,24 +6,28 @@
  * 2. During a change, an operation needs a majority of the key's owners before the change and one of those after it.
  *    So no operation has to wait for the data to move.
  * 3. Data moves by a read of every key whose owners change, because a read stores the newest value at both majorities.
- *    The old members list these keys, and so many must answer that they include a majority of each key's owners. Those
- *    then refuse the old view. So no further write can succeed under it, and the lists cover every write that did.
+ *    The old members list these keys. All but one must answer, so that a majority of each key's owners is among them.
+ *    They then refuse the old view. So no further write can succeed under it, and the lists cover every write that did.
  *
  * When all keys are read, the next members can replace the old ones (group.ts).
  */
-import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { textBytesAtMost, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { minorityOfOwners } from '../abd-register/owners.ts';
 import { Registers, type OwnerRequest } from '../abd-register/registers.ts';
 import type { Replica } from '../abd-register/replica.ts';
 import { askUntil } from '../lib/quorum.ts';
+import { countFitting, PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import type { Placement } from './placement.ts';
 import { isView, type View } from './views.ts';
 
-/** How long the old members may take to list their keys. */
+/** How long an old member may take for a page of its keys. */
 const KEYS_MS = 1000;
-/** Number of keys that are read at the same time. */
+/** The most keys that are read at the same time. Their values must also fit into one piece together. */
 const BATCH = 64;
+
+/** A key whose owners change, and at most how many bytes its value has. */
+type Moving = readonly [key: string, bytes: number];
 
 export class Store extends Registers {
   readonly #placement: Placement;
@@ -89,7 +93,11 @@ export class Store extends Registers {
 
   #answerInView(request: JsonObject): Promise<JsonObject | undefined> {
     if (request['type'] !== 'moving-keys') return super.answer(request);
-    return Promise.resolve({ keys: this.replica.keys().filter((key) => this.#placement.isMoving(key)) });
+    const after = typeof request['after'] === 'string' ? request['after'] : '';
+    const moving = this.replica.keys().filter((key) => key > after && this.#placement.isMoving(key));
+    const keys = moving.sort().map((key): Moving => [key, textBytesAtMost(this.replica.get(key).value)]);
+    const page = keys.slice(0, countFitting(keys));
+    return Promise.resolve({ keys: page, isLast: page.length === keys.length });
   }
 
   /** Brings the data to the next members of this view. Returns whether they have it. */
@@ -97,29 +105,55 @@ export class Store extends Registers {
     this.adopt(view);
     const keys = await this.#movingKeys(view);
     if (keys === undefined) return false;
-    for (let at = 0; at < keys.length; at += BATCH) {
-      await Promise.all(keys.slice(at, at + BATCH).map((key) => this.read(key)));
+    for (const batch of batchesOf(keys)) {
+      await Promise.all(batch.map((key) => this.read(key)));
       this.context.failPoint('keys-moved');
     }
     if (this.#placement.view.epoch !== view.epoch) return false;
-    this.#moved += keys.length;
-    this.context.log.info('moved', { epoch: view.epoch, keys: keys.length });
+    this.#moved += keys.size;
+    this.context.log.info('moved', { epoch: view.epoch, keys: keys.size });
     return true;
   }
 
   /** The keys whose owners change; undefined if too few members list theirs. */
-  async #movingKeys({ members }: View): Promise<readonly string[] | undefined> {
+  async #movingKeys({ members }: View): Promise<ReadonlyMap<string, number> | undefined> {
     const needed = members.length - minorityOfOwners(members.length);
     const answers = await askUntil(
       members,
-      (member) => this.ask(member, { type: 'moving-keys' }, KEYS_MS),
+      (member) => this.#keysAt(member),
       (given) => given.size >= needed,
     );
     if (answers === undefined) return undefined;
-    return [...new Set([...answers.values()].flatMap(({ keys }) => keys as readonly string[]))];
+    const all = [...answers.values()].flatMap(({ keys }) => keys as readonly Moving[]);
+    // The owners of a key may hold different values. The map keeps the largest size.
+    return new Map(all.sort(([, one], [, other]) => one - other));
+  }
+
+  async #keysAt(member: NodeId): Promise<JsonObject | undefined> {
+    let keys: readonly Moving[] = [];
+    for (;;) {
+      const page = await this.ask(member, { type: 'moving-keys', after: keys.at(-1)?.[0] ?? '' }, KEYS_MS);
+      if (page === undefined) return undefined;
+      keys = keys.concat(page['keys'] as readonly Moving[]);
+      if (page['isLast'] === true) return { keys };
+    }
   }
 
   override status(): NodeStatus {
     return { ...super.status(), view: this.#placement.view, moved: this.#moved };
   }
+}
+
+function* batchesOf(keys: Iterable<Moving>): Iterable<string[]> {
+  let batch: string[] = [];
+  let total = 0;
+  for (const [key, bytes] of keys) {
+    if (batch.length === BATCH || (batch.length > 0 && total + bytes > PIECE_BYTES_MAX)) {
+      yield batch;
+      [batch, total] = [[], 0];
+    }
+    batch.push(key);
+    total += bytes;
+  }
+  if (batch.length > 0) yield batch;
 }

@@ -16,7 +16,7 @@ import {
   safe,
   variantsBeside,
 } from '../lib/claims.ts';
-import { readWrite } from '../workloads/index.ts';
+import { readWrite, readWriteDelete } from '../workloads/read-write.ts';
 import { locate } from './locate.ts';
 import { membership } from './membership.ts';
 
@@ -33,6 +33,7 @@ export default defineTarget({
   nemesis: 'partition,kill,pause,membership',
   workloads: [
     { ...readWrite, checkers: [withKeyLives(linearizable(models.register), locate), durability({ locate })] },
+    { ...readWriteDelete, checkers: [withKeyLives(linearizable(models.kv), locate), durability({ locate })] },
   ],
   checkers: [placement, progress, interruption],
   claims: [

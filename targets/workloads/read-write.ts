@@ -4,8 +4,10 @@
  * operations with checkers of their own.
  */
 import { durability, linearizable, models } from '../../checkers/index.ts';
-import { fromFunction } from '../../harness/generator/index.ts';
+import { fromFunction, type Generator } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
+import { large } from '../lib/large-values.ts';
+import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const READ_SHARE = 0.4;
@@ -30,4 +32,28 @@ export const readWrite: Workload = {
   summary: 'read and write registers under many keys; must be linearizable and keep what they acknowledged',
   ...readsAndWrites,
   checkers: [linearizable(models.register), durability()],
+};
+
+const FUNCTIONS = ['read', 'read', 'write', 'write', 'delete'];
+/** Every delete leaves the same value, which makes a key harder to check. So keys are used more briefly. */
+const BRIEFLY = { operations: 40, processes: 10 };
+/** Large values take time, so only one of so many keys gets them. Its first writes have these sizes. */
+const LARGE = { every: 32, bytes: [VALUE_BYTES_MAX + 1, 1_500_000] };
+
+function withDeletes(key: number): Generator {
+  const sizes = key % LARGE.every === 1 ? LARGE.bytes : [];
+  return fromFunction((index, { random }) => {
+    if (index < sizes.length) return { f: 'write', value: large(`${key}/${index}`, sizes[index]) };
+    const f = index === 0 ? 'write' : random.pick(FUNCTIONS);
+    return { f, value: f === 'write' ? index : null };
+  });
+}
+
+export const readWriteDelete: Workload = {
+  ...readWrite,
+  name: 'read-write-delete',
+  summary: 'the same with deletes and a few large values; a deleted value must not come back',
+  operations: { ...readWrite.operations, delete: '{ key } removes the value' },
+  generator: ({ concurrency }) => onManyKeys(concurrency, (key) => ({ updates: withDeletes(key) }), BRIEFLY),
+  checkers: [linearizable(models.kv), durability()],
 };

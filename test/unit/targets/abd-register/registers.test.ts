@@ -20,6 +20,16 @@ describe('registers on majorities', () => {
     for (const node of fabric.ids) assert.deepEqual(await fabric.ask(node, 'read', { key }), { value: 2 });
   });
 
+  it('should keep a key deleted although one owner missed the delete', async () => {
+    await fabric.ask('n1', 'write', { key, value: 1 });
+    await fabric.run(100);
+    fabric.crash(owners[0]);
+    await fabric.ask(owners[1], 'delete', { key });
+    fabric.crash(owners[1]);
+    await fabric.start(owners[0]);
+    assert.deepEqual(await fabric.ask(owners[0], 'read', { key }), { value: null });
+  });
+
   it('should need two of the three owners, and no other node', async () => {
     for (const node of [owners[0], others()[0]]) fabric.crash(node);
     const [, other] = others();

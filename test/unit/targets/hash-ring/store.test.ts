@@ -1,5 +1,8 @@
 /** The store on the hash ring: members join, leave, die and return, and no value is lost. */
 import assert from 'node:assert/strict';
+import { Replica } from '../../../../targets/abd-register/replica.ts';
+import { Store } from '../../../../targets/hash-ring/store.ts';
+import { PIECE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
 import { HashRing } from '../../../../targets/lib/rings/ring.ts';
 import { RegisterClients } from '../abd-register/clients.ts';
 import { disturb } from '../../../support/targets/disturb.ts';
@@ -26,6 +29,53 @@ describe('store on a hash ring', () => {
     const moved = fabric.lines.filter(({ event }) => event === 'moved').map(({ fields }) => fields.keys);
     assert.deepEqual(moved, [sharesOf('n6')]);
     assert.deepEqual(await world.values(), [1]);
+  });
+
+  it('should not bring a deleted value back when its key moves', async () => {
+    await world.fill(1);
+    fabric.crash('n2');
+    for (const key of KEYS) await fabric.ask('n1', 'delete', { key });
+    await fabric.start('n2');
+    await world.change('add', 'n6');
+    await world.change('remove', 'n3');
+    assert.deepEqual(await world.values('n2'), [null]);
+  });
+
+  it('should list keys in pages, and move large values a few at a time', async () => {
+    const keys = Array.from({ length: 9000 }, (_, at) => JSON.stringify(`${at}`.padEnd(1000)));
+    const sizes = [];
+    const replica = new Replica({ append() {}, sync: async () => {}, replace: async () => {} });
+    const value = (at) => (at < 3 ? 'x'.repeat(2e6) : at);
+    keys.forEach((key, at) => replica.values.set(key, { counter: 1, write: 'w', value: value(at) }));
+    const view = { epoch: 1, members: ['n1'], next: ['n2'] };
+    const placement = { view, adopt: () => false, isMoving: () => true, durable: async () => {} };
+    const reads = [[]];
+    const context = {
+      id: 'n1',
+      clock: { wall: () => 0 },
+      random: { next: () => 0 },
+      network: { receive() {} },
+      log: { info() {} },
+      failPoint: () => reads.push([]),
+    };
+    const store = new (class extends Store {
+      async read(key) {
+        reads.at(-1).push(key);
+      }
+      async answer(request) {
+        const answer = await super.answer(request);
+        sizes.push(JSON.stringify(answer).length);
+        return answer;
+      }
+    })(context, replica, placement);
+    assert.equal(await store.move(view), true);
+    assert.deepEqual(reads.flat().sort(), keys.toSorted());
+    assert.ok(sizes.length > 1 && Math.max(...sizes) < PIECE_BYTES_MAX + 100, sizes.join());
+    for (const key of keys.slice(0, 3))
+      assert.deepEqual(
+        reads.find((batch) => batch.includes(key)),
+        [key],
+      );
   });
 
   it('should keep all values while every first member leaves, the leader included', async () => {
