@@ -18,6 +18,7 @@ import { weighed } from '../../harness/history/examined.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { listWords, plural } from '../../harness/base/words.ts';
+import { undecided as noVerdict } from '../common/findings.ts';
 import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
 
 /** Number of problems in the report. All are counted. */
@@ -285,6 +286,11 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   const counts = `${plural(committed, 'transaction')} committed, ${transactions.length - committed} aborted`;
   let grids: CommitmentGrids | undefined;
   const others = problems.length > 1 ? `, and ${problems.length - 1} more` : '';
+  const questions = history.filter(({ f }) => f === 'in-doubt');
+  if (problems.length === 0 && questions.length > 0 && questions.every(({ type }) => type !== 'ok')) {
+    const why = 'A node that may know a decision did not answer "in-doubt" after the faults. See its log.';
+    return noVerdict(`AC5 could not be judged (${counts})`, why);
+  }
   return weighed({
     valid: problems.length === 0,
     summary:
@@ -303,7 +309,7 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   });
 }
 
-/** False if a transaction violates AC1 to AC5. `unknown` if no node logged a decision. */
+/** False if a transaction violates AC1 to AC5. `unknown` if no node logged a decision, or one stayed down. */
 export const atomicCommitment: Checker = {
   name: 'atomic-commitment',
   check: (history, { logs }) => judge(history, logs),

@@ -89,7 +89,7 @@ describe('atomic-commitment', () => {
     assert.match(stuck.problems[0].title, /^AC5: n2 does not know the outcome of transaction 7/);
     assert.deepEqual(stuck.problems[0].operations, [0]);
     // n1 is down, and may be the only node that knows.
-    assert.equal(check(logs, asked({ type: 'fail', error: { n1: null, n2: [T] } })).valid, true);
+    assert.equal(check(logs, asked({ type: 'fail', error: { n1: null, n2: [T] } })).valid, 'unknown');
     assert.equal(check(logs, asked({ type: 'ok' })).valid, true);
     const again = [...asked({ type: 'ok' }), ...asked({ type: 'fail', error: { n2: [T] } })];
     assert.equal(check(logs, again).valid, true);

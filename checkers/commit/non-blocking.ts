@@ -1,0 +1,136 @@
+/**
+ * A commit protocol is non-blocking if participants that stay up reach a decision without waiting for a crashed process
+ * (Skeen, "Nonblocking Commit Protocols", SIGMOD 1981). With time-outs, that is a bound on how long they are in doubt.
+ *
+ * One round of a termination protocol decides, unless its leader crashes. Each participant can spoil one round in that
+ * way, even after it has decided. So a participant may take one round, and one more for each other participant that
+ * crashed in doubt or decided sooner.
+ *
+ * The evidence is in the logs. The coordinator logs `began` and `decided`. A participant logs `voted` with the
+ * `participants`, and `decided` with `inDoubtMs` by its monotonic clock, unless it crashed in between. A participant
+ * that never decides is left to the checker `atomic-commitment`.
+ */
+import { formatDuration } from '../../harness/base/time.ts';
+import { plural } from '../../harness/base/words.ts';
+import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
+import { finding, verdictOn } from '../common/findings.ts';
+
+/** The time that a participant was in doubt, and the time of its decision by its wall clock. */
+interface Doubt {
+  readonly node: string;
+  readonly ms: number;
+  readonly until: number;
+}
+
+interface Transaction {
+  readonly id: number;
+  participants: number;
+  yesVotes: number;
+  readonly doubts: Doubt[];
+  /** When the coordinator came back, if it died before it had decided. */
+  orphanedUntil?: number;
+}
+
+interface Block extends Doubt {
+  /** The number of the transaction. */
+  readonly value: number;
+  readonly limitMs: number;
+}
+
+function transactionsIn(logs: CheckContext['logs']): Transaction[] {
+  const all = new Map<number, Transaction>();
+  for (const [node, log] of Object.entries(logs)) {
+    const running = new Set<Transaction>();
+    for (const { event, time, transaction: id, vote, participants, inDoubtMs } of log) {
+      if (event === 'started') {
+        for (const orphan of running) orphan.orphanedUntil = time;
+        running.clear();
+      }
+      if (typeof id !== 'number') continue;
+      const transaction = all.get(id) ?? { id, participants: 0, yesVotes: 0, doubts: [] };
+      all.set(id, transaction);
+      if (event === 'began') running.add(transaction);
+      if (event === 'decided') running.delete(transaction);
+      if (event === 'voted' && vote === 'yes' && Array.isArray(participants)) {
+        transaction.participants = participants.length;
+        transaction.yesVotes++;
+      }
+      if (typeof inDoubtMs === 'number') transaction.doubts.push({ node, ms: inDoubtMs, until: time });
+    }
+  }
+  return [...all.values()];
+}
+
+/** The first participant that took too long. Later ones usually waited for the same reason. */
+function blockIn({ id, yesVotes, doubts }: Transaction, roundMs: number): Block[] {
+  const crashed = Math.max(0, yesVotes - doubts.length);
+  return doubts
+    .toSorted((a, b) => a.ms - b.ms)
+    .map((doubt, sooner) => ({ ...doubt, value: id, limitMs: roundMs * (1 + crashed + sooner) }))
+    .filter(({ ms, limitMs }) => ms > limitMs)
+    .slice(0, 1);
+}
+
+/** Whether the participants decided where two-phase commit blocks: all had voted yes, and the coordinator was dead. */
+function wasDecidedAlone({ participants, yesVotes, doubts, orphanedUntil }: Transaction): boolean {
+  const isOrphan = orphanedUntil !== undefined && yesVotes === participants;
+  return isOrphan && doubts.length > 0 && doubts.every(({ until }) => until < orphanedUntil);
+}
+
+function explain({ node, ms, until, value, limitMs }: Block): Problem {
+  const [waited, limit] = [formatDuration(ms), formatDuration(limitMs)];
+  const bar = {
+    from: { logged: until - ms },
+    to: { logged: until },
+    label: 'in doubt',
+    look: 'wrong',
+  } as const;
+  return {
+    title: `${node} was blocked on transaction ${value}`,
+    kind: 'participant blocked',
+    sentence: `${node} was in doubt about transaction ${value} for ${waited}, though it did not crash.`,
+    explanation:
+      `${node} voted yes on transaction ${value}, and held its locks for ${waited} before it knew the outcome. ` +
+      `Participants that stay up must decide within ${limit}, with or without their coordinator.`,
+    mismatch: { expected: `a decision within ${limit}`, got: `one after ${waited}` },
+    nodes: [node],
+    figures: [
+      {
+        shape: 'lanes',
+        title: `Transaction ${value} at ${node}`,
+        lanes: [{ name: node, node, marks: [bar] }],
+      },
+    ],
+  };
+}
+
+/**
+ * False if a participant that stayed up was in doubt for too long. `details.decidedAlone` counts the transactions that
+ * put the protocol to the test.
+ *
+ * @param roundMs the longest round of the termination protocol among so many participants
+ */
+export function nonBlocking(roundMs: (participants: number) => number): Checker {
+  return {
+    name: 'non-blocking',
+    check(_history, { logs }) {
+      const all = transactionsIn(logs);
+      const judged = all.reduce((sum, { doubts }) => sum + doubts.length, 0);
+      const decidedAlone = all.filter(wasDecidedAlone).length;
+      const blocks = all.flatMap((transaction) => blockIn(transaction, roundMs(transaction.participants)));
+      return weighed(
+        verdictOn(
+          `${plural(judged, 'yes vote')}, ${plural(decidedAlone, 'transaction')} decided without the coordinator`,
+          [finding('blocked', blocks, explain)],
+          { decidedAlone },
+          {
+            judged,
+            what: 'yes votes',
+            remedy: 'Participants must log "decided" with "inDoubtMs". If they do, run longer.',
+          },
+        ),
+      );
+    },
+  };
+}

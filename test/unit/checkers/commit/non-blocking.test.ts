@@ -1,0 +1,42 @@
+/** How long participants may be in doubt, and which transactions show that they decided without their coordinator. */
+import assert from 'node:assert/strict';
+import { nonBlocking } from '../../../../checkers/commit/non-blocking.ts';
+
+const ROUND_MS = 1000;
+const yes = { event: 'voted', time: 0, transaction: 7, vote: 'yes', participants: ['n2', 'n3'] };
+const decided = (time) => ({ event: 'decided', time, transaction: 7, decision: 'abort' });
+const waited = (ms) => [yes, { ...decided(ms), inDoubtMs: ms }];
+const crashed = [yes, { event: 'started', time: 9000 }, decided(9000)];
+const began = { event: 'began', time: 0, transaction: 7 };
+const back = (time) => ({ event: 'started', time });
+
+const check = (logs) => nonBlocking(() => ROUND_MS).check([], { logs, timeoutMs: 1000 });
+
+describe('non-blocking', () => {
+  it('should allow the first participant one round', () => {
+    assert.equal(check({ n2: waited(1000), n3: waited(1001) }).valid, true);
+    const { valid, problems } = check({ n2: waited(1002), n3: waited(1001) });
+    assert.equal(valid, false);
+    assert.match(problems[0].sentence, /^n3 was in doubt about transaction 7 for 1/);
+  });
+
+  it('should allow one more round for a participant that crashed or decided sooner', () => {
+    for (const other of [crashed, waited(5)]) {
+      assert.equal(check({ n2: other, n3: waited(2000) }).valid, true);
+      assert.equal(check({ n2: other, n3: waited(2001) }).valid, false);
+    }
+  });
+
+  it('should have no verdict if no participant tells how long it waited', () => {
+    assert.equal(check({ n2: crashed, n3: [yes, decided(5)] }).valid, 'unknown');
+  });
+
+  it('should count only decisions after all votes, while the undecided coordinator was dead', () => {
+    const alone = (n1, n3 = waited(900)) => check({ n1, n2: waited(900), n3 }).details.decidedAlone;
+    assert.equal(alone([began, back(950)]), 1);
+    assert.equal(alone([began, back(850)]), 0);
+    assert.equal(alone([began]), 0);
+    assert.equal(alone([began, decided(1), back(950)]), 0);
+    assert.equal(alone([began, back(950)], [decided(800)]), 0);
+  });
+});
