@@ -2,17 +2,32 @@
  * Three-phase commit as a target. Its claims hold if nodes crash. They do not hold if the network is cut or late, and
  * `--claims all` shows that.
  */
+import { nonBlocking } from '../../checkers/commit/non-blocking.ts';
 import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget, type Claim } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
+import { defineTarget, type Claim, type Need } from '../../harness/run/target.ts';
+import { checked, noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
-import { transactionWorkloads } from '../workloads/commit.ts';
+import { DEFAULTS } from '../lib/transactions/coordinator.ts';
+import { interactiveEnded, largeAndDeleted, workloads } from '../two-phase-commit/workloads.ts';
+import { roundMs } from './times.ts';
 
 /** Faults under which silence means that a node has crashed. Under all others, a silent node may still be working. */
 const CRASHES = ['kill', 'power', 'memory', 'crash-point', 'restart-storm', 'clients', 'clock'];
 
-const underCrashes = (property: string, checker: string): Claim => ({ property, checker, under: CRASHES });
+function underCrashes(property: string, checker: string, ...needs: readonly Need[]): Claim {
+  return { property, checker, under: CRASHES, needs };
+}
+
+/** Met too if participants were blocked, because a wrong protocol never decides without its coordinator. */
+const coordinatorDied: Need = {
+  unmet: 'no participants in doubt decided while their coordinator was dead',
+  remedy: 'run longer, or let n1 die for longer: --nemesis crash-point --interval 8s',
+  isMet(run) {
+    const check = checked(run, 'non-blocking');
+    return check?.valid === false || Number(check?.details?.['decidedAlone']) > 0;
+  },
+};
 
 const variant = variantsBeside(import.meta.url);
 
@@ -27,13 +42,25 @@ export default defineTarget({
   needsTimelyMessages: true,
   nemesis: 'kill,power,crash-point',
   client,
-  workloads: transactionWorkloads,
-  checkers: [progress],
+  options: { idleMs: 400 },
+  upOptions: DEFAULTS,
+  workloads,
+  checkers: [nonBlocking(roundMs), progress],
   claims: [
     underCrashes('all participants decide alike', 'atomic-commitment'),
     underCrashes('strict serializability', 'isolation'),
+    underCrashes(
+      'interactive transactions are isolated, and aborted writes stay unseen',
+      'isolation',
+      interactiveEnded,
+    ),
+    underCrashes('strict serializability with any values', 'linearizable'),
+    underCrashes('deletes and large values take effect', 'linearizable', largeAndDeleted),
     underCrashes('no committed write is lost', 'durability'),
     underCrashes('money is neither made nor lost', 'bank'),
+    underCrashes('only committed transfers take effect', 'transfers'),
+    underCrashes('participants that stay up decide within seconds', 'non-blocking'),
+    underCrashes('participants decide without their coordinator', 'non-blocking', coordinatorDied),
     noNodeFails,
     progressOf('cluster'),
   ],
@@ -44,5 +71,6 @@ export default defineTarget({
       'atomic-commitment',
     ),
     ...variant('eager-recovery', 'A participant that crashed takes part in decisions.', 'atomic-commitment'),
+    ...variant('two-phases', 'The nodes are those of two-phase commit, which blocks.', 'non-blocking'),
   },
 });

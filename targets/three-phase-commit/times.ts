@@ -12,3 +12,13 @@ export const PATIENCE_MS = 1500;
 
 /** Each participant waits this much longer than the one before it, so that they do not all act at once. */
 export const STAGGER_MS = 200;
+
+/** Time for the forced writes of one round, on a slow disk. */
+const WRITES_MS = 500;
+
+/**
+ * The longest time from a vote to its decision, if no participant crashes. The last news comes after one wait for
+ * answers. Then a participant runs out of patience, and waits for answers itself.
+ */
+export const roundMs = (participants: number): number =>
+  ANSWER_MS + PATIENCE_MS + STAGGER_MS * participants + ANSWER_MS + WRITES_MS;

@@ -19,9 +19,6 @@ import {
   type Votes,
 } from '../lib/transactions/coordinator.ts';
 
-/** How long the coordinator tries to announce an abort. Participants that miss it will ask. */
-const ABORT_MS = 500;
-
 export class TwoPhaseCoordinator extends Coordinator {
   /** Participants of committed transactions, until all have acknowledged. */
   readonly #committed = new Map<number, readonly NodeId[]>();
@@ -30,7 +27,10 @@ export class TwoPhaseCoordinator extends Coordinator {
     const participants = [...transaction.branches.keys()];
     const votes = await this.collectVotes(transaction);
     if (!participants.every((participant) => this.isYes(votes.get(participant)))) {
-      return this.#abort(transaction, votes);
+      // A participant that voted no has aborted already.
+      const others = participants.filter((participant) => votes.get(participant)?.vote !== 'no');
+      this.abort(transaction.number, others, { votes });
+      return { decision: 'abort', reason: reasonIn(votes) };
     }
     this.context.failPoint('all-voted-yes');
     await this.commit(transaction.number, participants, { votes });
@@ -57,17 +57,6 @@ export class TwoPhaseCoordinator extends Coordinator {
   /** Resolves when the commit is on disk. No participant may hear of it before. */
   protected commitStored(): Promise<void> {
     return this.log.durable();
-  }
-
-  #abort({ number, branches }: Transaction, votes: Votes): Outcome {
-    this.unfinished.delete(number);
-    this.reportDecision(number, 'abort', { votes });
-    // A participant that voted no has aborted already.
-    const others = [...branches.keys()].filter((participant) => votes.get(participant)?.vote !== 'no');
-    for (const participant of others) {
-      void this.ask(participant, { type: 'decision', transaction: number, decision: 'abort' }, ABORT_MS);
-    }
-    return { decision: 'abort', reason: reasonIn(votes) };
   }
 
   /** Tells all participants to commit until they have acknowledged, and then forgets the transaction. */

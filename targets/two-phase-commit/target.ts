@@ -4,7 +4,8 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
-import { transactionWorkloads } from '../workloads/commit.ts';
+import { DEFAULTS } from '../lib/transactions/coordinator.ts';
+import { interactiveEnded, largeAndDeleted, workloads } from './workloads.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -17,13 +18,23 @@ export default defineTarget({
   // Every transaction needs the coordinator and all of its participants.
   mayMiss: () => 0,
   client,
-  workloads: transactionWorkloads,
+  options: { idleMs: 400 },
+  upOptions: DEFAULTS,
+  workloads,
   checkers: [progress],
   claims: [
     safe('all participants decide alike', 'atomic-commitment'),
     safe('strict serializability', 'isolation'),
+    safe(
+      'interactive transactions are isolated, and aborted writes stay unseen',
+      'isolation',
+      interactiveEnded,
+    ),
+    safe('strict serializability with any values', 'linearizable'),
+    safe('deletes and large values take effect', 'linearizable', largeAndDeleted),
     safe('no committed write is lost', 'durability'),
     safe('money is neither made nor lost', 'bank'),
+    safe('only committed transfers take effect', 'transfers'),
     noNodeFails,
     progressOf('cluster'),
   ],

@@ -1,5 +1,5 @@
 /**
- * The workloads of the commit protocols. After the faults, clients first wait until all nodes know the outcome of all
+ * Fits a workload to the commit protocols. After the faults, clients first wait until all nodes know the outcome of all
  * transactions, and each run is checked for atomic commitment.
  */
 import { atomicCommitment } from '../../checkers/index.ts';
@@ -7,7 +7,6 @@ import type { WorkloadChecker } from '../../checkers/common/known-functions.ts';
 import { op, sequence } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { bank, listAppend, rwRegister } from './index.ts';
 import { attempts } from './contention.ts';
 
 /** Tells the checker to skip `in-doubt`, a query that changes nothing. Some checkers refuse unknown functions. */
@@ -15,7 +14,7 @@ function ignoringInDoubt(checker: Checker & Partial<WorkloadChecker>): Checker {
   return checker.ignoring?.('in-doubt') ?? checker;
 }
 
-function untilDecided(workload: Workload): Workload {
+export function untilDecided(workload: Workload): Workload {
   return {
     ...workload,
     operations: {
@@ -30,5 +29,3 @@ function untilDecided(workload: Workload): Workload {
     checkers: [atomicCommitment, ...workload.checkers.map(ignoringInDoubt)],
   };
 }
-
-export const transactionWorkloads: readonly Workload[] = [bank, listAppend, rwRegister].map(untilDecided);

@@ -12,6 +12,7 @@ import { requireLevel } from '../../checkers/isolation/level-names.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import { fromFunction, op, repeat, sequence, sleep, type Generator } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
+import type { Random } from '../../harness/base/random.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
@@ -20,20 +21,21 @@ const KEYS = 5;
 const STEPS = 4;
 const READ_SHARE = 0.5;
 
-const keyIn = (group: number, number: number): number => group * KEYS + number;
+export const keyIn = (group: number, number: number): number => group * KEYS + number;
 
-/** Transactions on one group. No value is written twice. */
-function transactions(write: string, group: number): Generator {
-  return fromFunction((index, { random }) => ({
-    f: 'txn',
-    value: Array.from({ length: 1 + random.int(STEPS) }, (_, step): Json => {
-      const key = keyIn(group, random.int(KEYS));
-      return random.chance(READ_SHARE) ? ['r', key, null] : [write, key, 1 + index * STEPS + step];
-    }),
-  }));
+/** The steps of the group's transaction with this index. No value is written twice. */
+export function drawSteps(write: string, group: number, index: number, random: Random): (readonly Json[])[] {
+  return Array.from({ length: 1 + random.int(STEPS) }, (_, step) => {
+    const key = keyIn(group, random.int(KEYS));
+    return random.chance(READ_SHARE) ? ['r', key, null] : [write, key, 1 + index * STEPS + step];
+  });
 }
 
-function readAll(group: number): Generator {
+function transactions(write: string, group: number): Generator {
+  return fromFunction((index, { random }) => ({ f: 'txn', value: drawSteps(write, group, index, random) }));
+}
+
+export function readAll(group: number): Generator {
   const steps = Array.from({ length: KEYS }, (_, number): Json => ['r', keyIn(group, number), null]);
   return repeat(op('txn', steps));
 }

@@ -8,6 +8,15 @@ import { isSteps, type Step } from './steps.ts';
 
 export type Decision = 'commit' | 'abort';
 
+/** One attempt at a transaction, at the coordinator. */
+export interface Attempt {
+  readonly number: number;
+  readonly age: number;
+  readonly steps: readonly Step[];
+  /** For an interactive transaction: the incarnation of each participant that has granted it locks. */
+  readonly incarnations?: ReadonlyMap<NodeId, string>;
+}
+
 /** The part of a transaction that one participant performs. */
 export type Branch = {
   /** The number of this attempt. Numbers only grow, and none is used twice. */
@@ -18,9 +27,11 @@ export type Branch = {
   readonly settled: number;
   readonly participants: readonly NodeId[];
   readonly steps: readonly Step[];
+  /** Present if an interactive transaction already holds locks here: the incarnation that granted them. */
+  readonly incarnation?: string;
 };
 
-/** A yes promises to commit, and has the result of each step. A no means that the participant has aborted. */
+/** A yes promises to commit, and has what each step read. A no means that the participant has aborted. */
 export type Vote =
   | { readonly vote: 'yes'; readonly results: readonly Json[] }
   | { readonly vote: 'no'; readonly reason: string };
@@ -32,10 +43,17 @@ const isNames = (value: Json | undefined): value is readonly string[] =>
 
 export function branchIn({ branch = null }: JsonObject): Branch | undefined {
   if (!isJsonObject(branch)) return undefined;
-  const { transaction, age, settled, participants, steps } = branch;
+  const { transaction, age, settled, participants, steps, incarnation } = branch;
   const hasNumbers = isNumber(transaction) && isNumber(age) && isNumber(settled);
   if (!hasNumbers || !isNames(participants) || !isSteps(steps)) return undefined;
-  return { transaction, age, settled, participants, steps };
+  return {
+    transaction,
+    age,
+    settled,
+    participants,
+    steps,
+    ...(typeof incarnation === 'string' && { incarnation }),
+  };
 }
 
 export function voteIn(answer: JsonObject | undefined): Vote | undefined {

@@ -2,7 +2,8 @@
  * The client of a cluster with transactions. It sends each operation to the coordinator as one transaction. An aborted
  * transaction has no effect, so it is a `fail`; without an answer, its outcome is unknown.
  *
- * After the faults, `in-doubt` asks all nodes for transactions whose outcome they do not know, until there are none.
+ * Steps that begin with ["begin"] are an interactive transaction (interactive-client.ts). After the faults, `in-doubt`
+ * asks all nodes for transactions that are open or whose outcome they do not know, until there are none.
  */
 import {
   completionOf,
@@ -13,6 +14,8 @@ import {
 } from '../../../harness/client/client.ts';
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { callWhenUp } from '../call-when-up.ts';
+import { withLargeValues } from '../large-values.ts';
+import { interact, isScript } from './interactive-client.ts';
 import { coordinatorOf } from './roles.ts';
 import { isRead, type Step } from './steps.ts';
 
@@ -71,7 +74,7 @@ async function inDoubt(context: ClientContext, timeoutMs: number): Promise<Compl
   for (;;) {
     const found: Record<string, Json> = {};
     for (const node of context.nodes) {
-      const reply = await context.call(node, 'in-doubt', {}, ASK_MS);
+      const reply = await context.call(node, 'in-doubt', { open: true }, ASK_MS);
       const transactions = reply.kind === 'answer' ? reply.body : null;
       if (!Array.isArray(transactions) || transactions.length > 0) found[node] = transactions;
     }
@@ -81,7 +84,10 @@ async function inDoubt(context: ClientContext, timeoutMs: number): Promise<Compl
   }
 }
 
-export const client: ClientFactory = (context) => ({
-  invoke: (invocation, timeoutMs) =>
-    invocation.f === 'in-doubt' ? inDoubt(context, timeoutMs) : transact(context, invocation, timeoutMs),
-});
+export const client: ClientFactory = withLargeValues((context) => ({
+  invoke(invocation, timeoutMs) {
+    const { f, value } = invocation;
+    if (f === 'in-doubt') return inDoubt(context, timeoutMs);
+    return isScript(value) ? interact(context, value, timeoutMs) : transact(context, invocation, timeoutMs);
+  },
+}));

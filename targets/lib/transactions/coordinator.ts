@@ -1,8 +1,9 @@
 /**
  * The part of a coordinator that does not depend on the commit protocol. It takes transactions from clients, numbers
- * them, divides them among the participants, and retries a transaction that conflicts with an older one.
+ * them, divides them among the participants, and retries a transaction that conflicts with an older one. An interactive
+ * transaction (interactive.ts) takes the same way when its client commits.
  */
-import type { Json, JsonObject } from '../../../harness/base/json.ts';
+import { defined, textBytes, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import {
   Refusal,
   type NodeContext,
@@ -11,16 +12,32 @@ import {
   type RunningNode,
 } from '../../../harness/node/program.ts';
 import { Calls, pause } from '../calls.ts';
+import { optionsOf, positive } from '../replicated-log/options.ts';
+import { PIECE_BYTES_MAX, withinLimits } from '../sizes.ts';
 import { DurableState } from '../storage/durable-state.ts';
-import { voteIn, type Branch, type Decision, type Vote } from './branch.ts';
+import { transactionIn, voteIn, type Attempt, type Branch, type Decision, type Vote } from './branch.ts';
+import { InteractiveTransactions, type Protocol } from './interactive.ts';
 import { homeOf, participantsOf } from './roles.ts';
-import { stepsOf, type Step } from './steps.ts';
+import { isRead, stepsOf, type Step } from './steps.ts';
+
+/** An interactive transaction is aborted after `idleMs` without a request. */
+export const DEFAULTS = { idleMs: 30_000 };
 
 /** Participants that do not vote in this time count as failed. */
 const VOTE_MS = 500;
-/** How long a transaction is retried after conflicts. The pause after attempt n is at most n × `RETRY_PAUSE_MS`. */
-const RETRY_FOR_MS = 1500;
+/** How long the coordinator tries to announce an abort. */
+const ABORT_MS = 500;
+/** How long a request waits for a lock, waits for its turn, or is retried after conflicts. */
+const WAIT_MS = 1500;
+/** The pause after attempt n is at most n times this. */
 const RETRY_PAUSE_MS = 10;
+/**
+ * New transactions wait while the running ones have more bytes. Otherwise the links to the participants would overflow
+ * and drop messages, and three-phase commit cannot bear that.
+ */
+const RUNNING_BYTES_MAX = PIECE_BYTES_MAX / 4;
+const BUSY = 'busy: large transactions are running; try again';
+const LOGGED_BYTES_MAX = 4096;
 /** The size of the range of transaction numbers that each incarnation of the coordinator gets. */
 const NUMBERS = 1_000_000_000;
 
@@ -55,6 +72,7 @@ export abstract class Coordinator implements RunningNode {
   /** Number of starts of this node. The journal calls it `life`. */
   #incarnation = 0;
   #next = 0;
+  #runningBytes = 0;
 
   constructor(context: NodeContext) {
     this.context = context;
@@ -74,12 +92,14 @@ export abstract class Coordinator implements RunningNode {
     this.log.record({ type: 'life', life: this.#incarnation });
     await this.log.durable();
     this.#next = this.#incarnation * NUMBERS;
-    this.#calls = new Calls(this.context, (from, request) => this.answer(from, request));
+    this.#calls = new Calls(this.context, (from, request) => this.#receive(from, request));
     this.resume();
-    this.context.clients.serve({
-      transact: (body) => this.#transact(body),
+    const handlers = {
+      transact: (body: JsonObject) => this.#transact(body),
+      ...this.#interactive().handlers,
       'in-doubt': () => this.inDoubt,
-    });
+    };
+    this.context.clients.serve(withinLimits(handlers, PIECE_BYTES_MAX));
   }
 
   status(): NodeStatus {
@@ -135,50 +155,104 @@ export abstract class Coordinator implements RunningNode {
     });
   }
 
+  /** Decides to abort, and tells these participants. An abort needs no record, and those that miss it will ask. */
+  protected abort(transaction: number, participants: Iterable<NodeId>, cause: DecisionCause): void {
+    this.unfinished.delete(transaction);
+    this.reportDecision(transaction, 'abort', cause);
+    for (const participant of participants) {
+      void this.ask(participant, { type: 'decision', transaction, decision: 'abort' }, ABORT_MS);
+    }
+  }
+
+  #receive(from: NodeId, request: JsonObject): JsonObject | undefined {
+    if (request['type'] !== 'open') return this.answer(from, request);
+    return { open: this.unfinished.has(transactionIn(request) ?? -1) };
+  }
+
   async #transact(body: JsonObject): Promise<Json> {
     const steps = stepsOf(body);
     const { clock, random, timers } = this.context;
-    const giveUp = clock.monotonic() + RETRY_FOR_MS;
+    const giveUp = clock.monotonic() + WAIT_MS;
     const age = this.#next;
     for (let attempt = 1; ; attempt++) {
-      const transaction = this.#begin(steps, age);
-      const outcome = await this.run(transaction);
-      if (outcome.decision === 'commit') return { steps: resultsOf(steps, transaction, outcome.votes) };
-      if (outcome.reason !== 'conflict' || clock.monotonic() > giveUp) throw new Refusal(outcome.reason);
+      const done = await this.#attempt({ number: this.#begin(), age, steps });
+      if (typeof done !== 'string') return { steps: done };
+      if (done !== 'conflict' || clock.monotonic() > giveUp) throw new Refusal(done);
       await pause(timers, random.between(0, attempt * RETRY_PAUSE_MS));
     }
   }
 
-  /** Divides the steps among the participants. */
-  #begin(steps: readonly Step[], age: number): Transaction {
-    const number = this.#next++;
-    this.unfinished.add(number);
-    this.context.log.info('began', { transaction: number, steps });
-    const homes = Map.groupBy(steps, ([, key]) => this.#homeOf(key));
-    const whole = {
-      transaction: number,
-      age,
-      settled: Math.min(...this.unfinished),
-      participants: [...homes.keys()],
+  #interactive(): InteractiveTransactions {
+    const protocol: Protocol = {
+      begin: () => this.#begin(),
+      lock: (attempt, [f, key]) => {
+        const [[home, branch]] = this.#divide({ ...attempt, steps: [[f, key, null]] });
+        return [home, this.ask(home, { type: 'lock', branch }, WAIT_MS)];
+      },
+      commit: async (attempt) => {
+        const done = await this.#attempt(attempt);
+        return typeof done === 'string' ? done : undefined;
+      },
+      abort: (transaction, participants, why) => this.abort(transaction, participants, { why }),
     };
-    const branches = [...homes].map(([home, own]): [NodeId, Branch] => [home, { ...whole, steps: own }]);
-    return { number, branches: new Map(branches) };
+    const { options, timers } = this.context;
+    const { idleMs } = optionsOf('a commit protocol', DEFAULTS, { idleMs: positive }, options);
+    return new InteractiveTransactions(protocol, timers, idleMs);
   }
 
-  #homeOf(key: Json): NodeId {
+  #begin(): number {
+    this.unfinished.add(this.#next);
+    return this.#next++;
+  }
+
+  /** Runs the commit protocol. Returns the steps with their results, or the reason for an abort. */
+  async #attempt(attempt: Attempt): Promise<readonly Step[] | string> {
+    const { number, steps, incarnations } = attempt;
+    const { clock, log, timers } = this.context;
+    if (steps.length === 0) {
+      this.unfinished.delete(number);
+      return steps;
+    }
+    const giveUp = clock.monotonic() + WAIT_MS;
+    while (this.#runningBytes > RUNNING_BYTES_MAX) {
+      if (clock.monotonic() > giveUp) {
+        this.abort(number, incarnations?.keys() ?? [], { why: BUSY });
+        return BUSY;
+      }
+      await pause(timers, RETRY_PAUSE_MS);
+    }
+    const bytes = textBytes(steps);
+    log.info('began', { transaction: number, ...(bytes <= LOGGED_BYTES_MAX && { steps }) });
+    const transaction = { number, branches: this.#divide(attempt) };
+    this.#runningBytes += bytes;
+    const outcome = await this.run(transaction);
+    this.#runningBytes -= bytes;
+    return outcome.decision === 'commit' ? resultsOf(steps, transaction, outcome.votes) : outcome.reason;
+  }
+
+  /** Divides the steps among the participants. */
+  #divide({ number, age, steps, incarnations }: Attempt): Transaction['branches'] {
     const { id, peers } = this.context;
-    return homeOf(key, participantsOf([id, ...peers]));
+    const all = participantsOf([id, ...peers]);
+    const homes = Map.groupBy(steps, ([, key]) => homeOf(key, all));
+    const settled = Math.min(...this.unfinished);
+    const whole = { transaction: number, age, settled, participants: [...homes.keys()] };
+    const branches = [...homes].map(([home, own]): [NodeId, Branch] => [
+      home,
+      { ...whole, steps: own, ...defined({ incarnation: incarnations?.get(home) }) },
+    ]);
+    return new Map(branches);
   }
 }
 
-/** The steps in the client's order, with their results. */
+/** The steps in the client's order, with the values that were read. */
 function resultsOf(steps: readonly Step[], { branches }: Transaction, votes: Votes): readonly Step[] {
   const results = new Map<Step, Json>();
   for (const [participant, { steps: own }] of branches) {
     const vote = votes.get(participant);
     if (vote?.vote === 'yes') own.forEach((step, index) => results.set(step, vote.results[index]));
   }
-  return steps.map((step) => [step[0], step[1], results.get(step) ?? null]);
+  return steps.map((step) => (isRead(step) ? ['r', step[1], results.get(step) ?? null] : step));
 }
 
 export function reasonIn(votes: Votes): string {

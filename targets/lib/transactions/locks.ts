@@ -1,13 +1,13 @@
 /**
- * The locks of one participant, for strict two-phase locking: a transaction locks all its keys here before its first
- * step, and keeps them until its outcome is known (Eswaran and others, "The Notions of Consistency and Predicate Locks
- * in a Database System", 1976). Readers share a key.
+ * The locks of one participant, for strict two-phase locking: a transaction locks each key before it uses it, and keeps
+ * its locks until its outcome is known (Eswaran and others, "The Notions of Consistency and Predicate Locks in a
+ * Database System", 1976). Readers share a key. An interactive transaction makes one claim for each request.
  *
  * Transactions can also wait for one another across participants, where no participant sees the whole cycle. So a
  * transaction may wait only for younger ones, and is refused if it meets an older one ("wait-die": Rosenkrantz, Stearns
  * and Lewis, "System Level Concurrency Control for Distributed Database Systems", 1978). A cycle would need a
- * transaction that waits for an older one. A refused transaction begins again with its old age, so it eventually
- * becomes the oldest.
+ * transaction that waits for an older one. The coordinator retries a refused `transact` with its old age, so it
+ * eventually becomes the oldest.
  */
 
 /** A transaction that holds or wants locks. */
@@ -31,6 +31,8 @@ export class LockTable {
 
   /** Resolves with true when the transaction has all its locks, and with false if it will not get them. */
   acquire(claim: Claim): Promise<boolean> {
+    // A holder must not queue behind the transactions that wait for it.
+    if (this.#holds(claim)) return Promise.resolve(true);
     const rivals = this.#entries.filter((entry) => conflict(entry.claim, claim));
     if (rivals.some((rival) => rival.claim.age < claim.age)) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -47,9 +49,30 @@ export class LockTable {
     this.#entries = this.#entries.filter(({ claim }) => claim.transaction !== transaction);
     for (const { settle } of released) settle?.(false);
     this.#entries.forEach((entry, index) => {
+      if (entry.settle === undefined) return;
       const isFree = this.#entries.slice(0, index).every(({ claim }) => !conflict(claim, entry.claim));
       if (isFree) grant(entry);
     });
+  }
+
+  /** Whether the transaction holds or wants locks. */
+  has(transaction: number): boolean {
+    return this.#entries.some(({ claim }) => claim.transaction === transaction);
+  }
+
+  isWaiting(transaction: number): boolean {
+    return this.#entries.some(
+      ({ claim, settle }) => claim.transaction === transaction && settle !== undefined,
+    );
+  }
+
+  #holds({ transaction, keys }: Claim): boolean {
+    const own = this.#entries.filter(
+      ({ claim, settle }) => claim.transaction === transaction && settle === undefined,
+    );
+    return [...keys].every(([key, writes]) =>
+      own.some(({ claim }) => (writes ? claim.keys.get(key) === true : claim.keys.has(key))),
+    );
   }
 }
 
@@ -58,8 +81,9 @@ function grant(entry: Entry): void {
   entry.settle = undefined;
 }
 
-/** Whether both use a key that at least one of them writes. */
+/** Whether two transactions use a key that at least one of them writes. */
 function conflict(a: Claim, b: Claim): boolean {
+  if (a.transaction === b.transaction) return false;
   for (const [key, writes] of a.keys) {
     const other = b.keys.get(key);
     if (other !== undefined && (writes || other)) return true;

@@ -1,13 +1,17 @@
 /**
- * The part of a participant that does not depend on the commit protocol: it votes on branches, and tells clients which
- * transactions it is in doubt about.
+ * The part of a participant that does not depend on the commit protocol: it grants locks to interactive transactions,
+ * votes on branches, and tells clients which transactions it is in doubt about.
  */
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { NodeContext, NodeId, NodeStatus, RunningNode } from '../../../harness/node/program.ts';
-import { Calls } from '../calls.ts';
+import { Calls, pause } from '../calls.ts';
+import { withinLimits } from '../sizes.ts';
 import { branchIn, type Branch } from './branch.ts';
 import { coordinatorOf } from './roles.ts';
 import type { Store } from './store.ts';
+
+/** How often a participant asks whether an interactive transaction is still open, and how long it waits for a yes. */
+const WATCH_MS = { every: 500, answer: 1000 };
 
 export abstract class Participant implements RunningNode {
   protected readonly context: NodeContext;
@@ -15,6 +19,8 @@ export abstract class Participant implements RunningNode {
   protected readonly coordinator: NodeId;
   /** The transactions whose decision this participant waits for. */
   readonly #waiting = new Set<number>();
+  /** The interactive transactions that have asked for locks here lately. */
+  readonly #watched = new Set<number>();
   #calls: Calls | undefined;
 
   constructor(context: NodeContext, store: Store) {
@@ -30,7 +36,11 @@ export abstract class Participant implements RunningNode {
       const promised = this.store.promised(transaction);
       if (promised !== undefined) void this.#wait(promised.branch);
     }
-    this.context.clients.serve({ 'in-doubt': () => this.store.inDoubt });
+    const inDoubt = ({ open }: JsonObject): number[] => [
+      ...this.store.inDoubt,
+      ...[...this.#watched].filter((transaction) => open === true && this.store.isActive(transaction)),
+    ];
+    this.context.clients.serve(withinLimits({ 'in-doubt': inDoubt }));
   }
 
   status(): NodeStatus {
@@ -49,12 +59,44 @@ export abstract class Participant implements RunningNode {
   }
 
   async #receive(from: NodeId, request: JsonObject): Promise<JsonObject | undefined> {
-    if (request['type'] !== 'vote') return this.answer(from, request);
+    const { type } = request;
+    if (type !== 'vote' && type !== 'lock') return this.answer(from, request);
     const branch = branchIn(request);
     if (branch === undefined) return undefined;
+    if (this.#lostLocks(branch)) return { vote: 'no', reason: `${this.context.id} restarted` };
+    if (type === 'lock') {
+      void this.#watch(branch.transaction);
+      const locked = await this.store.lock(branch);
+      return locked && { ...locked, incarnation: this.#calls?.incarnation ?? null };
+    }
     const vote = await this.store.prepare(branch);
     if (vote.vote === 'yes') void this.#wait(branch);
     return vote;
+  }
+
+  /** Whether the transaction's locks were lost in a crash. Others may have changed what it has read. */
+  #lostLocks({ transaction, incarnation }: Branch): boolean {
+    const isOlder = incarnation !== undefined && incarnation !== this.#calls?.incarnation;
+    return isOlder && this.store.promised(transaction) === undefined;
+  }
+
+  /**
+   * Aborts an interactive transaction that the coordinator has ended, or whose coordinator is silent. That is safe in
+   * every protocol, because this participant has not voted yes, and never will.
+   */
+  async #watch(transaction: number): Promise<void> {
+    if (this.#watched.has(transaction)) return;
+    this.#watched.add(transaction);
+    let isOpen = true;
+    while (isOpen) {
+      await pause(this.context.timers, WATCH_MS.every);
+      if (!this.store.isActive(transaction)) break;
+      const answer = await this.ask(this.coordinator, { type: 'open', transaction }, WATCH_MS.answer);
+      isOpen = answer?.['open'] === true;
+    }
+    this.#watched.delete(transaction);
+    if (!this.store.isActive(transaction)) return;
+    await this.store.decide(transaction, 'abort', `${this.coordinator} did not say that it was open`);
   }
 
   async #wait(branch: Branch): Promise<void> {

@@ -1,21 +1,28 @@
 /**
  * The steps of a transaction, and what they do to a store. Under each key there is a value, a list or an account; the
- * key `["account", name]` names an account. All steps take effect together, or none does.
+ * key `["account", name]` names an account. A key without a value reads as null, so writing null deletes it. All steps
+ * take effect together, or none does.
  */
-import { canonical, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { canonical, textBytes, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { Refusal } from '../../../harness/node/program.ts';
+import { malformed } from '../requests.ts';
+import { fits, KEY_BYTES_MAX, PIECE_BYTES_MAX, VALUE_BYTES_MAX } from '../sizes.ts';
+import { shortened } from '../user-values.ts';
 
-/** Reads a key, sets its value, appends to its list, or adds an amount to its account. */
-export type Step = readonly ['r' | 'w' | 'append' | 'add', Json, Json];
+/** Reads a key, sets its value, deletes it, appends to its list, or adds an amount to its account. */
+export type Step = readonly ['r' | 'w' | 'delete' | 'append' | 'add', Json, Json];
 
 /** The balance of an account that no transaction has changed. */
 export const OPENING_BALANCE = 100;
 
 /** Each step holds locks and is sent between nodes, so a transaction is limited. */
-const STEPS_MAX = 100;
+export const STEPS_MAX = 100;
 
 const TAKES =
-  '["r", key, null], ["w", key, value], ["append", key, element] or ["add", ["account", name], whole number]';
+  '["r", key, null], ["w", key, value], ["delete", key, null], ["append", key, element] or ' +
+  '["add", ["account", name], whole number]';
+/** How many characters of a malformed step a refusal repeats. */
+const SHOWN_MAX = 200;
 
 export const isAccount = (key: Json): boolean =>
   Array.isArray(key) && key.length === 2 && key[0] === 'account';
@@ -27,62 +34,86 @@ function isStep(item: Json): item is Step {
   const [f, key, value] = item as readonly Json[];
   if (f === 'r') return value === null;
   if (f === 'add') return isAccount(key) && Number.isSafeInteger(value);
-  return (f === 'w' || f === 'append') && !isAccount(key);
+  return (f === 'w' || f === 'append' || (f === 'delete' && value === null)) && !isAccount(key);
+}
+
+export const isSteps = (value: Json | undefined): value is readonly Step[] =>
+  Array.isArray(value) && (value as readonly Json[]).every(isStep);
+
+/** Completes "step 2 …" for a step that is malformed or too large. */
+export function flawOf(item: Json): string | undefined {
+  if (!isStep(item)) return `is ${shortened(canonical(item), SHOWN_MAX)}; expected ${TAKES}`;
+  if (!fits(item[1], KEY_BYTES_MAX)) return `has a key of more than ${KEY_BYTES_MAX} bytes as JSON`;
+  return fits(item[2]) ? undefined : `has a value of more than ${VALUE_BYTES_MAX} bytes as JSON`;
 }
 
 /** The steps in a client's request. Throws a Refusal that names the first malformed one. */
 export function stepsOf({ steps = null }: JsonObject): readonly Step[] {
   if (!Array.isArray(steps) || steps.length === 0 || steps.length > STEPS_MAX) {
-    throw new Refusal(`bad-request: "steps" must be a list of 1 to ${STEPS_MAX} steps`);
+    throw malformed('steps', `must be a list of 1 to ${STEPS_MAX} steps`);
   }
-  const items = steps as readonly Json[];
-  const wrong = items.findIndex((item) => !isStep(item));
-  if (wrong === -1) return items as readonly Step[];
-  throw new Refusal(`bad-request: step ${wrong + 1} is ${canonical(items[wrong])}; expected ${TAKES}`);
+  for (const [at, item] of (steps as readonly Json[]).entries()) {
+    const flaw = flawOf(item);
+    if (flaw !== undefined) throw new Refusal(`bad-request: step ${at + 1} ${flaw}`);
+  }
+  return steps as readonly Step[];
 }
 
-/** The results of the steps (the value that was read, or the argument), and the new values by canonical key. */
+/** The value that each step read (null for the other steps), and the new values by canonical key. */
 export interface Effects {
   readonly results: readonly Json[];
   readonly writes: ReadonlyMap<string, Json>;
 }
 
+/** The results travel in one message, and the new values are one record of the journal. */
+const tooMuch = (does: string): string =>
+  `too-large: the transaction ${does} more than ${PIECE_BYTES_MAX} bytes at one node; divide it`;
+
 /**
  * Performs the steps on a store, without changing it. Returns the reason if one of them is impossible.
  *
- * @param valueOf the store's value of a canonical key
+ * @param values the store's values by canonical key
  */
-export function perform(
-  steps: readonly Step[],
-  valueOf: (key: string) => Json | undefined,
-): Effects | string {
+export function perform(steps: readonly Step[], values: ReadonlyMap<string, Json>): Effects | string {
   const writes = new Map<string, Json>();
   const results: Json[] = [];
+  let readBytes = 0;
   for (const [f, key, value] of steps) {
     const name = canonical(key);
-    const held = writes.get(name) ?? valueOf(name) ?? (isAccount(key) ? OPENING_BALANCE : null);
+    const held = (writes.has(name) ? writes : values).get(name) ?? (isAccount(key) ? OPENING_BALANCE : null);
+    results.push(f === 'r' ? held : null);
     if (f === 'r') {
-      results.push(held);
+      readBytes += textBytes(held);
+      if (readBytes > PIECE_BYTES_MAX) return tooMuch('reads');
       continue;
     }
     const next = changed(f, held, value);
-    if (next === undefined) return f === 'add' ? 'insufficient-funds' : 'not-a-list';
-    writes.set(name, next);
-    results.push(value);
+    if (typeof next === 'string') return next;
+    writes.set(name, next.value);
   }
-  return { results, writes };
+  return excessOf(writes) ?? { results, writes };
 }
 
-/** The value after the step. Undefined if the step is impossible. */
-function changed(f: Step[0], held: Json, value: Json): Json | undefined {
-  if (f === 'w') return value;
+/** The value after the step, or the reason why the step is impossible. */
+function changed(f: Step[0], held: Json, value: Json): { readonly value: Json } | string {
   if (f === 'append') {
     const list = held ?? [];
-    return Array.isArray(list) ? [...(list as readonly Json[]), value] : undefined;
+    return Array.isArray(list) ? { value: [...(list as readonly Json[]), value] } : 'not-a-list';
   }
+  if (f !== 'add') return { value };
   const balance = Number(held) + Number(value);
-  return balance >= 0 ? balance : undefined;
+  if (!Number.isSafeInteger(balance)) return `too-large: a balance is at most ${Number.MAX_SAFE_INTEGER}`;
+  return balance >= 0 ? { value: balance } : 'insufficient-funds';
 }
 
-export const isSteps = (value: Json | undefined): value is readonly Step[] =>
-  Array.isArray(value) && (value as readonly Json[]).every(isStep);
+/** A short request can still write much, because each append writes its whole list again. */
+function excessOf(writes: Effects['writes']): string | undefined {
+  let total = 0;
+  for (const [name, value] of writes) {
+    const bytes = textBytes(value);
+    if (bytes > VALUE_BYTES_MAX) return `too-large: the list ${name} would exceed ${VALUE_BYTES_MAX} bytes`;
+    total += bytes;
+    if (total > PIECE_BYTES_MAX) return tooMuch('changes');
+  }
+  return undefined;
+}

@@ -5,13 +5,14 @@
  * A promise is one forced log record with the new values. The locks of the transaction follow from its steps, so they
  * return after a restart as well. That includes locks of keys that were only read. Otherwise another transaction could
  * write such a key between the restart and the decision, and the reader would have seen two different moments.
+ * Before its vote, an interactive transaction has only locks here, and nothing on disk.
  */
-import { canonical, type Json } from '../../../harness/base/json.ts';
+import { canonical, defined, type Json } from '../../../harness/base/json.ts';
 import type { NodeContext } from '../../../harness/node/program.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import type { Branch, Decision, Vote } from './branch.ts';
 import { LockTable, type Claim } from './locks.ts';
-import { isRead, perform } from './steps.ts';
+import { isRead, perform, type Effects } from './steps.ts';
 
 /** A transaction that this participant has promised to commit, and whose outcome it does not know. */
 export interface Promised {
@@ -21,6 +22,8 @@ export interface Promised {
   preCommitted: boolean;
   /** Whether this participant has crashed since its vote. */
   readonly recovered: boolean;
+  /** When it promised or recovered, on the monotonic clock. */
+  readonly since: number;
 }
 
 /** A change of the store, as a journal record. */
@@ -77,6 +80,23 @@ export class Store {
     return this.#decided.get(transaction) ?? (transaction < this.#settled ? 'abort' : undefined);
   }
 
+  /** Whether the transaction holds or wants locks, and has not voted yes. This participant may still abort it. */
+  isActive(transaction: number): boolean {
+    return this.locks.has(transaction) && !this.#promised.has(transaction);
+  }
+
+  /**
+   * Locks the key of one step of an interactive transaction, and reads it. A yes promises nothing yet. A repeated
+   * request gets no answer while the first one waits, or after the vote.
+   */
+  async lock(branch: Branch): Promise<Vote | undefined> {
+    if (this.locks.isWaiting(branch.transaction) || this.#promised.has(branch.transaction)) return undefined;
+    // Transactions that abort before their vote must be forgotten too.
+    this.#settle(branch.settled);
+    const effects = await this.#perform(branch, branch.steps);
+    return 'vote' in effects ? effects : { vote: 'yes', results: effects.results };
+  }
+
   /** Locks the keys, performs the steps, and votes yes. Votes no after a lock conflict or an impossible step. */
   prepare(branch: Branch): Promise<Vote> {
     const { transaction } = branch;
@@ -88,24 +108,37 @@ export class Store {
   }
 
   async #vote(branch: Branch): Promise<Vote> {
-    const { transaction } = branch;
-    if (this.#refused.has(transaction) || this.decisionOn(transaction) !== undefined) {
-      return this.#tooLate(transaction);
-    }
+    const { transaction, participants, steps, incarnation } = branch;
     const again = this.#promised.has(transaction);
-    if (!again && !(await this.locks.acquire(claimOf(branch)))) return this.#refuse(transaction, 'conflict');
+    // The client of an interactive transaction has the results of its reads already.
+    const effects = await this.#perform(
+      branch,
+      incarnation === undefined ? steps : steps.filter((step) => !isRead(step)),
+    );
+    if ('vote' in effects) return effects;
     // The decision can arrive during any await, so it is checked again after each.
     if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
-    const effects = perform(branch.steps, (key) => this.#values.get(key));
-    if (typeof effects === 'string') return this.#refuse(transaction, effects);
     if (!again) {
       this.#record({ type: 'promised', branch, writes: [...effects.writes] });
       this.#context.failPoint('promise-written');
       await this.promiseStored();
       if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
-      this.#context.log.info('voted', { transaction, vote: 'yes' });
+      this.#context.log.info('voted', { transaction, vote: 'yes', participants });
     }
     return { vote: 'yes', results: effects.results };
+  }
+
+  /** Takes the locks of the branch, and performs these steps of it. Returns a no if the transaction cannot go on. */
+  async #perform(branch: Branch, steps: Branch['steps']): Promise<Effects | Vote> {
+    const { transaction } = branch;
+    if (this.#refused.has(transaction) || this.decisionOn(transaction) !== undefined) {
+      return this.#tooLate(transaction);
+    }
+    const isLocked = this.#promised.has(transaction) || (await this.locks.acquire(claimOf(branch)));
+    if (!isLocked) return this.#refuse(branch, 'conflict');
+    if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
+    const effects = perform(steps, this.#values);
+    return typeof effects === 'string' ? this.#refuse(branch, effects) : effects;
   }
 
   /** Resolves when the record of the vote is on disk. The vote must not leave this node before. */
@@ -118,7 +151,8 @@ export class Store {
     return { vote: 'no', reason: 'aborted' };
   }
 
-  #refuse(transaction: number, reason: string): Vote {
+  #refuse({ transaction, settled }: Branch, reason: string): Vote {
+    this.#settle(settled);
     this.#refused.add(transaction);
     this.locks.release(transaction);
     this.#context.log.info('voted', { transaction, vote: 'no', reason });
@@ -134,22 +168,26 @@ export class Store {
   }
 
   /**
-   * Carries out the decision, and logs why it was made. Resolves when the decision is on disk. A repeated decision
-   * changes nothing.
+   * Carries out the decision. It logs why it was made, and how long it was in doubt if it did not crash meanwhile.
+   * Resolves when the decision is on disk. A repeated decision changes nothing.
    *
    * The locks are released before the write ends. That is safe, because a transaction that sees the new values can vote
    * only after this record is on disk.
    */
   async decide(transaction: number, decision: Decision, why?: string): Promise<void> {
     const isNew = this.decisionOn(transaction) === undefined;
+    const promised = this.#promised.get(transaction);
+    const inDoubtMs =
+      promised?.recovered === false
+        ? Math.round(this.#context.clock.monotonic() - promised.since)
+        : undefined;
     if (isNew) {
       this.#record({ type: 'decided', transaction, decision });
       this.#context.failPoint(`${decision}-written`);
     }
     this.locks.release(transaction);
     await this.#disk.durable();
-    if (isNew)
-      this.#context.log.info('decided', { transaction, decision, ...(why === undefined ? {} : { why }) });
+    if (isNew) this.#context.log.info('decided', { transaction, decision, ...defined({ why, inDoubtMs }) });
   }
 
   #record(change: Change): void {
@@ -161,7 +199,8 @@ export class Store {
     switch (change.type) {
       case 'promised': {
         const { branch, writes } = change;
-        this.#promised.set(branch.transaction, { branch, writes, preCommitted: false, recovered });
+        const since = this.#context.clock.monotonic();
+        this.#promised.set(branch.transaction, { branch, writes, preCommitted: false, recovered, since });
         this.#settle(branch.settled);
         break;
       }
@@ -173,7 +212,10 @@ export class Store {
       case 'decided': {
         const { transaction, decision } = change;
         const writes = decision === 'commit' ? (this.#promised.get(transaction)?.writes ?? []) : [];
-        for (const [key, value] of writes) this.#values.set(key, value);
+        for (const [key, value] of writes) {
+          if (value === null) this.#values.delete(key);
+          else this.#values.set(key, value);
+        }
         this.#promised.delete(transaction);
         this.#decided.set(transaction, decision);
         break;

@@ -1,4 +1,7 @@
-/** The command in the manual shows how three-phase commit fails, and two-phase commit passes the same command. */
+/**
+ * The test of the manual sees only that its command fails. This one checks what the page says about that failure, and
+ * that two-phase commit passes the same command.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,6 +19,7 @@ describe('the network is cut when all have voted yes', () => {
   const file = join(scratch.path, name);
   const args = options
     .replaceAll('\\\n', ' ')
+    .replace(/ +#.*/, '')
     .split(/\s+/)
     .map((arg) => (arg === name ? file : arg));
   const test = (target) => splitbrain(['test', target, ...args, '--out', scratch.path]);

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import target from '../../../../targets/three-phase-commit/target.ts';
 import twoPhase from '../../../../targets/two-phase-commit/target.ts';
 import { StoryWorld } from '../../../support/targets/story-world.ts';
-import { pay, violationsIn } from '../lib/transactions/stories.ts';
+import { AFTERWARDS_MS, pay, violationsIn } from '../lib/transactions/stories.ts';
 
 /** The coordinator crashes when it has told one participant that all have voted yes. */
 const crashBetweenMessages = async (world) => {
@@ -51,7 +51,7 @@ const STORIES = [
 
 describe('broken variants of three-phase commit', () => {
   it('should all have a story', () => {
-    assert.deepEqual(STORIES.map(([variant]) => variant).sort(), Object.keys(target.variants).sort());
+    assert.deepEqual([...STORIES.map(([variant]) => variant), 'two-phases'], Object.keys(target.variants));
   });
 
   for (const [variant, story] of STORIES) {
@@ -71,20 +71,37 @@ describe('three-phase commit', () => {
     assert.deepEqual(await violationsIn(cutInTheMiddle, twoPhase), []);
   });
 
-  it('should decide without its coordinator, where two-phase commit waits for it', async () => {
-    const inDoubtWithout = async (protocol, point) => {
-      const world = await StoryWorld.up(protocol);
-      try {
-        await world.cluster.crashes.arm('n1', { name: point, passes: 1 });
-        await pay(world);
-        await world.sleep(4000);
-        const replies = ['n2', 'n3'].map((node) => world.cluster.call(node, 'in-doubt', {}, 1000));
-        return (await Promise.all(replies)).map(({ body }) => body.length);
-      } finally {
-        await world.stop();
-      }
-    };
-    assert.deepEqual(await inDoubtWithout(twoPhase, 'all-voted-yes'), [1, 1]);
-    assert.deepEqual(await inDoubtWithout(target, 'all-voted-yes'), [0, 0]);
+  /** The verdict on blocking, and whether the claim was tested, if the coordinator dies when all have voted yes. */
+  async function withoutCoordinator(downMs, variant) {
+    const world = await StoryWorld.up(target, variant);
+    try {
+      await world.cluster.crashes.arm('n1', { name: 'all-voted-yes', passes: 1 });
+      await pay(world);
+      await world.sleep(downMs);
+      await world.cluster.restart('n1');
+      await world.sleep(AFTERWARDS_MS);
+      const entries = (node) =>
+        world.cluster
+          .log(node)
+          .trim()
+          .split('\n')
+          .map((line) => JSON.parse(line));
+      const logs = Object.fromEntries(world.cluster.nodes.map((node) => [node, entries(node)]));
+      const { checker, needs } = target.claims.find(({ property }) => property.includes('without their'));
+      const verdict = await target.checkers.find(({ name }) => name === checker).check([], { logs });
+      return { valid: verdict.valid, isTested: needs[0].isMet({ checks: [{ checker, ...verdict }] }) };
+    } finally {
+      await world.stop();
+    }
+  }
+
+  it('should decide without its coordinator, where the variant two-phases waits for it', async () => {
+    assert.deepEqual(await withoutCoordinator(4000), { valid: true, isTested: true });
+    assert.deepEqual(await withoutCoordinator(4000, 'two-phases'), { valid: false, isTested: true });
+  });
+
+  it('should not count as tested if the coordinator is back too soon to tell the two apart', async () => {
+    assert.deepEqual(await withoutCoordinator(500), { valid: true, isTested: false });
+    assert.deepEqual(await withoutCoordinator(2500, 'two-phases'), { valid: true, isTested: false });
   });
 });

@@ -49,6 +49,16 @@ describe('locks', () => {
     assert.deepEqual(await settled(), { 4: true, 5: true, 6: false });
   });
 
+  it('should give a holder its locks again at once, and a stronger one only if no other reader has the key', async () => {
+    const table = new LockTable();
+    await table.acquire(claim(5, { x: READ, y: READ }));
+    await table.acquire(claim(4, { y: READ }));
+    assert.equal(await table.acquire(claim(5, { x: WRITE })), true);
+    void table.acquire(claim(3, { x: WRITE }));
+    assert.equal(await table.acquire(claim(5, { x: WRITE, y: READ })), true);
+    assert.equal(await table.acquire(claim(5, { y: WRITE })), false);
+  });
+
   it('should count the age of the first attempt', async () => {
     const table = new LockTable();
     const { ask, settled } = watch(table);

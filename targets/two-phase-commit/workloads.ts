@@ -1,0 +1,144 @@
+/**
+ * The workloads of both commit protocols, and the events that their claims need. Two of the workloads are only for
+ * them. In these, an operation whose steps stand between ["begin"] and an ending is an interactive transaction.
+ */
+import { transactionalStore } from '../../checkers/commit/store-model.ts';
+import { transfers } from '../../checkers/commit/transfers.ts';
+import { linearizable } from '../../checkers/index.ts';
+import type { Json } from '../../harness/base/json.ts';
+import type { Random } from '../../harness/base/random.ts';
+import { fromFunction } from '../../harness/generator/index.ts';
+import type { Checker } from '../../harness/history/checker.ts';
+import { isClient, type History } from '../../harness/history/operation.ts';
+import type { Need, Workload } from '../../harness/run/target.ts';
+import { succeeded } from '../lib/claims.ts';
+import { large } from '../lib/large-values.ts';
+import { endedBy, isScript, type Ending } from '../lib/transactions/interactive-client.ts';
+import { OPENING_BALANCE, STEPS_MAX } from '../lib/transactions/steps.ts';
+import { untilDecided } from '../workloads/commit.ts';
+import { bank, listAppend, rwRegister } from '../workloads/index.ts';
+import { onManyKeys } from '../workloads/keys.ts';
+import { drawSteps, keyIn, readAll } from '../workloads/transactions.ts';
+
+/** Shares of the transactions that are interactive, and of those that clients abort or abandon. */
+const SHARES = { interactive: 0.7, abort: 0.15, abandon: 0.02 };
+
+function perhapsInteractive(steps: readonly Json[], random: Random): readonly Json[] {
+  if (!random.chance(SHARES.interactive)) return steps;
+  const draw = random.next();
+  const ending: Ending =
+    draw < SHARES.abandon ? 'abandon' : draw < SHARES.abandon + SHARES.abort ? 'abort' : 'commit';
+  return [['begin'], ...steps, [ending]];
+}
+
+/** The checker sees only transactions, and of an interactive one only the steps. */
+function onSteps({ name, prefixClosed = false, ...checker }: Checker): Checker {
+  const stepsOnly = (history: History): History =>
+    history
+      .filter((entry) => !isClient(entry) || entry.f !== 'in-doubt')
+      .map((entry) => (isScript(entry.value) ? { ...entry, value: entry.value.slice(1, -1) } : entry));
+  return { name, prefixClosed, check: (history, context) => checker.check(stepsOnly(history), context) };
+}
+
+const SCRIPT = 'steps between ["begin"] and ["commit"], ["abort"] or ["abandon"] are sent one by one';
+
+const interactive: Workload = {
+  ...listAppend,
+  name: 'interactive',
+  summary: 'list-append, mostly in interactive transactions, some of which clients abort or abandon',
+  operations: { txn: `${listAppend.operations['txn']}; ${SCRIPT}` },
+  generator: ({ concurrency }) =>
+    onManyKeys(concurrency, (group) => ({
+      updates: fromFunction((index, { random }) => ({
+        f: 'txn',
+        value: perhapsInteractive(drawSteps('append', group, index, random), random),
+      })),
+      reads: readAll(group),
+    })),
+  checkers: listAppend.checkers.map(onSteps),
+};
+
+/** Values that code easily mistakes for a missing one. */
+const EMPTY_VALUES: readonly Json[] = [null, false, 0, '', [], {}];
+/** Large values cost time, so only these groups of keys get them, from this transaction on. */
+const LARGE = { groups: [0, 5, 20], from: 8 };
+
+/** Transactions near the limits and beyond them. The store must refuse the first two. */
+function largeSteps(group: number): readonly (readonly Json[])[] {
+  const [value, list] = [keyIn(group, 0), keyIn(group, 1)];
+  const read = ['r', value, null];
+  const append = (id: number): Json => ['append', list, large(id, 750_000)];
+  return [
+    [['w', value, large(1, 200_000)], ...Array.from({ length: STEPS_MAX - 1 }, () => read)],
+    [['delete', list, null], append(2), append(3), append(4)],
+    [['w', value, large(5, 1_500_000)], read],
+    [['begin'], ['delete', list, null], append(6), ['r', list, null], ['commit']],
+  ];
+}
+
+function anySteps(group: number, index: number, random: Random): readonly Json[] {
+  const steps = drawSteps('w', group, index, random).map((step): Json => {
+    const [f, key, value] = step;
+    if (f === 'r') return step;
+    return random.pick([
+      step,
+      ['w', key, random.pick(EMPTY_VALUES)],
+      ['delete', key, null],
+      ['append', key, value],
+    ]);
+  });
+  return perhapsInteractive(steps, random);
+}
+
+const anyValues: Workload = {
+  ...rwRegister,
+  name: 'any-values',
+  summary: 'transactions that delete, and write null, empty and large values; must be strictly serializable',
+  operations: {
+    txn: `{ value: [["r" | "w" | "append" | "delete", key, value], …] } returns the steps; ${SCRIPT}`,
+  },
+  generator: ({ concurrency }) =>
+    onManyKeys(
+      concurrency,
+      (group) => {
+        const burst = new Map((LARGE.groups.includes(group) ? largeSteps(group) : []).entries());
+        return {
+          updates: fromFunction((index, { random }) => ({
+            f: 'txn',
+            value: burst.get(index - LARGE.from) ?? anySteps(group, index, random),
+          })),
+          reads: readAll(group),
+        };
+      },
+      // Values repeat, so each transaction with an unknown outcome makes the search much longer.
+      { operations: 80, threadsMax: 5, processes: 10 },
+    ),
+  checkers: [onSteps(linearizable(transactionalStore))],
+};
+
+const audited: Workload = { ...bank, checkers: [...bank.checkers, transfers(OPENING_BALANCE)] };
+
+export const workloads: readonly Workload[] = [audited, listAppend, rwRegister, interactive, anyValues].map(
+  untilDecided,
+);
+
+export const interactiveEnded: Need = {
+  unmet: 'clients did not both commit and abort interactive writes',
+  remedy: 'use --workload interactive',
+  isMet(run) {
+    const writes = (value: Json): boolean => isScript(value) && value.some(([f]) => f === 'append');
+    const aborted = run.history.filter(({ error }) => error === endedBy('abort'));
+    return [aborted, succeeded(run, 'txn')].every((ended) => ended.some(({ value }) => writes(value)));
+  },
+};
+
+export const largeAndDeleted: Need = {
+  unmet: 'committed transactions did not both delete a key and read a large value',
+  remedy: 'run longer',
+  isMet(run) {
+    const steps = succeeded(run, 'txn').flatMap(({ value }) => value as readonly (readonly Json[])[]);
+    const readsLarge = ([f, , value]: readonly Json[]): boolean =>
+      f === 'r' && [value].flat().some((part) => typeof part === 'string' && part !== '');
+    return steps.some(([f]) => f === 'delete') && steps.some(readsLarge);
+  },
+};
