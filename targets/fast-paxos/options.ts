@@ -38,7 +38,7 @@ export interface FastPaxosOptions extends Omit<LogOptions, 'maxInflight'> {
 const { maxInflight: _, ...SHARED_DEFAULTS } = LOG_DEFAULTS;
 const { maxInflight: __, ...SHARED_SETTINGS } = LOG_SETTINGS;
 
-const DEFAULTS: FastPaxosOptions = {
+export const DEFAULTS: FastPaxosOptions = {
   ...SHARED_DEFAULTS,
   heartbeatMs: 50,
   fastRounds: true,

@@ -5,8 +5,9 @@ import { agreement, electionSafety, progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { logWorkloads } from '../workloads/index.ts';
+import { storeWorkloads } from '../workloads/log.ts';
 import { fastClient } from './client.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -18,8 +19,9 @@ export default defineTarget({
   nodesMin: 1,
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100 },
+  upOptions: { ...DEFAULTS },
   client: fastClient,
-  workloads: logWorkloads,
+  workloads: storeWorkloads,
   checkers: [agreement, electionSafety, progress],
   claims: [
     safe('linearizable', 'linearizable'),

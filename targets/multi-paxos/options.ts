@@ -19,14 +19,11 @@ export interface PaxosOptions extends LogOptions {
   readonly readLeases: boolean;
 }
 
+export const DEFAULTS: PaxosOptions = { ...LOG_DEFAULTS, maxInflight: 4, readLeases: false };
+
 /**
  * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
  */
 export function paxosOptions(given: JsonObject): PaxosOptions {
-  return optionsOf<PaxosOptions>(
-    'multi-paxos',
-    { ...LOG_DEFAULTS, maxInflight: 4, readLeases: false },
-    { ...LOG_SETTINGS, readLeases: flag },
-    given,
-  );
+  return optionsOf<PaxosOptions>('multi-paxos', DEFAULTS, { ...LOG_SETTINGS, readLeases: flag }, given);
 }

@@ -6,7 +6,8 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { logClient } from '../lib/replicated-log/client.ts';
-import { logWorkloads } from '../workloads/index.ts';
+import { storeWorkloads } from '../workloads/log.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -18,8 +19,9 @@ export default defineTarget({
   nodesMin: 1,
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100 },
+  upOptions: { ...DEFAULTS },
   client: logClient,
-  workloads: logWorkloads,
+  workloads: storeWorkloads,
   checkers: [electionSafety, agreement, progress],
   claims: [
     safe('linearizable', 'linearizable'),

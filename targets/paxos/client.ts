@@ -7,13 +7,14 @@
  */
 import type { ClientFactory, Completion } from '../../harness/client/client.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
+import { withLargeValues } from '../lib/large-values.ts';
 
 /** Timeout of one attempt; then the client asks another node. */
 const ATTEMPT_MS = 800;
 /** Longest pause between two attempts. */
 const BACK_OFF_MS = 50;
 
-export const consensusClient: ClientFactory = (context) => {
+export const consensusClient: ClientFactory = withLargeValues((context) => {
   const { random } = context;
   let node = context.node;
   return {
@@ -29,6 +30,8 @@ export const consensusClient: ClientFactory = (context) => {
         }
         if (reply.kind !== 'refused') uncertain = true;
         error = `${node}: ${reply.kind === 'answer' ? 'the answer is no object' : reply.error}`;
+        // Every node would refuse a malformed request.
+        if (reply.kind === 'refused' && reply.error.startsWith('bad-request')) break;
         const { nodes } = context;
         node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
         await context.sleep(Math.min(random.between(0, BACK_OFF_MS), Math.max(0, deadline - context.now())));
@@ -36,4 +39,4 @@ export const consensusClient: ClientFactory = (context) => {
       return { type: uncertain && f !== 'read' ? 'info' : 'fail', error, node };
     },
   };
-};
+});

@@ -2,9 +2,9 @@
  * Options of a Paxos node.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
-import { optionsOf, positive, range } from '../lib/replicated-log/options.ts';
+import { count, optionsOf, positive, range, STORE_BYTES_DEFAULT } from '../lib/replicated-log/options.ts';
 
-/** All values are in milliseconds. */
+/** All times are in milliseconds. */
 export type PaxosOptions = {
   /** A message without an answer is sent again after this time. */
   readonly resendMs: number;
@@ -17,10 +17,24 @@ export type PaxosOptions = {
   readonly stallMs: number;
   /** A node gives up on a client's request after this time. */
   readonly patienceMs: number;
+  /** A node takes no more proposals once its keys and values have this size. */
+  readonly maxStoreBytes: number;
 };
 
-const DEFAULTS: PaxosOptions = { resendMs: 300, backOffMs: [10, 400], stallMs: 1000, patienceMs: 10_000 };
-const SETTINGS = { resendMs: positive, backOffMs: range, stallMs: positive, patienceMs: positive };
+export const DEFAULTS: PaxosOptions = {
+  resendMs: 300,
+  backOffMs: [10, 400],
+  stallMs: 1000,
+  patienceMs: 10_000,
+  maxStoreBytes: STORE_BYTES_DEFAULT,
+};
+const SETTINGS = {
+  resendMs: positive,
+  backOffMs: range,
+  stallMs: positive,
+  patienceMs: positive,
+  maxStoreBytes: count,
+};
 
 /**
  * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.

@@ -8,6 +8,10 @@
  */
 import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
+import { Backlog, isLarge } from '../lib/replicated-log/flow.ts';
+import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
+import { malformed } from '../lib/requests.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { isMessage, type Message, type Proposal } from './messages.ts';
 import { Proposer } from './proposer.ts';
 import type { Storage } from './storage.ts';
@@ -16,6 +20,7 @@ import type { Storage } from './storage.ts';
 export class PaxosNode extends Proposer {
   /** The chosen values that this node knows, by instance. */
   readonly #decisions = new Map<string, Json>();
+  readonly #backlog = new Backlog();
 
   start(): void {
     const { size: instances, tornBytes } = this.storage;
@@ -24,14 +29,20 @@ export class PaxosNode extends Proposer {
       if (isMessage(message)) this.dispatch(from, message);
       else this.context.log.warn('message-dropped', { from });
     });
-    this.context.clients.serve({
-      propose: (body) => this.#decide(instanceOf(body), valueOf(body)),
-      read: (body) => this.#decide(instanceOf(body)),
-    });
+    this.context.clients.serve(
+      withinLimits({
+        propose: (body) => this.#decide(instanceOf(body), valueOf(body)),
+        read: (body) => this.#decide(instanceOf(body)),
+      }),
+    );
   }
 
   async #decide(instance: string, value?: Json): Promise<JsonObject> {
-    return { value: this.#decisions.get(instance) ?? (await this.request(instance, value)) };
+    const known = this.#decisions.get(instance);
+    if (known !== undefined) return { value: known };
+    if (value !== undefined && this.storage.bytes >= this.options.maxStoreBytes)
+      throw new Refusal('store-full: the chosen values have reached the option "maxStoreBytes"');
+    return { value: await this.#backlog.admit(value ?? null, () => this.request(instance, value)) };
   }
 
   protected override dispatch(from: NodeId, message: Message): void {
@@ -64,7 +75,7 @@ export class PaxosNode extends Proposer {
       this.context.log.info('chosen', {
         instance: JSON.parse(instance) as Json,
         ballot: this.ballots.text(ballot),
-        value,
+        ...(isLarge(value) ? { fingerprint: fingerprintOf(value) } : { value }),
       });
     }
     this.#decisions.set(instance, value);
@@ -78,13 +89,13 @@ export class PaxosNode extends Proposer {
 }
 
 function instanceOf({ key }: Partial<JsonObject>): string {
-  if (key === undefined) throw new Refusal('the body must have a "key", which names the instance');
+  if (key === undefined) throw malformed('key', 'must name the instance');
   return canonical(key);
 }
 
 function valueOf({ value }: Partial<JsonObject>): Json {
   if (value === undefined || value === null)
-    throw new Refusal('the body must have a "value" other than null, which means undecided');
+    throw malformed('value', 'must be given, and not be null, which means undecided');
   return value;
 }
 

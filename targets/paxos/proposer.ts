@@ -16,6 +16,7 @@
 import { equal, type Json } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { Ballots, NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
+import { Repeats } from '../lib/replicated-log/flow.ts';
 import { Acceptor } from './acceptor.ts';
 import type { Accepted, Message, PromiseReply, Proposal, Reject } from './messages.ts';
 import { paxosOptions, type PaxosOptions } from './options.ts';
@@ -64,6 +65,7 @@ export abstract class Proposer extends Acceptor {
   protected readonly options: PaxosOptions;
   protected readonly ballots: Ballots;
   readonly #inProgress = new Map<string, InstanceWork>();
+  readonly #repeats = new Repeats(this.context.clock);
 
   constructor(context: NodeContext, storage: Storage) {
     super(context, storage);
@@ -140,7 +142,7 @@ export abstract class Proposer extends Acceptor {
   /** Sends to all acceptors that have not answered, and repeats that at intervals. */
   #ask(attempt: Attempt): void {
     if (attempt.work.attempt !== attempt || !this.#isWanted(attempt.work)) return;
-    this.#send(attempt);
+    if (this.#repeats.allows('accept', [attempt.value ?? null])) this.#send(attempt);
     this.context.timers.after(this.options.resendMs, () => this.#ask(attempt));
   }
 

@@ -10,16 +10,16 @@ import { isJsonObject, type Json, type JsonObject } from '../../harness/base/jso
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
+import { bytesOf } from '../lib/replicated-log/flow.ts';
 import { natural } from '../lib/replicated-log/messages.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { isProposal, type Proposal } from './messages.ts';
 
 export const JOURNAL_FILE = 'paxos.log';
-/**
- * No snapshot is ever written: an instance is small, and the journal is rewritten at each start with one
- * record per instance.
- */
+/** No snapshot is ever written. The journal is rewritten with one record per instance, at each start and when it is long. */
 const FILES = { log: JOURNAL_FILE, snapshot: 'paxos.snapshot' };
+/** Every ballot adds a record, also that of a read which finds nothing chosen. */
+const BYTES_MORE = 2 ** 17;
 
 /** The state of an acceptor for one instance. */
 export interface Acceptance {
@@ -33,6 +33,9 @@ export class Storage {
   readonly tornBytes: number;
   readonly #acceptances = new Map<string, Acceptance>();
   readonly #journal: Journal;
+  /** The size of each instance as it was last saved, and the sum. */
+  readonly #sizes = new Map<string, number>();
+  #bytes = 0;
 
   private constructor(disk: NodeDisk, { records, tornBytes }: JournalContents) {
     this.tornBytes = tornBytes;
@@ -52,6 +55,11 @@ export class Storage {
     return this.#acceptances.size;
   }
 
+  /** The size of all keys and accepted values. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** The state for an instance. The acceptor changes it in place, and then calls `save`. */
   at(instance: string): Acceptance {
     let acceptance = this.#acceptances.get(instance);
@@ -63,12 +71,20 @@ export class Storage {
   }
 
   save(instance: string): void {
+    this.#measure(instance);
     this.#journal.record(recordOf(instance, this.at(instance)));
+    if (this.#journal.hasGrownBy(BYTES_MORE)) this.#journal.shorten();
   }
 
   /** Calls `run` once everything saved so far is durable: immediately if it is already. */
   whenDurable(run: () => void): void {
     this.#journal.whenDurable(run);
+  }
+
+  #measure(instance: string): void {
+    const bytes = instance.length + bytesOf(this.at(instance).accepted);
+    this.#bytes += bytes - (this.#sizes.get(instance) ?? 0);
+    this.#sizes.set(instance, bytes);
   }
 
   *#image(): Iterable<Json> {
@@ -80,6 +96,7 @@ export class Storage {
       const { instance, promised, accepted } = record;
       if (accepted === null || isProposal(accepted)) {
         this.#acceptances.set(instance, { promised: Number(promised), accepted });
+        this.#measure(instance);
         return;
       }
     }

@@ -6,7 +6,9 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { consensus } from '../workloads/index.ts';
+import { largeProposals } from '../workloads/store/large-values.ts';
 import { consensusClient } from './client.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -16,8 +18,9 @@ export default defineTarget({
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   nodesMin: 1,
+  upOptions: DEFAULTS,
   client: consensusClient,
-  workloads: [consensus],
+  workloads: [consensus, largeProposals],
   checkers: [progress],
   claims: [safe('agreement, validity and integrity', 'consensus'), noNodeFails, progressOf('majority')],
   variants: {

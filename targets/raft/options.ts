@@ -18,7 +18,7 @@ export interface RaftOptions extends LogOptions {
   readonly leaseReads: boolean;
 }
 
-const DEFAULTS: RaftOptions = { ...LOG_DEFAULTS, leaseReads: false };
+export const DEFAULTS: RaftOptions = { ...LOG_DEFAULTS, leaseReads: false };
 
 /**
  * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.

@@ -7,16 +7,17 @@ import { Refusal, type NodeContext, type NodeId, type RequestHandler } from '../
 import { Backlog } from '../lib/replicated-log/flow.ts';
 import { storeHandlers, type Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
+import { malformed } from '../lib/requests.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import { isMessage, type Message } from './messages.ts';
 import { Reads } from './reads.ts';
 import type { Storage } from './storage.ts';
 
-interface Transfer extends Waiting {
+interface Transfer {
   readonly to: NodeId;
-  /** When to give up, on the monotonic clock. */
-  readonly deadline: number;
   asked: boolean;
+  readonly resolve: (answer: Json) => void;
+  readonly stopWaiting: () => void;
 }
 
 /** A Raft node. Broken variants extend it. */
@@ -127,27 +128,36 @@ export class RaftNode extends Reads {
       reject(new Error('leadership was lost before the command was committed; it may or may not be'));
     }
     this.proposals.clear();
-    if (this.transfer?.asked === true) this.transfer.resolve({ ok: true, value: this.transfer.to });
-    else this.transfer?.reject(new Error('leadership was lost before the successor was asked'));
-    this.transfer = null;
   }
 
   /**
    * Leadership transfer (section 3.10): refuses new commands, brings the successor's log up to date, and
-   * tells it to start an election at once. Resolves when this server no longer leads. Gives up after the
-   * longest election timeout.
+   * tells it to start an election at once. Resolves when this server hears from the successor as the leader. Gives up
+   * after the longest election timeout.
    */
-  private transferLeadership(to: Json | undefined): Promise<Outcome> {
+  private transferLeadership(to: Json | undefined): Promise<Json> {
     this.requireLeadership();
     const others = this.log.members.voters.filter((voter) => voter !== this.context.id);
     const successor = others.find((peer) => peer === to);
-    if (successor === undefined) throw new Refusal(`"to" must be one of ${others.join(', ')}`);
+    if (successor === undefined)
+      throw malformed('to', `must be one of the other voters: ${others.join(', ')}`);
     if (this.transfer !== null) throw new Refusal(`leadership is on its way to ${this.transfer.to}`);
-    const deadline = this.context.clock.monotonic() + this.options.electionTimeoutMs[1];
     return new Promise((resolve, reject) => {
-      this.transfer = { to: successor, deadline, asked: false, resolve, reject };
+      const stopWaiting = this.context.timers.after(this.options.electionTimeoutMs[1], () => {
+        this.transfer = null;
+        reject(new Error(`${successor} did not take over in time`));
+      });
+      this.transfer = { to: successor, asked: false, resolve, stopWaiting };
       this.askSuccessor();
     });
+  }
+
+  protected override followLeader(leader: NodeId): void {
+    super.followLeader(leader);
+    if (this.transfer?.to !== leader) return;
+    this.transfer.stopWaiting();
+    this.transfer.resolve({ ok: true, value: leader, term: this.term });
+    this.transfer = null;
   }
 
   private askSuccessor(): void {
@@ -162,13 +172,6 @@ export class RaftNode extends Reads {
 
   protected override get gaveUpLease(): boolean {
     return this.lastTransfer === this.term;
-  }
-
-  protected override leaderTicked(): void {
-    super.leaderTicked();
-    if (this.transfer === null || this.context.clock.monotonic() < this.transfer.deadline) return;
-    this.transfer.reject(new Error(`${this.transfer.to} did not take over in time`));
-    this.transfer = null;
   }
 }
 

@@ -6,8 +6,10 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { logClient } from '../lib/replicated-log/client.ts';
-import { logWorkloads } from '../workloads/index.ts';
+import { storeWorkloads } from '../workloads/log.ts';
+import { handovers } from './handovers.ts';
 import { membership } from './membership.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -20,14 +22,16 @@ export default defineTarget({
   // Small enough that a test of half a minute compacts logs, sends snapshots, and catches up in several
   // batches.
   options: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
+  upOptions: { ...DEFAULTS },
   client: logClient,
   membership,
-  workloads: logWorkloads,
+  workloads: [...storeWorkloads, handovers],
   checkers: [electionSafety, agreement, progress],
   claims: [
     safe('linearizable', 'linearizable'),
     safe('one leader a term', 'election-safety'),
     safe('one command an index', 'agreement'),
+    safe('leadership goes to the chosen node', 'handover'),
     noNodeFails,
     progressOf('majority'),
   ],

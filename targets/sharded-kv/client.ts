@@ -5,6 +5,7 @@
  */
 import type { ClientContext, ClientFactory } from '../../harness/client/client.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
+import { withLargeValues } from '../lib/large-values.ts';
 import { LogClient, type Requests } from '../lib/replicated-log/client.ts';
 import { LeaderSearch, type Attempts } from '../lib/replicated-log/leader-search.ts';
 import { waryCalls } from '../lib/wary-calls.ts';
@@ -26,11 +27,11 @@ class ShardSearch implements Requests {
   }
 
   async request(path: string, body: JsonObject, deadline: number): Promise<Attempts> {
-    if (path === 'open-session') return this.#leaderOf(CONFIGURATION).request(path, body, deadline);
+    if (!('key' in body)) return this.#leaderOf(CONFIGURATION).request(path, body, deadline);
     let uncertain = false;
     for (;;) {
       const { epoch, shards } = this.#configuration;
-      const { group } = shards[shardOf(body.key ?? null, shards.length)];
+      const { group } = shards[shardOf(body.key, shards.length)];
       const attempts = await this.#leaderOf(group).request(path, { ...body, group, epoch }, deadline);
       uncertain ||= attempts.uncertain;
       if (attempts.kind === 'none' || attempts.body.error !== MOVED) return { ...attempts, uncertain };
@@ -47,4 +48,6 @@ class ShardSearch implements Requests {
   }
 }
 
-export const client: ClientFactory = (context) => new LogClient(context, new ShardSearch(context));
+export const client: ClientFactory = withLargeValues(
+  (context) => new LogClient(context, new ShardSearch(context)),
+);

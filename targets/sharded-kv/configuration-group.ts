@@ -10,6 +10,7 @@ import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
 import { RaftNode } from '../raft/raft.ts';
 import type { Outcome, StateMachine } from '../lib/replicated-log/state-machine.ts';
+import { malformed } from '../lib/requests.ts';
 import { firstConfiguration, type Move } from './configuration.ts';
 import { ConfigurationMachine } from './configuration-machine.ts';
 import type { GroupContext } from './group.ts';
@@ -50,9 +51,10 @@ export class ConfigurationGroup extends RaftNode {
     const { groups } = this.context;
     const group = groups.find((name) => name === to);
     if (typeof shard !== 'number' || !(shard in shards))
-      throw new Refusal(`"shard" must be a number from 0 to ${shards.length - 1}`);
-    if (group === undefined) throw new Refusal(`"to" must be one of ${groups.join(', ')}`);
-    if (shards[shard].group === group) throw new Refusal(`shard ${shard} belongs to ${group} already`);
+      throw malformed('shard', `must be a number from 0 to ${shards.length - 1}`);
+    if (group === undefined) throw malformed('to', `must be one of ${groups.join(', ')}`);
+    if (shards[shard].group === group)
+      throw malformed('to', `must be another group: shard ${shard} belongs to ${group} already`);
     return { shard, to: group };
   }
 

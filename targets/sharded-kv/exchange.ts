@@ -8,9 +8,9 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { messageCheck, natural, string, type Check } from '../lib/replicated-log/messages.ts';
+import { flag, messageCheck, natural, optional, string, type Check } from '../lib/replicated-log/messages.ts';
 import { isConfiguration, type Configuration } from './configuration.ts';
-import { isShardContent, type ShardContent } from './shard.ts';
+import { isShardContent, type ShardPiece } from './shard.ts';
 
 /** The members of the configuration group, which all groups adopt. A later change has a higher number. */
 export type Roster = { readonly change: number; readonly nodes: readonly NodeId[] };
@@ -21,6 +21,8 @@ export type GroupState = {
   readonly epoch: number;
   /** Shards that the group owns in this epoch, but does not have yet. */
   readonly awaits: readonly number[];
+  /** For each of these, the number of values that have arrived. */
+  readonly arrived: readonly number[];
   /** The last roster change that this group has carried out; null while one is in progress. */
   readonly change: number | null;
 };
@@ -28,13 +30,8 @@ export type GroupState = {
 export type Notice =
   | ({ readonly type: 'configuration'; readonly configuration: Configuration } & Roster)
   | ({ readonly type: 'state' } & GroupState)
-  /** A frozen shard, for the leader of its new owner. */
-  | {
-      readonly type: 'shard';
-      readonly epoch: number;
-      readonly shard: number;
-      readonly content: ShardContent;
-    };
+  /** A piece of a frozen shard, for the leader of its new owner. */
+  | ({ readonly type: 'shard'; readonly epoch: number; readonly shard: number } & ShardPiece);
 
 const listOf =
   (type: 'string' | 'number'): Check =>
@@ -45,8 +42,20 @@ const naturalOrNull: Check = (value) => value === null || natural(value);
 
 const isNotice = messageCheck<Notice>({
   configuration: { configuration: isConfiguration, change: natural, nodes: listOf('string') },
-  state: { group: string, epoch: natural, awaits: listOf('number'), change: naturalOrNull },
-  shard: { epoch: natural, shard: natural, content: isShardContent },
+  state: {
+    group: string,
+    epoch: natural,
+    awaits: listOf('number'),
+    arrived: listOf('number'),
+    change: naturalOrNull,
+  },
+  shard: {
+    epoch: natural,
+    shard: natural,
+    content: isShardContent,
+    offset: optional(natural),
+    more: optional(flag),
+  },
 });
 
 type Listener = (from: NodeId, notice: Notice) => void;

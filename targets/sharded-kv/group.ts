@@ -24,7 +24,7 @@ export abstract class Group extends RaftNode {
   private readonly ordered = new Set<string>();
 
   /** The epoch that this replica has reached, and the shards that it still awaits. */
-  protected abstract get moves(): Pick<GroupState, 'epoch' | 'awaits'>;
+  protected abstract get moves(): Pick<GroupState, 'epoch' | 'awaits' | 'arrived'>;
 
   override start(): void {
     super.start();

@@ -12,7 +12,7 @@ export interface ShardedOptions {
   readonly raft: JsonObject;
 }
 
-const DEFAULTS: ShardedOptions = { shards: 12, groups: 3, rotateMs: 0, raft: {} };
+export const DEFAULTS: ShardedOptions = { shards: 12, groups: 3, rotateMs: 0, raft: {} };
 
 /** Merges the given options into the defaults. Throws a UsageError for an unknown or impossible option. */
 export function shardedOptions(given: JsonObject): ShardedOptions {

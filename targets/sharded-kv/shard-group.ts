@@ -5,26 +5,29 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
+import { Repeats } from '../lib/replicated-log/flow.ts';
 import { storeHandlers } from '../lib/replicated-log/requests.ts';
 import type { Outcome, StateMachine } from '../lib/replicated-log/state-machine.ts';
 import { firstConfiguration, shardOf } from './configuration.ts';
 import type { GroupState, Notice } from './exchange.ts';
 import { Group } from './group.ts';
+import { pieceOf } from './shard.ts';
 import { MOVED, ShardMachine, type GroupCommand } from './shard-machine.ts';
 
 /** The requests of clients that are about one key. */
-export const KEY_REQUESTS = ['read', 'contains', 'write', 'cas', 'append', 'add', 'remove'];
+export const KEY_REQUESTS = ['read', 'contains', 'write', 'delete', 'cas', 'append', 'add', 'remove'];
 
 export class ShardGroup extends Group {
   /** Set by `createMachine`, which runs before field initializers. `declare` keeps it from being overwritten. */
   declare protected machineOfShards: ShardMachine;
   /** The last epoch in which a client asked this replica for a shard that moves. */
   #metEpoch = 0;
+  readonly #repeats = new Repeats(this.context.clock);
 
   protected override createMachine(): StateMachine {
     const { group, groups, sharding } = this.context;
     const first = firstConfiguration(sharding.shards, groups);
-    this.machineOfShards = this.createShards(group, first, this.options.maxSessions);
+    this.machineOfShards = this.createShards(group, first, this.options);
     return this.machineOfShards;
   }
 
@@ -32,9 +35,10 @@ export class ShardGroup extends Group {
     return new ShardMachine(...given);
   }
 
-  protected override get moves(): Pick<GroupState, 'epoch' | 'awaits'> {
+  protected override get moves(): Pick<GroupState, 'epoch' | 'awaits' | 'arrived'> {
     const { configuration, awaited } = this.machineOfShards;
-    return { epoch: configuration.epoch, awaits: awaited };
+    const arrived = awaited.map((shard) => this.machineOfShards.arrived(shard));
+    return { epoch: configuration.epoch, awaits: awaited, arrived };
   }
 
   protected override clientHandlers(): Readonly<Record<string, RequestHandler>> {
@@ -45,7 +49,9 @@ export class ShardGroup extends Group {
   private async serve(f: string, body: JsonObject): Promise<Json> {
     const { key = null, epoch = null } = body;
     if (!('key' in body) || typeof epoch !== 'number')
-      throw new Refusal('the body must have a "key", and the "epoch" of the configuration as a number');
+      throw new Refusal(
+        'bad-request: the body must have a "key", and the "epoch" of the configuration as a number',
+      );
     this.requireLeadership();
     const shards = this.machineOfShards;
     const shard = shardOf(key, shards.configuration.shards.length);
@@ -72,28 +78,35 @@ export class ShardGroup extends Group {
 
   protected override heard(from: NodeId, notice: Notice): void {
     super.heard(from, notice);
-    const { epoch, awaits } = this.moves;
+    const { epoch } = this.moves;
     if (notice.type === 'configuration' && notice.configuration.epoch === epoch + 1) {
       const { configuration } = notice;
       this.order(`epoch ${configuration.epoch}`, { f: 'reconfigure', configuration });
     }
     if (notice.type === 'state') this.supply(from, notice);
-    if (notice.type === 'shard' && notice.epoch === epoch && awaits.includes(notice.shard)) {
-      const { shard, content } = notice;
-      this.order(`shard ${shard} in epoch ${epoch}`, { f: 'install', epoch, shard, content });
+    if (notice.type === 'shard' && this.machineOfShards.needs(notice.epoch, notice.shard, notice.offset)) {
+      const { type: _, ...piece } = notice;
+      this.order(`shard ${piece.shard} from ${piece.offset ?? 0} in epoch ${epoch}`, {
+        f: 'install',
+        ...piece,
+      });
     }
   }
 
-  /** Sends another group the shards that it awaits. Both must be in the same epoch, so that the shards are frozen. */
-  private supply(leader: NodeId, { epoch, awaits }: GroupState): void {
-    if (epoch === this.moves.epoch) for (const shard of awaits) this.sendShard(leader, epoch, shard);
+  /** Sends another group the next piece of each shard that it awaits. In the same epoch, these shards are frozen. */
+  private supply(leader: NodeId, { epoch, awaits, arrived }: GroupState): void {
+    if (epoch === this.moves.epoch)
+      awaits.forEach((shard, at) => this.sendShard(leader, epoch, shard, arrived[at]));
   }
 
-  protected sendShard(leader: NodeId, epoch: number, shard: number): void {
+  protected sendShard(leader: NodeId, epoch: number, shard: number, offset = 0): void {
     const content = this.machineOfShards.contentOf(shard);
     if (content === undefined) return;
+    const piece = pieceOf(content, offset);
+    if (!this.#repeats.allows(`${shard} from ${offset} in ${epoch} to ${leader}`, piece.content.values))
+      return;
     this.context.log.debug('shard-sent', { epoch, shard });
-    this.context.exchange.send(leader, { type: 'shard', epoch, shard, content });
+    this.context.exchange.send(leader, { type: 'shard', epoch, shard, ...piece });
   }
 
   protected override entryApplied(index: number, outcome: Outcome): void {
@@ -104,9 +117,10 @@ export class ShardGroup extends Group {
     const { configuration, frozen } = this.machineOfShards;
     const { epoch, shards } = configuration;
     const { log } = this.context;
-    if (command?.f === 'install')
+    if (command?.f === 'install' && command.more !== true)
       log.info('moved', { epoch: command.epoch, shard: command.shard, shards: 1 });
-    else for (const shard of frozen) log.debug('shard-given-up', { epoch, shard, of: shards.length });
+    if (f === 'reconfigure')
+      for (const shard of frozen) log.debug('shard-given-up', { epoch, shard, of: shards.length });
     this.context.failPoint(f === 'install' ? 'shard-installed' : 'epoch-entered');
     this.report();
     // Groups that entered this epoch earlier are already waiting for their shards.

@@ -4,7 +4,7 @@
  *
  * A shard that the group has and owns is served. One that it has, but does not own, is frozen: its content is final and
  * can be copied from any replica. It is deleted with the next epoch, which begins only when the new owner has the copy.
- * A shard that the group owns, but does not have, is awaited.
+ * A shard that the group owns, but does not have, is awaited. Its pieces arrive one by one, each as an entry.
  */
 import type { StoreQuery } from '../lib/replicated-log/operations.ts';
 import {
@@ -15,7 +15,7 @@ import {
   type StateMachine,
 } from '../lib/replicated-log/state-machine.ts';
 import { shardOf, type Configuration } from './configuration.ts';
-import { Shard, type ShardCommand, type ShardContent } from './shard.ts';
+import { Shard, type ShardCommand, type ShardContent, type ShardLimits, type ShardPiece } from './shard.ts';
 
 /** The error if the group does not serve the shard, or if the client's epoch is older than the shard's last move. */
 export const MOVED = 'moved';
@@ -24,27 +24,24 @@ const NOT_HERE: Outcome = { ok: false, error: MOVED };
 /** A command in a group's log. A client's command carries the epoch of the configuration that the client used. */
 export type GroupCommand =
   | { readonly f: 'reconfigure'; readonly configuration: Configuration }
-  | {
-      readonly f: 'install';
-      readonly epoch: number;
-      readonly shard: number;
-      readonly content: ShardContent;
-    }
+  | ({ readonly f: 'install'; readonly epoch: number; readonly shard: number } & ShardPiece)
   | (ShardCommand & { readonly epoch: number });
 
 export type GroupQuery = StoreQuery & { readonly epoch: number };
 
 export class ShardMachine implements StateMachine {
   readonly #group: string;
-  readonly #maxSessions: number;
+  readonly #limits: ShardLimits;
   #configuration: Configuration;
   #shards = new Map<number, Shard>();
+  /** The values in the pieces that have arrived, for each shard that is still awaited. */
+  #arriving = new Map<number, ShardContent['values']>();
 
-  constructor(group: string, first: Configuration, maxSessions: number) {
+  constructor(group: string, first: Configuration, limits: ShardLimits) {
     this.#group = group;
-    this.#maxSessions = maxSessions;
+    this.#limits = limits;
     this.#configuration = first;
-    for (const shard of this.awaited) this.#shards.set(shard, new Shard(maxSessions));
+    for (const shard of this.awaited) this.#shards.set(shard, new Shard(limits));
   }
 
   get configuration(): Configuration {
@@ -53,6 +50,11 @@ export class ShardMachine implements StateMachine {
 
   get awaited(): readonly number[] {
     return this.#owned.filter((shard) => !this.#shards.has(shard));
+  }
+
+  /** How many values of this awaited shard have arrived. */
+  arrived(shard: number): number {
+    return this.#arriving.get(shard)?.length ?? 0;
   }
 
   get frozen(): readonly number[] {
@@ -107,9 +109,19 @@ export class ShardMachine implements StateMachine {
     return NOTHING;
   }
 
-  #install({ epoch, shard, content }: GroupCommand & { readonly f: 'install' }): Outcome {
-    if (epoch === this.#configuration.epoch && this.awaited.includes(shard))
-      this.#shards.set(shard, new Shard(this.#maxSessions, this.received(content)));
+  /** Whether this is the next piece of an awaited shard, and no late or repeated one. */
+  needs(epoch: number, shard: number, offset = 0): boolean {
+    return (
+      epoch === this.#configuration.epoch && this.awaited.includes(shard) && offset === this.arrived(shard)
+    );
+  }
+
+  #install({ epoch, shard, content, offset, more }: GroupCommand & { readonly f: 'install' }): Outcome {
+    if (!this.needs(epoch, shard, offset)) return NOTHING;
+    const values = [...(this.#arriving.get(shard) ?? []), ...content.values];
+    this.#arriving.delete(shard);
+    if (more === true) this.#arriving.set(shard, values);
+    else this.#shards.set(shard, new Shard(this.#limits, this.received({ ...content, values })));
     return NOTHING;
   }
 
@@ -122,14 +134,18 @@ export class ShardMachine implements StateMachine {
     return JSON.stringify({
       configuration: this.#configuration,
       shards: shards.map(([shard, own]) => [shard, own.save()]),
+      arriving: [...this.#arriving],
     });
   }
 
   restore(text: string): void {
-    const saved = JSON.parse(text) as { configuration: Configuration; shards: [number, ShardContent][] };
+    const saved = JSON.parse(text) as {
+      configuration: Configuration;
+      shards: [number, ShardContent][];
+      arriving?: [number, ShardContent['values']][];
+    };
+    this.#arriving = new Map(saved.arriving);
     this.#configuration = saved.configuration;
-    this.#shards = new Map(
-      saved.shards.map(([shard, content]) => [shard, new Shard(this.#maxSessions, content)]),
-    );
+    this.#shards = new Map(saved.shards.map(([shard, content]) => [shard, new Shard(this.#limits, content)]));
   }
 }

@@ -3,12 +3,15 @@
  * that repeats a command after the move would see it take effect twice.
  *
  * The configuration group numbers the sessions in ascending order, so a shard need not know them beforehand. A shard
- * with too many sessions forgets the least recently used one. It cannot tell a forgotten session from a new one, so it
- * refuses every unknown session whose number is not above the highest that it has forgotten.
+ * with too many sessions forgets the one with the lowest number. It cannot tell a forgotten session from a new one, so
+ * it refuses all sessions up to that number. (If it forgot the least recently used one, a client that made up a huge
+ * number would lock out all later sessions.)
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { batchOf } from '../lib/replicated-log/flow.ts';
+import type { LogOptions } from '../lib/replicated-log/options.ts';
 import type { StoreQuery, StoreCommand } from '../lib/replicated-log/operations.ts';
-import { answeredBefore, type LastCommand } from '../lib/replicated-log/sessions.ts';
+import { answeredBefore, fingerprintOf, type LastCommand } from '../lib/replicated-log/sessions.ts';
 import { NOTHING, type Outcome } from '../lib/replicated-log/state-machine.ts';
 import { Store } from '../lib/replicated-log/store.ts';
 
@@ -18,7 +21,6 @@ export type ShardCommand = Exclude<StoreCommand, { readonly f: 'open-session' }>
 /** A shard as it is stored and moved. */
 export type ShardContent = {
   readonly values: readonly (readonly [string, Json])[];
-  /** Ordered by last command, oldest first. */
   readonly sessions: readonly (readonly [number, LastCommand])[];
   /** The highest number of a session that was forgotten. */
   readonly forgotten: number;
@@ -30,46 +32,76 @@ export function isShardContent(value: Json | undefined): value is ShardContent {
   return Array.isArray(values) && Array.isArray(sessions) && typeof forgotten === 'number';
 }
 
+/**
+ * A part of a shard on its way to another group. A large shard does not fit into a message or a log entry. Its pieces
+ * have successive values, and the last one has the sessions.
+ */
+export type ShardPiece = {
+  readonly content: ShardContent;
+  /** The number of values in earlier pieces; absent in the first piece. */
+  readonly offset?: number;
+  /** Absent in the last piece. */
+  readonly more?: boolean;
+};
+
+/** The piece that follows this many values. All replicas of a frozen shard cut it at the same places. */
+export function pieceOf(content: ShardContent, offset: number): ShardPiece {
+  const { entries: values } = batchOf(content.values.slice(offset));
+  const more = offset + values.length < content.values.length;
+  return {
+    content: more ? { ...EMPTY, values } : { ...content, values },
+    ...(offset > 0 && { offset }),
+    ...(more && { more }),
+  };
+}
+
+export type ShardLimits = Pick<LogOptions, 'maxSessions' | 'maxStoreBytes'>;
+
+const EMPTY: ShardContent = { values: [], sessions: [], forgotten: 0 };
 const FRESH: LastCommand = { sequence: 0, outcome: NOTHING };
 
 export class Shard {
-  readonly #store = new Store();
+  readonly #store: Store;
   readonly #sessions: Map<number, LastCommand>;
   readonly #maxSessions: number;
   #forgotten: number;
+  /** The result of `save` until the next update. Each piece of a frozen shard is cut from it. */
+  #saved: ShardContent | undefined;
 
-  constructor(maxSessions: number, content: ShardContent = { values: [], sessions: [], forgotten: 0 }) {
+  constructor({ maxSessions, maxStoreBytes }: ShardLimits, content = EMPTY) {
     this.#maxSessions = maxSessions;
+    this.#store = new Store(maxStoreBytes);
     this.#store.restore(content.values);
     this.#sessions = new Map(content.sessions);
     this.#forgotten = content.forgotten;
   }
 
   query(query: StoreQuery): Outcome {
-    return this.#store.query(query);
+    return this.#store.answer(query);
   }
 
   update(command: ShardCommand): Outcome {
+    this.#saved = undefined;
     const { once } = command;
     if (once === null) return this.#store.update(command);
     const fresh = once.session > this.#forgotten ? FRESH : undefined;
-    const before = answeredBefore(this.#sessions.get(once.session) ?? fresh, once.sequence);
+    const fingerprint = fingerprintOf(command);
+    const before = answeredBefore(this.#sessions.get(once.session) ?? fresh, once.sequence, fingerprint);
     if (before !== undefined) return before;
     const outcome = this.#store.update(command);
-    this.#remember(once.session, { sequence: once.sequence, outcome });
+    this.#remember(once.session, { sequence: once.sequence, outcome, fingerprint });
     return outcome;
   }
 
   #remember(session: number, last: LastCommand): void {
-    this.#sessions.delete(session);
     this.#sessions.set(session, last);
     if (this.#sessions.size <= this.#maxSessions) return;
-    const [oldest = 0] = this.#sessions.keys();
-    this.#sessions.delete(oldest);
-    this.#forgotten = Math.max(this.#forgotten, oldest);
+    this.#forgotten = [...this.#sessions.keys()].reduce((a, b) => Math.min(a, b));
+    this.#sessions.delete(this.#forgotten);
   }
 
   save(): ShardContent {
-    return { values: this.#store.save(), sessions: [...this.#sessions], forgotten: this.#forgotten };
+    this.#saved ??= { values: this.#store.save(), sessions: [...this.#sessions], forgotten: this.#forgotten };
+    return this.#saved;
   }
 }

@@ -6,12 +6,22 @@ import { withKeyLives } from '../../checkers/placement/key-moves.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { dataMoved, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { append, kv } from '../workloads/index.ts';
+import { append, kv, set } from '../workloads/index.ts';
+import { deletes } from '../workloads/store/deletes.ts';
+import { largeValuesUnder } from '../workloads/store/large-values.ts';
 import { client } from './client.ts';
+import { shardOf } from './configuration.ts';
 import { locate } from './locate.ts';
 import { membership } from './membership.ts';
+import { moves } from './moves.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
+
+/** Keys of one shard, so that the large values make it larger than a message. */
+const crowded = Array.from({ length: 400 }, (_, index) => `large ${index}`).filter(
+  (key) => shardOf(key, DEFAULTS.shards) === 0,
+);
 
 export default defineTarget({
   name: 'sharded-kv',
@@ -26,12 +36,15 @@ export default defineTarget({
     // Small enough that a test of half a minute compacts logs and sends snapshots.
     raft: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
   },
+  upOptions: { ...DEFAULTS },
   client,
   membership,
-  workloads: [kv, append].map((workload) => ({
-    ...workload,
-    checkers: workload.checkers.map((checker) => withKeyLives(checker, locate)),
-  })),
+  workloads: [kv, append, set, deletes, largeValuesUnder((index) => crowded[index]), moves].map(
+    (workload) => ({
+      ...workload,
+      checkers: workload.checkers.map((checker) => withKeyLives(checker, locate)),
+    }),
+  ),
   checkers: [electionSafety, agreement, progress, interruption],
   claims: [
     safe(
@@ -42,6 +55,7 @@ export default defineTarget({
     safe('linearizable', 'linearizable'),
     safe('one leader a term in each group', 'election-safety'),
     safe('one command an index in each group', 'agreement'),
+    safe('one configuration an epoch, with the moves that were asked for', 'configurations'),
     noNodeFails,
     progressOf('majority'),
   ],

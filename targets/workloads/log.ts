@@ -8,6 +8,8 @@ import { counter } from './counter.ts';
 import { kv } from './kv.ts';
 import { register } from './register.ts';
 import { set } from './set.ts';
+import { deletes } from './store/deletes.ts';
+import { largeValues } from './store/large-values.ts';
 import { txn } from './txn.ts';
 
 // prettier-ignore
@@ -19,3 +21,6 @@ export const logWorkloads: readonly Workload[] = [
   set,
   txn,
 ];
+
+/** With the workloads that need the client of targets/lib/replicated-log. */
+export const storeWorkloads: readonly Workload[] = [...logWorkloads, deletes, largeValues];

@@ -14,13 +14,27 @@ import type {
   Completion,
   Invocation,
 } from '../../../harness/client/client.ts';
-import type { Json } from '../../../harness/base/json.ts';
+import { isJsonObject, type Json } from '../../../harness/base/json.ts';
+import { withLargeValues } from '../large-values.ts';
 import { LeaderSearch, type Attempts } from './leader-search.ts';
 import { isReadOnly } from './operations.ts';
 import { STORE_ERRORS } from './store.ts';
 
 /** How the client's requests reach the replica that can answer them. */
 export type Requests = Pick<LeaderSearch, 'request'>;
+
+/** Requests of an operator. They need no session, and the operation's value is their body. */
+const OPERATOR_REQUESTS = ['transfer', 'move', 'configuration'];
+
+/**
+ * Wrong sequence numbers, given the session's last one. A workload asks for one with `misnumbered` in a value. The
+ * client reports the answer as always, so checkers notice a command that is acknowledged and dropped.
+ */
+export const MISNUMBERINGS: Readonly<Record<string, (last: number) => number>> = {
+  zero: () => 0,
+  last: (last) => last,
+  earlier: (last) => last - 1,
+};
 
 export class LogClient implements Client {
   readonly #context: ClientContext;
@@ -40,13 +54,22 @@ export class LogClient implements Client {
     const key = invocation.key ?? null;
     if (isReadOnly(f, value))
       return completionOfRead(await this.#requests.request(f, { key, value }, deadline));
+    if (OPERATOR_REQUESTS.includes(f))
+      return completionOfCommand(
+        await this.#requests.request(f, isJsonObject(value) ? value : {}, deadline),
+        value,
+      );
     const refusal = await this.#openSession(deadline);
     if (refusal !== undefined) return refusal;
-    this.#sequence += 1;
-    const body = { key, value, session: this.#session, sequence: this.#sequence };
+    const body = { key, value, session: this.#session, sequence: this.#sequenceFor(value) };
     const attempts = await this.#requests.request(f, body, deadline);
     if (attempts.kind === 'answer' && attempts.body.error === 'session-expired') this.#session = null;
     return completionOfCommand(attempts, value);
+  }
+
+  #sequenceFor(value: Json): number {
+    const mistake = isJsonObject(value) ? value.misnumbered : undefined;
+    return typeof mistake === 'string' ? MISNUMBERINGS[mistake](this.#sequence) : ++this.#sequence;
   }
 
   /** Opens a session before the first command. Returns the failed completion if that is not possible. */
@@ -73,6 +96,7 @@ function completionOfCommand(attempts: Attempts, value: Json): Completion {
     return { type: attempts.uncertain ? 'info' : 'fail', error: attempts.error };
   }
   const { body, node, uncertain } = attempts;
+  if (body.ok === true && 'term' in body) return { type: 'ok', value: body, node };
   if (body.ok === true) return { type: 'ok', value: body.value ?? value, node };
   const error = body.error ?? 'the answer says neither ok nor error';
   // After any other error, such as an expired session, an unanswered earlier attempt may have been applied.
@@ -80,4 +104,6 @@ function completionOfCommand(attempts: Attempts, value: Json): Completion {
   return { type: certain ? 'fail' : 'info', error, node };
 }
 
-export const logClient: ClientFactory = (context) => new LogClient(context, new LeaderSearch(context));
+export const logClient: ClientFactory = withLargeValues(
+  (context) => new LogClient(context, new LeaderSearch(context)),
+);

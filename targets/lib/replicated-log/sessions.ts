@@ -52,7 +52,7 @@ export class SessionStore implements StateMachine {
   }
 
   read(query: Query): Outcome {
-    return this.#store.query(query as StoreQuery);
+    return this.#store.answer(query as StoreQuery);
   }
 
   /** Commands were validated when they arrived from clients (requests.ts). */

@@ -38,7 +38,7 @@ export type SnapshotChunk = {
 export const CHUNK_FIELDS = { index: natural, offset: natural, text: string, last: flag };
 
 /** A log of fewer bytes is compacted only because of the number of its entries. */
-const LOG_BYTES = 2 * PIECE_BYTES_MAX;
+const LOG_BYTES = 4 * PIECE_BYTES_MAX;
 
 /** The applied part of a log. */
 interface AppliedLog {
@@ -62,7 +62,7 @@ export function compactionDue(
   const areMany = applied - (newest?.index ?? 0) >= snapshotThreshold;
   if (!areMany && unsaved < Math.max(LOG_BYTES, newest?.state.length ?? 0)) return undefined;
   let base = applied;
-  for (let bytes = 0; base > Math.max(0, applied - snapshotTrailing) && bytes < LOG_BYTES; base--)
+  for (let bytes = 0; base > Math.max(0, applied - snapshotTrailing) && bytes < PIECE_BYTES_MAX; base--)
     bytes += bytesOf(entryAt(base) ?? null);
   return base;
 }

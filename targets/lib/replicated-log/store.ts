@@ -45,14 +45,25 @@ export class Store {
     this.#bytesMax = bytesMax;
   }
 
-  query({ f, key, value }: StoreQuery): Outcome {
+  /** The answer to a client's query: its result, or an error if that would not fit into a message. */
+  answer(query: StoreQuery): Outcome {
+    const steps = query.f === 'txn' ? (query.value as readonly MicroOperation[]) : [];
+    const bytes = steps.reduce((sum, [, key]) => sum + this.#held(key).bytes, 0);
+    return bytes > PIECE_BYTES_MAX ? failed('too-large') : { ok: true, value: this.query(query) };
+  }
+
+  query({ f, key, value }: StoreQuery): Json {
     switch (f) {
       case 'read':
-        return { ok: true, value: this.#held(key).value };
+        return this.#held(key).value;
       case 'contains':
-        return { ok: true, value: this.#elements(key).some((element) => equal(element, value)) };
+        return this.#elements(key).some((element) => equal(element, value));
       case 'txn':
-        return this.#transact(value as readonly MicroOperation[]);
+        return (value as readonly MicroOperation[]).map(([step, from]) => [
+          step,
+          from,
+          this.#held(from).value,
+        ]);
     }
   }
 

@@ -8,6 +8,8 @@ import { Journal, readJournal, type JournalFiles } from './journal.ts';
 
 /** The journal is rewritten once it has grown by its size at the last rewrite plus this many records. */
 const RECORDS_MORE = 1000;
+/** Large records fill the disk sooner. */
+const BYTES_MORE = 8 * 2 ** 20;
 
 export class DurableState {
   readonly #disk: NodeDisk;
@@ -41,7 +43,8 @@ export class DurableState {
 
   record(record: Json): void {
     this.#journal.record(record);
-    if (++this.#added === this.#shortest + RECORDS_MORE) this.#journal.shorten();
+    if (++this.#added === this.#shortest + RECORDS_MORE || this.#journal.hasGrownBy(BYTES_MORE))
+      this.#journal.shorten();
   }
 
   /** Resolves when all records so far are durable. If a write fails it never resolves, and the node ends. */

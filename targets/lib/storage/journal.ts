@@ -62,6 +62,8 @@ export class Journal {
   /** Callbacks that wait until all records so far are durable. */
   #waiting: (() => void)[] = [];
   #writing = false;
+  /** The size of the journal when it was last replaced, and of the records that were appended since. */
+  #bytes = { image: 0, appended: 0 };
 
   constructor(disk: NodeDisk, files: JournalFiles, image: () => Iterable<Json>) {
     this.#disk = disk;
@@ -77,6 +79,7 @@ export class Journal {
     this.#unwritten.clear();
     const image = new RecordWriter();
     for (const record of this.#image()) image.add(record);
+    this.#bytes = { image: image.bytes.length, appended: 0 };
     return this.#disk.replace(this.#files.log, image.bytes);
   }
 
@@ -95,6 +98,11 @@ export class Journal {
   shorten(): void {
     this.#isLong = true;
     void this.#write();
+  }
+
+  /** Whether the journal has doubled since it was last replaced, and grown by at least this much. */
+  hasGrownBy(bytes: number): boolean {
+    return this.#bytes.appended >= Math.max(bytes, this.#bytes.image);
   }
 
   /** Calls `run` once all records so far are durable: immediately if they are already. */
@@ -133,6 +141,7 @@ export class Journal {
   }
 
   #append(): Promise<void> {
+    this.#bytes.appended += this.#unwritten.bytes.length;
     this.#disk.append(this.#files.log, this.#unwritten.bytes);
     this.#unwritten.clear();
     return this.#disk.sync(this.#files.log);

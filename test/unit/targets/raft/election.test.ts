@@ -21,7 +21,12 @@ describe('raft leadership transfer', () => {
     const leader = await fabric.leader();
     const [successor = ''] = fabric.others(leader);
     const before = fabric.now;
-    assert.deepEqual(await fabric.ask(leader, 'transfer', { to: successor }), { ok: true, value: successor });
+    const term = Number(fabric.status(leader).epoch) + 1;
+    assert.deepEqual(await fabric.ask(leader, 'transfer', { to: successor }), {
+      ok: true,
+      value: successor,
+      term,
+    });
     assert.equal(await fabric.leader(), successor);
     assert.ok(fabric.now - before < 100, 'well below an election time-out');
   });

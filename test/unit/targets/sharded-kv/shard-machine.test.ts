@@ -21,7 +21,7 @@ const MOVED: Outcome = { ok: false, error: 'moved' };
 const DONE: Outcome = { ok: true, value: null };
 
 const machineOf = (group: string, maxSessions = 10): ShardMachine =>
-  new ShardMachine(group, FIRST, maxSessions);
+  new ShardMachine(group, FIRST, { maxSessions, maxStoreBytes: 2 ** 25 });
 
 function append(machine: ShardMachine, epoch: number, value: Json, session = 1, sequence = 1): Outcome {
   return machine.apply(1, { f: 'append', key: 'x', value, once: { session, sequence }, epoch });

@@ -1,0 +1,122 @@
+/**
+ * Bursts of large values among small ones. A store must split a burst wherever it gathers values: in batches, for
+ * replicas that are behind, in snapshots, and in shards that move. Each burst also has a value that is too large, which
+ * the store must refuse.
+ *
+ * Some bursts are floods: they are larger than a message may be, and make a list grow too large. Every replica encodes
+ * each byte many times, so floods are rare, and all large values are soon deleted.
+ */
+import type { Json } from '../../../harness/base/json.ts';
+import type { Invocation } from '../../../harness/client/client.ts';
+import {
+  cycle,
+  defer,
+  fromFunction,
+  sequence,
+  sleep,
+  timeLimit,
+  type Generator,
+} from '../../../harness/generator/index.ts';
+import type { Workload } from '../../../harness/run/target.ts';
+import { large } from '../../lib/large-values.ts';
+import { VALUE_BYTES_MAX } from '../../lib/sizes.ts';
+import { consensus } from '../consensus.ts';
+import { kv } from '../kv.ts';
+
+/** The sizes of the values that a burst writes and appends, in bytes. */
+interface Sizes {
+  readonly written: readonly number[];
+  readonly appended: readonly number[];
+}
+
+const USUAL: Sizes = { written: [600_000, 600_000, VALUE_BYTES_MAX + 1], appended: [100_000] };
+/** These writes exceed the 16 MiB of a message even without the first, which may travel alone. */
+const FLOOD: Sizes = { written: Array<number>(10).fill(1_900_000), appended: [1_100_000, 1_100_000] };
+const FLOOD_SHARE = 0.1;
+/** The first burst comes at a random time in this range, so that it meets different faults. */
+const FIRST_MS = [700, 3000] as const;
+/** Clients rest before a burst. They then catch up with their rate, so its values are sent at once. */
+const REST_MS = 300;
+const KEPT_MS = 1200;
+const BETWEEN_MS = 20_000;
+/** Small operations go to this many keys at a time, and move on after this many operations on each. */
+const SMALL = { keys: 4, operations: 25 };
+
+const each = (operations: readonly Invocation[]): Generator => fromFunction((index) => operations.at(index));
+
+/** The operations of a burst, and those that follow it a little later. `name` is unique in the run. */
+type BurstOf = (name: number, sizes: Sizes) => { burst: Invocation[]; after: Invocation[] };
+
+/** Alternates bursts with reads and updates of small values. `f` is the function that updates. */
+function inBursts(f: string, burstOf: BurstOf): Generator {
+  const small = defer(({ time }) =>
+    fromFunction((index, { random }) => {
+      const key = `${time}/${Math.floor(index / SMALL.keys / SMALL.operations)}/${random.int(SMALL.keys)}`;
+      return random.chance(0.5) ? { f: 'read', key, value: null } : { f, key, value: index };
+    }),
+  );
+  const round = defer(({ time, random }) => {
+    const { burst, after } = burstOf(time, random.chance(FLOOD_SHARE) ? FLOOD : USUAL);
+    return sequence(
+      sleep(REST_MS),
+      each(burst),
+      timeLimit(KEPT_MS, small),
+      each(after),
+      timeLimit(BETWEEN_MS, small),
+    );
+  });
+  return sequence(
+    defer(({ random }) => timeLimit(random.between(...FIRST_MS), small)),
+    cycle(round),
+  );
+}
+
+/** @param keyOf the keys of the large values, for a store that spreads keys and should get these in one place */
+export function largeValuesUnder(keyOf: (index: number) => Json): Workload {
+  const burstOf: BurstOf = (name, { written, appended }) => {
+    const writes = written.map((bytes, at) => ({
+      f: 'write',
+      key: keyOf(at + 1),
+      value: large(`${name}/${at}`, bytes),
+    }));
+    // Each element is a list, because the model would join texts.
+    const appends = appended.map((bytes, at) => ({
+      f: 'append',
+      key: keyOf(0),
+      value: [large(`${name}/${at}`, bytes)],
+    }));
+    const keys = [keyOf(0), ...writes.map(({ key }) => key)];
+    const after = ['read', 'delete'].flatMap((f) => keys.map((key) => ({ f, key, value: null })));
+    return { burst: [...writes, ...appends], after };
+  };
+  const { read, write, append } = kv.operations;
+  return {
+    ...kv,
+    name: 'large-values',
+    summary: 'bursts of values of up to 2 MB among small ones; must be linearizable',
+    operations: { read, write, append, delete: '{ key } removes the value' },
+    mayFail: ['append', 'delete'],
+    generator: () => inBursts('write', burstOf),
+  };
+}
+
+export const largeValues = largeValuesUnder((index) => `large ${index}`);
+
+/** The large values compete in two instances only, because the chosen ones stay for ever. */
+export const largeProposals: Workload = {
+  ...consensus,
+  name: 'large-proposals',
+  summary: 'bursts of proposals of up to 2 MB among small ones; each instance chooses one proposed value',
+  generator: () =>
+    inBursts('propose', (name, { written }) => {
+      const keys = [`${name}/one`, `${name}/other`];
+      return {
+        burst: written.map((bytes, at) => ({
+          f: 'propose',
+          key: keys[at % 2],
+          value: large(`${name}/${at}`, bytes),
+        })),
+        after: keys.map((key) => ({ f: 'read', key, value: null })),
+      };
+    }),
+};
