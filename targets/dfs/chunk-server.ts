@@ -4,18 +4,22 @@
  */
 import type { NodeContext, NodeStatus } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
-import type { Chunk, ChunkId, Handlers, ServerProtocol } from './messages.ts';
+import type { MasterLink } from './master-link.ts';
+import type { Chunk, ChunkId, Handlers, Heartbeat, Receipt, ServerProtocol } from './messages.ts';
 import type { Peers } from './peers.ts';
 import { Primary } from './primary.ts';
 import type { Replica, Replicas } from './replicas.ts';
-import { COMPLETE_EVERY, HEARTBEAT_MS, settingsOf } from './settings.ts';
+import { HEARTBEAT_MS, takeReport } from './settings.ts';
 
 /** The scrubber checks one replica in this time. */
 const SCRUB_MS = 1000;
+/** One in this many heartbeats begins a report of all replicas. */
+const COMPLETE_EVERY = 60;
 
 export class ChunkServer {
   readonly #context: NodeContext;
   readonly #peers: Peers;
+  readonly #master: MasterLink;
   readonly #replicas: Replicas;
   readonly #incarnation: string;
   readonly #primaries = new Map<ChunkId, Primary>();
@@ -25,7 +29,8 @@ export class ChunkServer {
 
   readonly handlers: Handlers<keyof ServerProtocol> = {
     ping: () => true,
-    store: (id, _from, bytes) => this.#replicas.store(id, 0, bytes),
+    store: (id, _from, bytes) =>
+      this.#written({ id, version: 0, length: bytes.length }, this.#replicas.store(id, 0, bytes)),
     read: (request) => this.#replicas.read(request),
     copy: async ({ id, version, servers, length }) => {
       const bytes = await this.#peers.read(servers, { id, version, range: { offset: 0, length } });
@@ -40,12 +45,19 @@ export class ChunkServer {
       return this.#primaryOf(chunk)?.append(record, bytes) ?? null;
     },
     committed: (chunk) => this.#primaryOf(chunk)?.committed ?? null,
-    mutate: (request, _from, bytes) => this.#replicas.mutate(request, bytes),
+    mutate: (request, _from, bytes) => {
+      const { id, version, offset } = request;
+      return this.#written(
+        { id, version, length: offset + bytes.length },
+        this.#replicas.mutate(request, bytes),
+      );
+    },
   };
 
-  constructor(context: NodeContext, peers: Peers, replicas: Replicas) {
+  constructor(context: NodeContext, peers: Peers, master: MasterLink, replicas: Replicas) {
     this.#context = context;
     this.#peers = peers;
+    this.#master = master;
     this.#replicas = replicas;
     this.#incarnation = `${context.clock.wall()}/${context.random.next()}`;
   }
@@ -60,6 +72,13 @@ export class ChunkServer {
   status(): NodeStatus {
     const { index, damaged } = this.#replicas;
     return { role: 'chunk-server', replicas: index.size, damaged: damaged.size };
+  }
+
+  /** Logs what a client has got onto this disk. The checker `chunk-replication` counts these entries. */
+  async #written(receipt: Receipt, writing: Promise<true | null>): Promise<true | null> {
+    const isWritten = await writing;
+    if (isWritten) this.#context.log.info('replica-written', receipt);
+    return isWritten;
   }
 
   /** This server's primary for the chunk, if it has the lease. The client passes the lease on, to save a message. */
@@ -77,19 +96,24 @@ export class ChunkServer {
   }
 
   async #report(): Promise<never> {
-    const { master } = settingsOf(this.#context);
     const { index, damaged } = this.#replicas;
-    let review: readonly ChunkId[] = [];
+    const unreported = new Set<ChunkId>();
+    let wantsAll = false;
     for (let beat = 0; ; beat++) {
-      const isComplete = beat % COMPLETE_EVERY === 0;
-      const ids = [...(isComplete ? index.keys() : review), ...damaged];
-      const seen = new Map(ids.map((id) => [id, index.get(id)]));
-      const heartbeat = { held: [...seen.keys()], isComplete, damaged: [...damaged], used: [...this.#used] };
-      this.#used.clear();
-      const answer = await this.#peers.ask(master, 'heartbeat', heartbeat, { timeoutMs: Infinity });
+      const isComplete = wantsAll || beat % COMPLETE_EVERY === 0;
+      if (isComplete) for (const id of index.keys()) unreported.add(id);
+      const lost = takeReport(new Set(damaged));
+      const seen = new Map([...takeReport(unreported), ...lost].map((id) => [id, index.get(id)]));
+      const heartbeat: Heartbeat = {
+        held: [...seen.keys()],
+        isComplete,
+        damaged: lost,
+        used: takeReport(this.#used),
+      };
+      const answer = await this.#master.ask('heartbeat', heartbeat, Infinity);
+      wantsAll = answer?.wantsAll === true;
       for (const id of answer?.garbage ?? []) this.#remove(id, seen.get(id));
-      review = answer?.review ?? [];
-      for (const id of review) if (!index.has(id)) damaged.add(id);
+      for (const id of answer?.review ?? []) (index.has(id) ? unreported : damaged).add(id);
       for (const [id, { chunk }] of this.#primaries) if (!this.#isCurrent(chunk)) this.#primaries.delete(id);
       await pause(this.#context.timers, HEARTBEAT_MS);
     }

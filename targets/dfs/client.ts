@@ -1,27 +1,81 @@
-/** The client of the tests. Each key is a file. Any node can serve a request, so a failure leads to another node. */
-import { completionOf, type ClientFactory } from '../../harness/client/client.ts';
-import { canonical, type JsonObject } from '../../harness/base/json.ts';
+/**
+ * The client of the tests. Any node can serve a request, so a failure leads to another node. In the workload `records`
+ * each key is a file. In `files` each key is a folder, and the operations name paths within it.
+ */
+import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import type { ClientFactory } from '../../harness/client/client.ts';
+import type { Reply } from '../../harness/cluster/cluster.ts';
+import { withLargeValues } from '../lib/large-values.ts';
+import type { FileInfo } from './file-system.ts';
+import type { Moves } from './messages.ts';
 
 /** Pause after a failure. Without it, dead nodes would fill the history. */
 const PAUSE_MS = 100;
+/** The refusals that tell something about the files. An upload that the master has given up tells nothing. */
+const ANSWERS = /^(?:exists|conflict|missing(?=: there is no file))/;
 
-export const client: ClientFactory = (context) => {
+type Call = (request: string, body: JsonObject) => Promise<Reply>;
+
+export const client: ClientFactory = withLargeValues((context) => {
   let { node } = context;
   return {
     async invoke({ f, key = null, value }, timeoutMs) {
-      const path = `/records/${typeof key === 'string' ? key : canonical(key)}`;
-      const reply = await context.call(node, f, f === 'read' ? { path } : { path, text: value }, timeoutMs);
-      if (reply.kind === 'answer') {
-        const { text, offset } = reply.body as JsonObject;
-        return { type: 'ok', value: f === 'read' ? text : { record: value, offset }, node };
-      }
-      if (reply.kind === 'refused' && reply.error.startsWith('missing:'))
-        return { type: 'ok', value: '', node };
+      const deadline = context.now() + timeoutMs;
+      const call: Call = (request, body) =>
+        context.call(node, request, body, Math.max(1, deadline - context.now()));
+      const name = typeof key === 'string' ? key : canonical(key);
+      const reply = await (isJsonObject(value)
+        ? onFiles(call, f, `/files/${name}`, value)
+        : onRecords(call, f, `/records/${name}`, value));
+      if (reply.kind === 'answer') return { type: 'ok', value: reply.body, node };
       const asked = node;
       node = context.random.pick(context.near ?? context.nodes);
       if (reply.kind === 'refused') await context.sleep(PAUSE_MS);
       // A read has no effect, so without an answer it counts as failed.
-      return f === 'read' ? { type: 'fail', error: reply.error, node: asked } : completionOf(reply, asked);
+      const hasNoEffect = reply.kind === 'refused' || f === 'read' || f === 'list';
+      return { type: hasNoEffect ? 'fail' : 'info', error: reply.error, node: asked };
     },
   };
-};
+});
+
+const answer = (body: Json): Reply => ({ kind: 'answer', body });
+
+async function onRecords(call: Call, f: string, path: string, record: Json): Promise<Reply> {
+  const reply = await call(f, f === 'read' ? { path } : { path, text: record });
+  if (reply.kind === 'refused' && reply.error.startsWith('missing:')) return answer('');
+  if (reply.kind !== 'answer') return reply;
+  const body = reply.body as JsonObject;
+  return answer(f === 'read' ? body.text : { record, ...body });
+}
+
+async function onFiles(call: Call, f: string, root: string, argument: JsonObject): Promise<Reply> {
+  const { path = '', text = '', moves = [] } = argument as { path?: string; text?: string; moves?: Moves };
+  const body = { path: root + path, text, moves: moves.map(([from, to]) => [root + from, root + to]) };
+  const reply = await (f === 'upload' ? upload(call, body.path, text) : call(f, body));
+  const refused = reply.kind === 'refused' ? ANSWERS.exec(reply.error)?.[0] : undefined;
+  if (refused !== undefined) return answer({ refused });
+  if (reply.kind !== 'answer') return reply;
+  if (f === 'read') return answer((reply.body as JsonObject).text);
+  if (f !== 'list') return reply;
+  return answer(
+    (reply.body as unknown as FileInfo[]).map((file) => [file.path.slice(root.length), file.length]),
+  );
+}
+
+/** Sends the text in two pieces. Only the last request can make the file appear, so any earlier failure is certain. */
+async function upload(call: Call, path: string, text: string): Promise<Reply> {
+  const certain = (reply: Reply): Reply =>
+    reply.kind === 'lost' ? { kind: 'refused', error: reply.error, details: {} } : reply;
+  const begun = await call('begin-upload', { path });
+  if (begun.kind !== 'answer') return certain(begun);
+  const { upload } = begun.body as JsonObject;
+  const half = Math.ceil(text.length / 2);
+  const chunks: Json[] = [];
+  for (const offset of [0, half]) {
+    const sent = await call('upload', { upload, offset, text: text.slice(offset, offset + half) });
+    if (sent.kind !== 'answer') return certain(sent);
+    chunks.push(...(sent.body as { chunks: Json[] }).chunks);
+  }
+  const finished = await call('finish-upload', { upload, path });
+  return finished.kind === 'answer' ? answer({ chunks }) : finished;
+}

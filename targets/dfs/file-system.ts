@@ -1,6 +1,6 @@
 /**
  * The file system as a program on one of its nodes uses it. Paths look like `/logs/today`. A folder is only a common
- * prefix of paths.
+ * prefix of paths, and no file has the path of a folder.
  */
 import type { ByteRange, NodeId } from '../../harness/node/program.ts';
 
@@ -22,7 +22,7 @@ export interface FileSystem {
   read(path: string, range: ByteRange): Promise<Uint8Array>;
   /** Creates a file with exactly these bytes, which can be none. The file appears only when it is complete. */
   write(path: string, bytes: Uint8Array): Promise<void>;
-  /** Renames all these files or none of them. Refused if a file is missing, or if a new path is taken. */
+  /** Renames all these files or none of them. Refused if a file is missing, or if a new path is not free. */
   rename(moves: readonly (readonly [from: string, to: string])[]): Promise<void>;
   /** Removes the file with this path, or all files under it. Does nothing if there are none. */
   remove(path: string): Promise<void>;

@@ -8,18 +8,28 @@
 import { Refusal, type ByteRange, type NodeContext } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
-import type { Answer, Change, Chunk, ChunkId, Located, MasterProtocol, Moves, Request } from './messages.ts';
+import type { MasterLink } from './master-link.ts';
+import type {
+  Answer,
+  Change,
+  Chunk,
+  ChunkId,
+  Located,
+  MasterProtocol,
+  Moves,
+  Receipt,
+  Request,
+} from './messages.ts';
 import { fileOrFolder, filePath, missing, taken, UPLOADS } from './paths.ts';
 import type { Peers } from './peers.ts';
 import { MUTATION_MS } from './primary.ts';
-import { RECORD_BYTES_MAX, REPLICAS, settingsOf, type Settings } from './settings.ts';
+import { RECORD_BYTES_MAX, settingsOf, type Settings } from './settings.ts';
+import { inWindows, Transfers } from './transfers.ts';
 
 /** No attempt begins later than `forMs` after the first. The pause between attempts doubles. */
 const RETRY = { forMs: 4000, pauseMs: 5 };
 /** Longest wait for a primary, which may wait for its replicas. */
 const PRIMARY_MS = 1.2 * MUTATION_MS;
-/** Number of chunks that one operation transfers at a time. */
-const WINDOW = 4;
 
 /** A failure after which another attempt may succeed. */
 class Unavailable extends Error {
@@ -31,16 +41,19 @@ class Unavailable extends Error {
 export class Files implements FileSystem {
   readonly #context: NodeContext;
   readonly #peers: Peers;
+  readonly #master: MasterLink;
   readonly #settings: Settings;
+  readonly #transfers = new Transfers();
   /** The serial numbers of the changes that wait for an answer, the oldest first. */
   readonly #open = new Set<number>();
   #session: number | undefined;
   #changes = 0;
   #records = 0;
 
-  constructor(context: NodeContext, peers: Peers) {
+  constructor(context: NodeContext, peers: Peers, master: MasterLink) {
     this.#context = context;
     this.#peers = peers;
+    this.#master = master;
     this.#settings = settingsOf(context);
   }
 
@@ -75,7 +88,12 @@ export class Files implements FileSystem {
   }
 
   async write(path: string, bytes: Uint8Array): Promise<void> {
-    await this.#add(filePath(path), 0, bytes);
+    await this.create(path, bytes);
+  }
+
+  /** Like `write`, and also names the chunks. */
+  create(path: string, bytes: Uint8Array): Promise<Receipt[]> {
+    return this.#add({ path: filePath(path) }, bytes);
   }
 
   async rename(moves: Moves): Promise<void> {
@@ -90,7 +108,7 @@ export class Files implements FileSystem {
    * Appends the record in one piece, creates the file if necessary, and returns the record's offset. A failed attempt
    * can leave another copy of the record.
    */
-  async append(path: string, bytes: Uint8Array): Promise<number> {
+  async append(path: string, bytes: Uint8Array): Promise<{ offset: number; chunk: Receipt }> {
     filePath(path);
     if (bytes.length === 0 || bytes.length > RECORD_BYTES_MAX) {
       throw new Refusal(
@@ -98,21 +116,34 @@ export class Files implements FileSystem {
       );
     }
     const record = `${await this.#join()}/${++this.#records}`;
+    let wasSent = false;
     return this.#retry(async () => {
-      const { chunk, start } = await this.#lease(path);
-      return start + (await this.#askPrimary(chunk, 'append', { chunk, record }, bytes));
+      const { chunk, start } = await this.#lease(path).catch((error: unknown) => {
+        // A refusal promises that nothing has happened, but an earlier attempt may have left the record.
+        throw wasSent && error instanceof Refusal ? new Error(error.message) : error;
+      });
+      wasSent = true;
+      const at = await this.#transfers.run(bytes.length, () =>
+        this.#askPrimary(chunk, 'append', { chunk, record }, bytes),
+      );
+      return {
+        offset: start + at,
+        chunk: { id: chunk.id, version: chunk.version, length: at + bytes.length },
+      };
     });
   }
 
   /** Returns the number of a new upload: a hidden file that grows piece by piece. Refuses a taken path early. */
   async beginUpload(path: string): Promise<number> {
-    const found = await this.#askMaster('locate', { path: filePath(path), range: { offset: 0, length: 0 } });
-    if (found !== 'missing') throw new Refusal(taken(path));
-    return this.#askMaster('number', null);
+    const objection = await this.#askMaster('objection', filePath(path));
+    if (objection !== false) throw new Refusal(objection);
+    const upload = await this.#askMaster('number', null);
+    await this.#change({ f: 'add', path: `${UPLOADS}/${upload}`, chunks: [] });
+    return upload;
   }
 
-  upload(upload: number, offset: number, bytes: Uint8Array): Promise<void> {
-    return this.#add(`${UPLOADS}/${upload}`, offset, bytes);
+  upload(upload: number, offset: number, bytes: Uint8Array): Promise<Receipt[]> {
+    return this.#add({ path: `${UPLOADS}/${upload}`, offset }, bytes);
   }
 
   async finishUpload(upload: number, path: string): Promise<void> {
@@ -136,28 +167,33 @@ export class Files implements FileSystem {
     const offset = Math.max(0, wanted.offset - start);
     const length = Math.min(await this.#lengthOf(chunk), wanted.offset + wanted.length - start) - offset;
     if (length <= 0) return new Uint8Array();
-    const bytes = await this.#peers.read(servers, { id, version, range: { offset, length } });
+    const bytes = await this.#transfers.run(length, () =>
+      this.#peers.read(servers, { id, version, range: { offset, length } }),
+    );
     if (bytes !== undefined) return bytes;
     throw new Unavailable(
       `the replicas of ${path} at byte ${start} are damaged or out of reach (${servers.join(' ')})`,
     );
   }
 
-  #add(path: string, offset: number, bytes: Uint8Array): Promise<void> {
+  #add(place: { path: string; offset?: number }, bytes: Uint8Array): Promise<Receipt[]> {
     const { chunkBytes } = this.#settings;
     const pieces = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, index) =>
       bytes.subarray(index * chunkBytes, (index + 1) * chunkBytes),
     );
     return this.#retry(async () => {
-      const chunks = await inWindows(pieces, (piece) => this.#store(piece));
-      await this.#change({ f: 'add', path, offset, chunks });
+      const chunks = await inWindows(pieces, (piece) =>
+        this.#transfers.run(piece.length, () => this.#store(piece)),
+      );
+      await this.#change({ f: 'add', ...place, chunks });
+      return chunks.map(({ id, version, length }) => ({ id, version, length }));
     });
   }
 
   async #store(bytes: Uint8Array): Promise<Chunk> {
-    const needed = this.#settings.replicasMin;
+    const { replicas: wanted, replicasMin: needed } = this.#settings;
     const { id, servers } = await this.#askMaster('allocate', null);
-    const stored = await this.#peers.gather(servers, 'store', id, { wanted: REPLICAS, needed, bytes });
+    const stored = await this.#peers.gather(servers, 'store', id, { wanted, needed, bytes });
     if (stored.size < needed)
       throw new Unavailable(`a write needs ${needed} chunk servers, and reached ${stored.size}`);
     return { id, version: 0, servers: [...stored.keys()], length: bytes.length };
@@ -166,9 +202,9 @@ export class Files implements FileSystem {
   async #lease(path: string): Promise<Located> {
     const found = await this.#askMaster('lease', path);
     if (found !== 'missing') return found;
-    await this.#change({ f: 'add', path, offset: 0, chunks: [] }).catch((error: unknown) => {
-      // A refusal means that another client has just created the file.
-      if (!(error instanceof Refusal)) throw error;
+    await this.#change({ f: 'add', path, chunks: [] }).catch((error: unknown) => {
+      // Another client may have just created the file.
+      if (!(error instanceof Refusal && error.message === taken(path))) throw error;
     });
     return this.#lease(path);
   }
@@ -193,10 +229,9 @@ export class Files implements FileSystem {
     const serial = ++this.#changes;
     const [oldest] = this.#open.add(serial);
     const asked = this.#askMaster('change', { ticket: { session, serial, oldest }, change });
-    const { refused, expired } = await asked.finally(() => this.#open.delete(serial));
-    if (refused !== undefined) throw new Refusal(refused);
-    if (expired)
-      throw new Unavailable('the master has restarted during the write, or the write took too long');
+    const { refused, details, expired } = await asked.finally(() => this.#open.delete(serial));
+    if (refused !== undefined) throw new Refusal(refused, details);
+    if (expired) throw new Unavailable('the master has changed during the write, or the write took too long');
   }
 
   /** The session of this incarnation of the node. */
@@ -206,11 +241,11 @@ export class Files implements FileSystem {
   }
 
   async #askMaster<F extends keyof MasterProtocol>(f: F, request: Request<F>): Promise<Answer<F>> {
-    const { master } = this.#settings;
-    const answer = await this.#peers.ask(master, f, request);
+    const answer = await this.#master.ask(f, request);
     // No retry follows: the first request may have taken effect, and a second could be refused for that reason.
-    if (answer === undefined) throw new Error(`unavailable: the master ${master} does not answer`);
-    if (answer === null) throw new Unavailable(`the master ${master} reaches too few chunk servers`);
+    if (answer === undefined)
+      throw new Error(`unavailable: no master answers (${this.#settings.masters.join(' ')})`);
+    if (answer === null) throw new Unavailable('the master reaches too few chunk servers');
     return answer;
   }
 
@@ -226,15 +261,4 @@ export class Files implements FileSystem {
       await pause(timers, pauseMs);
     }
   }
-}
-
-async function inWindows<Item, Result>(
-  items: readonly Item[],
-  work: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = [];
-  for (let at = 0; at < items.length; at += WINDOW) {
-    results.push(...(await Promise.all(items.slice(at, at + WINDOW).map(work))));
-  }
-  return results;
 }

@@ -1,4 +1,5 @@
 /** The requests between nodes, each with its answer. File contents travel in the binary part of a message. */
+import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { ByteRange, NodeId } from '../../harness/node/program.ts';
 
 export type ChunkId = number;
@@ -19,11 +20,14 @@ export type Chunk = Readonly<{
 /** A chunk, and the offset in its file at which it starts. */
 export type Located = Readonly<{ chunk: Chunk; start: number }>;
 
+/** Says that the first `length` bytes of this version of a chunk are on disk. */
+export type Receipt = Readonly<Pick<Chunk, 'id' | 'version' | 'length'>>;
+
 export type Moves = readonly (readonly [from: string, to: string])[];
 
-/** A change of the namespace. `add` creates the file if the offset is 0, and else continues it at its end. */
+/** A change of the namespace. `add` creates a file, or with an `offset` continues one that ends there. */
 export type Change =
-  | Readonly<{ f: 'add'; path: string; offset: number; chunks: readonly Chunk[] }>
+  | Readonly<{ f: 'add'; path: string; offset?: number; chunks: readonly Chunk[] }>
   | Readonly<{ f: 'rename'; moves: Moves }>
   | Readonly<{ f: 'remove'; path: string }>;
 
@@ -31,12 +35,12 @@ export type Change =
 export type Ticket = Readonly<{ session: number; serial: number; oldest: number }>;
 
 /** The outcome of a change; empty on success. `expired`: its chunks may be collected, and must be stored again. */
-export type Outcome = Readonly<{ refused?: string; expired?: true }>;
+export type Outcome = Readonly<{ refused?: string; details?: JsonObject; expired?: true }>;
 
 export type Heartbeat = Readonly<{
   /** Replicas that the server holds. The master answers which of them are garbage. */
   held: readonly ChunkId[];
-  /** Whether `held` has all replicas of the server. */
+  /** Whether `held` begins a report of all replicas of the server. */
   isComplete: boolean;
   damaged: readonly ChunkId[];
   /** Chunks whose leases the server has used since its last heartbeat. */
@@ -50,6 +54,8 @@ export interface MasterProtocol {
   /** A new chunk, and all servers with the most suitable first. */
   allocate(request: null): { id: ChunkId; servers: readonly NodeId[] };
   change(request: { ticket: Ticket; change: Change }): Outcome | null;
+  /** The refusal that a new file with this path would get. */
+  objection(path: string): string | false;
   list(path: string): readonly { path: string; chunks: readonly Chunk[] }[] | 'too-long';
   /** The chunks that the range may touch. `first` distinguishes the file from a later one with the same path. */
   locate(request: {
@@ -60,9 +66,17 @@ export interface MasterProtocol {
   lease(path: string): Located | 'missing' | null;
   /** Ends a lease that does not work, or whose chunk is full. */
   revoke(chunk: Chunk): true;
-  /** The server should ask about the chunks in `review` next time. */
-  heartbeat(request: Heartbeat): { garbage: readonly ChunkId[]; review: readonly ChunkId[] };
+  /** The server should ask about the chunks in `review` next time. A new master `wantsAll` replicas reported. */
+  heartbeat(request: Heartbeat): {
+    garbage: readonly ChunkId[];
+    review: readonly ChunkId[];
+    wantsAll: boolean;
+  };
 }
+
+export type MasterCall = Readonly<{ f: keyof MasterProtocol; request: Json }>;
+/** A replica that is not the acting master names the leader, if it knows one. */
+export type MasterReply = Readonly<{ answer: unknown }> | Readonly<{ leader: NodeId | null }>;
 
 export interface ServerProtocol {
   ping(request: null): true;
@@ -80,7 +94,7 @@ export interface ServerProtocol {
   mutate(request: { id: ChunkId; version: number; offset: number }): true | null;
 }
 
-type Protocol = MasterProtocol & ServerProtocol;
+type Protocol = MasterProtocol & ServerProtocol & { master(call: MasterCall): MasterReply };
 export type RequestName = keyof Protocol;
 export type Request<F extends RequestName> = Parameters<Protocol[F]>[0];
 type Result<F extends RequestName> = ReturnType<Protocol[F]>;

@@ -1,13 +1,19 @@
 /**
- * The node program. The first node is the master, and the others are chunk servers. Each node also runs the client
- * library, for its client port and for other services on the node. Broken variants replace one of the parts.
+ * The node program. A node is a replica of the master, a chunk server, or both (settings.ts). Each node also runs the
+ * client library, for its client port and for other services on the node. Broken variants replace one of the parts.
  */
 import type { NodeContext, NodeProgram, NodeStatus } from '../../harness/node/program.ts';
+import { Services } from '../lib/services.ts';
+import { DurableState } from '../lib/storage/durable-state.ts';
+import { ofVoters } from '../raft/members.ts';
+import { Storage } from '../raft/storage.ts';
 import { ChunkServer } from './chunk-server.ts';
 import type { FileSystem } from './file-system.ts';
 import { Files } from './files.ts';
-import { Master } from './master.ts';
-import { Namespace } from './namespace.ts';
+import { MasterLink } from './master-link.ts';
+import { MasterReplica } from './master/group.ts';
+import { Master } from './master/master.ts';
+import { Namespace } from './master/namespace.ts';
 import { Peers } from './peers.ts';
 import { Replicas } from './replicas.ts';
 import { requestsFor } from './requests.ts';
@@ -21,16 +27,45 @@ export async function startFileSystem(
   replaced: Partial<typeof CORRECT> = {},
 ): Promise<{ files: FileSystem; status(): NodeStatus }> {
   const parts = { ...CORRECT, ...replaced };
-  const peers = new Peers(context);
-  const role =
-    context.id === settingsOf(context).master
-      ? new Master(context, peers, new parts.Namespace(context.disk))
-      : new ChunkServer(context, peers, new parts.Replicas(context));
-  await role.start();
-  peers.serve(role.handlers);
-  const files = new Files(context, peers);
+  const { masters, servers } = settingsOf(context);
+  const services = new Services(context);
+  const peers = new Peers(services.contextOf('files'));
+  const link = new MasterLink(context, peers);
+  const master = masters.includes(context.id)
+    ? await startMaster(context, services, peers, parts.Namespace)
+    : undefined;
+  const server = servers.includes(context.id)
+    ? new ChunkServer(context, peers, link, new parts.Replicas(context))
+    : undefined;
+  await server?.start();
+  peers.serve({ ...server?.handlers, ...(master && { master: (call, from) => master.handle(call, from) }) });
+  const files = new Files(context, peers, link);
   context.clients.serve(requestsFor(files));
-  return { files, status: () => role.status() };
+  return { files, status: () => ({ ...server?.status(), ...master?.status() }) };
+}
+
+/** A lone master has no one to agree with, so its log is a plain journal. */
+async function startMaster(
+  context: NodeContext,
+  services: Services,
+  peers: Peers,
+  NamespaceClass: typeof Namespace,
+): Promise<Master | MasterReplica> {
+  const { masters, others } = settingsOf(context);
+  if (masters.length === 1) {
+    const namespace = new NamespaceClass((image) => new DurableState(context.disk, 'namespace', image));
+    const master = new Master(context, peers, namespace);
+    await master.start();
+    return master;
+  }
+  const group = { ...services.contextOf('master'), options: others };
+  const replica = new MasterReplica(
+    group,
+    await Storage.open(group.disk, ofVoters(masters)),
+    (timers, log) => new Master({ ...context, timers }, peers, new NamespaceClass(() => log)),
+  );
+  replica.start();
+  return replica;
 }
 
 export const node: NodeProgram = { start: (context) => startFileSystem(context) };

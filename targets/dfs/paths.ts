@@ -1,7 +1,7 @@
 /** The rules for paths. Each file has one spelling, so the master can compare paths as strings. */
 import { Refusal } from '../../harness/node/program.ts';
+import { fits, KEY_BYTES_MAX } from '../lib/sizes.ts';
 
-const PATH_LENGTH_MAX = 1024;
 const PATH = /^(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+$/u;
 
 /** The folder of unfinished uploads. It is outside of `/`, so no user can name it. */
@@ -9,11 +9,8 @@ export const UPLOADS = 'uploads';
 
 /** Returns the path, or throws a Refusal. */
 export function filePath(path: string): string {
-  if (path.length > PATH_LENGTH_MAX) {
-    throw new Refusal(
-      `bad-request: a path can have ${PATH_LENGTH_MAX} characters, and this has ${path.length}`,
-    );
-  }
+  if (!fits(path, KEY_BYTES_MAX))
+    throw new Refusal(`bad-request: a path must have at most ${KEY_BYTES_MAX} bytes as JSON`);
   if (PATH.test(path)) return path;
   throw new Refusal(
     `bad-request: expected a path like /logs/today, without "." or ".." as a name, got ${JSON.stringify(path)}`,
@@ -31,7 +28,17 @@ export function foldersOf(path: string): string[] {
 }
 
 export function missing(path: string): string {
-  return `missing: there is no file ${path}`;
+  return path.startsWith(UPLOADS)
+    ? 'missing: this upload was never begun, is finished, or has rested too long; begin a new one'
+    : `missing: there is no file ${path}`;
+}
+
+export function isFolder(path: string): string {
+  return `conflict: ${path} is a folder, so it cannot be a file; remove it, or choose another path`;
+}
+
+export function isFile(folder: string, path: string): string {
+  return `conflict: ${folder} is a file, so it cannot hold ${path}; remove it, or choose another path`;
 }
 
 export function taken(path: string): string {

@@ -14,6 +14,7 @@ import { encode, PIECE_BYTES } from './requests.ts';
 type Call = (path: string, body: JsonObject) => Promise<Reply>;
 type Pieces = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
+/** The files of a `dfs` cluster. Texts are stored in UTF-8. */
 export class RemoteFiles {
   readonly #call: Call;
 
@@ -21,7 +22,24 @@ export class RemoteFiles {
     this.#call = call;
   }
 
-  /** Creates a file, which appears only when it is complete. The pieces can have any size. */
+  /** Creates a file, which appears only when it is complete. Refused if the path is not free. */
+  async write(path: string, content: string | Uint8Array): Promise<void> {
+    await this.put(path, [bytesOf(content)]);
+  }
+
+  /** The whole file. Refused if it is missing. */
+  async read(path: string): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = [];
+    for await (const piece of this.get(path)) pieces.push(piece);
+    return Buffer.concat(pieces);
+  }
+
+  /** The whole file as a text. */
+  async readText(path: string): Promise<string> {
+    return encode(await this.read(path), 'utf8');
+  }
+
+  /** Like `write`, from a stream. The pieces can have any size. */
   async put(path: string, pieces: Pieces): Promise<void> {
     let upload: number | undefined;
     let offset = 0;
@@ -31,13 +49,17 @@ export class RemoteFiles {
         await this.#ask('write', { path, base64 });
       } else {
         upload ??= ((await this.#ask('begin-upload', { path })) as { upload: number }).upload;
-        await this.#ask('upload', { upload, offset, base64 });
+        await this.#ask('upload', { upload, offset, base64 }).catch((error: unknown) => {
+          // A piece that was sent to a second node may find that it is there already.
+          if (!(error instanceof Refusal && error.details.length === offset + piece.length)) throw error;
+        });
       }
       offset += piece.length;
     }
     if (upload !== undefined) await this.#ask('finish-upload', { upload, path });
   }
 
+  /** Like `read`, as a stream. It fails if another file takes the path meanwhile. */
   async *get(path: string): AsyncGenerator<Uint8Array> {
     let first: number | undefined;
     for (let offset = 0; ; offset += PIECE_BYTES) {
@@ -52,20 +74,23 @@ export class RemoteFiles {
     }
   }
 
-  /** Appends the record at least once, and returns its offset. */
-  async append(path: string, record: Uint8Array): Promise<number> {
-    const answer = await this.#ask('append', { path, base64: encode(record, 'base64') });
+  /** Appends the record at least once, and returns its offset. Creates the file if it is missing. */
+  async append(path: string, record: string | Uint8Array): Promise<number> {
+    const answer = await this.#ask('append', { path, base64: encode(bytesOf(record), 'base64') });
     return (answer as { offset: number }).offset;
   }
 
+  /** The file with this path, or all files under it, ordered by path. */
   async list(path: string): Promise<readonly FileInfo[]> {
     return (await this.#ask('list', { path })) as FileInfo[];
   }
 
+  /** Renames all these files or none, for example `[['/old', '/new']]`. */
   async rename(moves: Moves): Promise<void> {
     await this.#ask('rename', { moves });
   }
 
+  /** Removes the file with this path, or all files under it. */
   async remove(path: string): Promise<void> {
     await this.#ask('remove', { path });
   }
@@ -76,6 +101,12 @@ export class RemoteFiles {
     if (reply.kind === 'refused' && reply.unreachable !== true) throw new Refusal(reply.error, reply.details);
     throw new Error(reply.error);
   }
+}
+
+function bytesOf(content: string | Uint8Array): Uint8Array {
+  if (typeof content === 'string') return Buffer.from(content);
+  if (content instanceof Uint8Array) return content;
+  throw new Refusal('bad-request: the content must be a text or a Uint8Array');
 }
 
 /** The same bytes in pieces of `PIECE_BYTES`, and a last one that is shorter and can be empty. */

@@ -12,8 +12,7 @@ import { DurableState } from '../lib/storage/durable-state.ts';
 import type { Chunk, ChunkId, Request } from './messages.ts';
 
 const BLOCK_BYTES = 64 * 1024;
-/** How many tombstones are kept. Each only has to outlast the messages that are under way. */
-const TOMBSTONES_MAX = 10_000;
+const TOMBSTONES_MAX = 32;
 
 /** A replica's entry in the index. Each change makes a new object, so `remove` can detect changes. */
 export type Replica = Readonly<{
@@ -22,7 +21,7 @@ export type Replica = Readonly<{
   length: number;
   checksums: readonly number[];
 }>;
-type Entry = Replica | Readonly<{ id: ChunkId; removed: number }>;
+type Entry = Replica | Readonly<{ id: ChunkId; removed: number }> | Readonly<{ forgotten: ChunkId }>;
 
 const fileOf = (id: ChunkId): string => `chunk-${id}`;
 const empty = (id: ChunkId, version: number): Replica => ({ id, version, length: 0, checksums: [] });
@@ -47,11 +46,14 @@ export class Replicas {
   readonly #index = new Map<ChunkId, Replica>();
   /** The versions of removed replicas. Without them, a late message could revive a lease that has ended. */
   readonly #tombstones = new Map<ChunkId, number>();
+  /** The highest chunk whose tombstone was dropped. No chunk up to it gets a new lease here. */
+  #forgotten = 0;
   readonly #queues = new Map<ChunkId, Promise<unknown>>();
 
   constructor(context: NodeContext) {
     this.#context = context;
     this.#state = new DurableState(context.disk, 'replicas', () => [
+      { forgotten: this.#forgotten },
       ...Array.from(this.#tombstones, ([id, removed]) => ({ id, removed })),
       ...this.#index.values(),
     ]);
@@ -101,6 +103,7 @@ export class Replicas {
       const kept = lease === undefined ? length : replica.length;
       if (replica.version === version + 1 && replica.length === kept) return kept;
       if (replica.version !== version || (this.#tombstones.get(id) ?? 0) > version) return null;
+      if (lease === undefined && id <= this.#forgotten) return null;
       const bytes = await this.#checked(replica, { offset: 0, length: kept });
       if (bytes === null) return null;
       // The lease is ending. Replacing the file closes the descriptor that the appends have kept open.
@@ -180,14 +183,18 @@ export class Replicas {
   }
 
   #apply(entry: Entry): void {
-    if (!('removed' in entry)) {
-      this.#index.set(entry.id, entry);
-      return;
-    }
-    this.#index.delete(entry.id);
-    if (entry.removed > 0) this.#tombstones.set(entry.id, entry.removed);
-    const [oldest] = this.#tombstones.keys();
-    if (this.#tombstones.size > TOMBSTONES_MAX) this.#tombstones.delete(oldest);
+    if ('forgotten' in entry) this.#forgotten = entry.forgotten;
+    else if ('removed' in entry) this.#bury(entry.id, entry.removed);
+    else this.#index.set(entry.id, entry);
+  }
+
+  #bury(id: ChunkId, version: number): void {
+    this.#index.delete(id);
+    if (version > 0) this.#tombstones.set(id, version);
+    if (this.#tombstones.size <= TOMBSTONES_MAX) return;
+    const lowest = Math.min(...this.#tombstones.keys());
+    this.#tombstones.delete(lowest);
+    this.#forgotten = Math.max(this.#forgotten, lowest);
   }
 
   async #serially<T>(id: ChunkId, work: (replica: Replica | undefined) => Promise<T>): Promise<T> {

@@ -5,27 +5,32 @@
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { RequestHandler } from '../../harness/node/program.ts';
 import { malformed, textOf } from '../lib/requests.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import type { Files } from './files.ts';
 import type { Moves } from './messages.ts';
 import { MIB } from './settings.ts';
 
-/** The most that one read returns. It limits the memory that a request takes. */
+/** The most bytes of a file in one request or answer. It limits the memory that a request takes. */
 export const PIECE_BYTES = 2 * MIB;
+/** A piece in Base64 fits into a field of this size. */
+const FIELD_BYTES_MAX = 3 * MIB;
 
-export function requestsFor(files: Files): Record<string, RequestHandler> {
+export function requestsFor(files: Files): Readonly<Record<string, RequestHandler>> {
   const done = (): null => null;
-  return {
+  const handlers: Record<string, RequestHandler> = {
     list: async (body) => (await files.list(textOf(body, 'path'))).map((file) => ({ ...file })),
     read: (body) => read(files, { offset: 0, length: PIECE_BYTES, as: 'text', ...body }),
-    write: (body) => files.write(textOf(body, 'path'), bytesOf(body)).then(done),
-    append: async (body) => ({ offset: await files.append(textOf(body, 'path'), bytesOf(body)) }),
+    write: async (body) => ({ chunks: await files.create(textOf(body, 'path'), bytesOf(body)) }),
+    append: (body) => files.append(textOf(body, 'path'), bytesOf(body)),
     rename: (body) => files.rename(movesOf(body)).then(done),
     remove: (body) => files.remove(textOf(body, 'path')).then(done),
     'begin-upload': async (body) => ({ upload: await files.beginUpload(textOf(body, 'path')) }),
-    upload: (body) =>
-      files.upload(numberOf(body, 'upload'), numberOf(body, 'offset'), bytesOf(body)).then(done),
+    upload: async (body) => ({
+      chunks: await files.upload(numberOf(body, 'upload'), numberOf(body, 'offset'), bytesOf(body)),
+    }),
     'finish-upload': (body) => files.finishUpload(numberOf(body, 'upload'), textOf(body, 'path')).then(done),
   };
+  return withinLimits(handlers, FIELD_BYTES_MAX);
 }
 
 export function encode(bytes: Uint8Array, encoding: 'base64' | 'utf8'): string {
@@ -47,6 +52,13 @@ function numberOf(body: JsonObject, field: string): number {
 }
 
 function bytesOf(body: JsonObject): Uint8Array {
+  const bytes = decoded(body);
+  if (bytes.length <= PIECE_BYTES) return bytes;
+  const field = 'text' in body ? 'text' : 'base64';
+  throw malformed(field, `must hold at most ${PIECE_BYTES} bytes; send a larger file with begin-upload`);
+}
+
+function decoded(body: JsonObject): Uint8Array {
   if ('text' in body === 'base64' in body) throw malformed('text', 'or "base64" must be given, but not both');
   if ('text' in body) return Buffer.from(textOf(body, 'text'));
   const base64 = textOf(body, 'base64');

@@ -1,10 +1,16 @@
 /** The distributed file system as a target, with its broken variants. */
 import { progress } from '../../checkers/index.ts';
+import { chunkReplication } from '../../checkers/replication/chunks.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { checked, logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
+import { files } from '../workloads/files.ts';
 import { records } from '../workloads/records.ts';
 import { client } from './client.ts';
+import { DEFAULTS } from './settings.ts';
+
+const MASTER_REPLICAS = 3;
 
 const variant = variantsBeside(import.meta.url);
 
@@ -20,29 +26,45 @@ const corruptionMet: Need = {
 
 export default defineTarget({
   name: 'dfs',
-  summary: 'A file system like GFS: a master, chunk servers with checksums and replicas, and record append.',
+  summary: 'A file system like GFS: a master on Raft, chunk servers with checksums, and record append.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   nodesMin: 2,
-  // The master is needed for every operation.
-  mayMiss: () => 0,
-  // Appends fill several chunks even in a short test. Whole files keep their large chunks.
-  options: { fullBytes: 2048 },
+  // Any two nodes could be two of the master's three replicas, or both servers of a chunk.
+  mayMiss: (nodes) => (nodes < MASTER_REPLICAS ? 0 : 1),
+  // Even a short test fills several chunks, abandons uploads and compacts the master's log.
+  options: {
+    masterReplicas: MASTER_REPLICAS,
+    chunkBytes: 16_384,
+    fullBytes: 2048,
+    abandonedMs: 5000,
+    snapshotThreshold: 32,
+    snapshotTrailing: 8,
+  },
+  upOptions: {
+    ...DEFAULTS,
+    masterReplicas: MASTER_REPLICAS,
+    snapshotThreshold: LOG_DEFAULTS.snapshotThreshold,
+    snapshotTrailing: LOG_DEFAULTS.snapshotTrailing,
+  },
   // Most flipped bits land in chunks that are not read during the test, so bits are flipped on all nodes.
   nemesis: 'partition,kill,pause,bit-flip:running@all',
   client,
-  workloads: [records],
-  checkers: [progress],
+  workloads: [records, files],
+  checkers: [chunkReplication, progress],
   claims: [
     // Integrity comes first: a failure is named after the first broken claim, and a corrupt record is also lost.
     safe('corruption is never returned', 'record-integrity', corruptionMet),
     safe('a read has only whole records that were appended', 'record-integrity'),
     safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
+    safe('writes, uploads, renames, removals, listings and reads are linearizable', 'linearizable'),
+    safe('acknowledged data was written to two disks', 'chunk-replication'),
     noNodeFails,
-    progressOf('cluster'),
+    { ...progressOf('cluster'), property: "progress without any one node, the master's included" },
   ],
   variants: {
     ...variant('unchecked-chunk', 'A chunk server serves a chunk without checking it.', 'record-integrity'),
-    ...variant('forgotten-lease', 'The master forgets its leases in a restart.', 'record-append'),
+    ...variant('forgotten-lease', 'A new master forgets the leases of the old one.', 'record-append'),
+    ...variant('one-replica', 'Each chunk has a single replica.', 'chunk-replication'),
   },
 });

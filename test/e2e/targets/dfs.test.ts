@@ -20,6 +20,7 @@ describe('splitbrain dfs', () => {
       [['put', original, '/in/'], 0, /^/],
       [['put', original, '/in/'], 254, /there is a file \/in\/a b.bin already/],
       [['put', absent], 254, /cannot read .*no\/such/],
+      [['put', original, '/in'], 254, /\/in is a folder/],
       [['append', '/in/log', 'one'], 0, /^0\n$/],
       [['append', '/in/log', 'two'], 0, /^\d+\n$/],
       [['mv', '/in', '/out'], 0, /^$/],
@@ -33,7 +34,12 @@ describe('splitbrain dfs', () => {
       [['ls', '--at', 'not an address'], 254, /is no address/],
     ] as const;
     const results = await withOwnCluster(
-      { ...hostOf({ runtime: 'process' }), target, nodes: 2, directory: directory.path },
+      {
+        ...hostOf({ runtime: 'process' }),
+        target: { ...target, options: target.upOptions },
+        nodes: 2,
+        directory: directory.path,
+      },
       { observer: terminalObserver(true), signal: new AbortController().signal },
       (cluster) => runCommandLines(steps.map(([args]) => ['dfs', '--at', cluster.endpoint('n2'), ...args])),
     );

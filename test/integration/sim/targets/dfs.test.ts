@@ -14,4 +14,14 @@ describe('dfs in the simulator', () => {
       check: moreThan(50, 'append'),
     }),
   );
+
+  verify(
+    'dfs',
+    inSimulator({
+      workload: 'files',
+      nemesis: ['partition,kill,pause'],
+      rate: 40,
+      check: moreThan(5, 'upload'),
+    }),
+  );
 });

@@ -6,8 +6,10 @@ import { story, type Tools } from './world.ts';
 const STORIES: Record<string, (tools: Tools) => Promise<void>> = {
   async 'unchecked-chunk'({ world, cluster, holders }) {
     const client = world.actor();
-    await client('append', `${'a'.repeat(2000)}\n`);
-    for (const server of (await holders('/records/x')).slice(1)) await cluster.disks.flip(server, [0.5]);
+    await client('append', `${'a'.repeat(20_000)}\n`);
+    // The client asks n1, which prefers its own replica. So that one is among the damaged.
+    for (const server of (await holders('/records/x')).toSorted().slice(0, -1))
+      await cluster.disks.flip(server, [0.5]);
     for (let reads = 0; reads < 10; reads++) await client('read');
   },
   async 'forgotten-lease'({ world }) {
@@ -17,6 +19,9 @@ const STORIES: Record<string, (tools: Tools) => Promise<void>> = {
     await client('append', 'second\n');
     await client('read');
   },
+  async 'one-replica'({ world }) {
+    await world.actor()('append', 'first\n');
+  },
 };
 
 describe('dfs: broken variants', () => {
@@ -25,7 +30,7 @@ describe('dfs: broken variants', () => {
       await STORIES[variant](tools);
       assert.equal(await tools.world.verdict(caughtBy), verdict);
     };
-    it(`should find ${variant} by ${caughtBy}`, story(endsWith(false), variant));
-    it(`should pass the story of ${variant} without the mistake`, story(endsWith(true)));
+    it(`should find ${variant} by ${caughtBy}`, story(endsWith(false), target.options, variant));
+    it(`should pass the story of ${variant} without the mistake`, story(endsWith(true), target.options));
   }
 });

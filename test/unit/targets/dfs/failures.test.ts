@@ -130,19 +130,21 @@ describe('dfs: failures', () => {
 
   it(
     'should collect removed files, refused writes and abandoned uploads',
-    story(async ({ world, files, answer, total }) => {
-      for (const path of ['/kept', '/removed']) await files.put(path, [sample(10)]);
-      await assert.rejects(files.put('/kept', [sample(10)]));
-      await answer('n1', 'upload', {
-        ...(await answer('n1', 'begin-upload', { path: '/b' })),
-        offset: 0,
-        text: 'x',
-      });
-      await files.remove('/removed');
-      await world.sleep(2000);
-      assert.equal(await total('replicas'), 9);
-      await world.sleep(340_000);
-      assert.equal(await total('replicas'), 3);
-    }),
+    story(
+      async ({ world, cluster, files, answer, total }) => {
+        for (const path of ['/kept', '/removed']) await files.put(path, [sample(10)]);
+        await assert.rejects(files.put('/kept', [sample(10)]));
+        const upload = { ...(await answer('n1', 'begin-upload', { path: '/b' })), offset: 0, text: 'x' };
+        await answer('n1', 'upload', upload);
+        await files.remove('/removed');
+        await world.sleep(2000);
+        assert.equal(await total('replicas'), 6);
+        await world.sleep(6000);
+        assert.equal(await total('replicas'), 3);
+        // A late copy of the first piece does not begin the upload again.
+        assert.match((await cluster.call('n1', 'upload', upload, 1000)).error, /^missing: this upload/);
+      },
+      { abandonedMs: 5000 },
+    ),
   );
 });

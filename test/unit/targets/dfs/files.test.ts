@@ -55,6 +55,34 @@ describe('dfs: files', () => {
   );
 
   it(
+    'should refuse a file beside a folder of the same name, however it comes',
+    story(async ({ files, answer, cluster, paths }) => {
+      const { upload } = await answer('n2', 'begin-upload', { path: '/later' });
+      for (const path of ['/file', '/folder/deep/1', '/other']) await files.write(path, 'x');
+      for (const path of ['/folder', '/folder/deep', '/file/1', '/file/deep/1']) {
+        await assert.rejects(files.write(path, 'x'), refusal(/^conflict/));
+        await assert.rejects(files.append(path, 'x'), refusal(/^conflict/));
+        await assert.rejects(files.rename([['/other', path]]), refusal(/^conflict/));
+        for (const name of ['begin-upload', 'finish-upload'])
+          assert.match((await cluster.call('n2', name, { upload, path }, 1000)).error, /^conflict/);
+      }
+      const moveTo = (one, other) =>
+        files.rename([
+          ['/file', one],
+          ['/other', other],
+        ]);
+      await assert.rejects(moveTo('/new', '/new/1'), refusal(/\/new is a file/));
+      await assert.rejects(moveTo('/new/1', '/new'), refusal(/\/new is a folder/));
+      assert.deepEqual(await paths(), ['/file', '/folder/deep/1', '/other']);
+      await moveTo('/new', '/newer/1');
+      await files.remove('/folder/deep/1');
+      await files.append('/file/1', 'x');
+      await answer('n2', 'finish-upload', { upload, path: '/folder' });
+      assert.deepEqual(await paths(), ['/file/1', '/folder', '/new', '/newer/1']);
+    }),
+  );
+
+  it(
     'should append each record once if nodes do not fail, though messages are doubled',
     story(async ({ cluster, at, content }) => {
       await cluster.links.shape(allLinks(cluster.nodes), { duplicate: 0.5, jitterMs: 20 });
@@ -94,7 +122,7 @@ describe('dfs: files', () => {
           { path: bad },
           /expected a path/,
         ]),
-        ['list', { path: path.repeat(600) }, /1024 characters/],
+        ['list', { path: path.repeat(600) }, /1024 bytes/],
         ['read', { path }, /no file \/a/],
         ['read', { path, offset: -1 }, /"offset"/],
         ['read', { path, length: 1e9 }, /"length"/],
@@ -103,6 +131,9 @@ describe('dfs: files', () => {
         ['write', { path, base64: 'a?b!' }, /Base64/],
         ['append', { path, text: '' }, /a record must have/],
         ['append', { path, text: 'x'.repeat(RECORD_BYTES_MAX + 1) }, /a record must have/],
+        ['write', { path, text: 'x'.repeat(PIECE_BYTES + 1) }, /begin-upload/],
+        ['rename', { moves: [[path, `/${'ä'.repeat(600)}`]] }, /1024 bytes/],
+        ['upload', { upload: 1, offset: 0, text: 'x' }, /never begun/],
         ['rename', { moves: [[path]] }, /"moves"/],
         ['finish-upload', { path, upload: 1 }, /missing/],
       ]) {

@@ -44,6 +44,15 @@ describe('dfs: replicas', () => {
     assert.deepEqual([await read(1, 2), await read(2, 2), await grant(2, 2)], ['ab', undefined, null]);
   });
 
+  it('should not revive a lease after it has forgotten the tombstone', async () => {
+    const first = (chunk) => replicas.advance({ id: chunk, version: 0, length: 0, servers: [] });
+    for (let chunk = id; chunk < 100; chunk++) {
+      await first(chunk);
+      await replicas.remove(chunk, replicas.index.get(chunk));
+    }
+    assert.deepEqual([await first(id), await first(100)], [null, 0]);
+  });
+
   it('should remove only the replica that was reported, and not revive its lease', async () => {
     const reported = replicas.index.get(id);
     await replicas.store(id, 2, Buffer.from('ab'));

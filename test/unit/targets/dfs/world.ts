@@ -1,9 +1,12 @@
 /** A file system in virtual time, for one test. */
 import assert from 'node:assert/strict';
+import { chunkReplication } from '../../../../checkers/replication/chunks.ts';
 import { RemoteFiles } from '../../../../targets/dfs/remote.ts';
+import { DEFAULTS } from '../../../../targets/dfs/settings.ts';
 import target from '../../../../targets/dfs/target.ts';
 import { StoryWorld } from '../../../support/targets/story-world.ts';
 
+/** The chunk servers beside a lone master. */
 export const SERVERS = ['n2', 'n3', 'n4', 'n5'];
 
 /** Bytes in which no two blocks are equal. */
@@ -32,8 +35,8 @@ function toolsOf(world: StoryWorld) {
     /** The servers of the file's first chunk. */
     holders: async (path: string) => (await files.list(path))[0].chunks[0].servers,
     /** The sum of a field in the status of all chunk servers. */
-    total: async (field: string) => {
-      const statuses = await Promise.all(SERVERS.map((node) => answer(node, '_/status')));
+    total: async (field: string, servers = SERVERS) => {
+      const statuses = await Promise.all(servers.map((node) => answer(node, '_/status')));
       return statuses.reduce((sum, status) => sum + status[field], 0);
     },
     events: (node: string, event: string) =>
@@ -53,10 +56,19 @@ function toolsOf(world: StoryWorld) {
 
 export type Tools = ReturnType<typeof toolsOf>;
 
-/** Makes a test that has a cluster of its own. */
-export function story(tell: (tools: Tools) => Promise<void>, variant?: string): () => Promise<void> {
+/** Makes a test that has a cluster of its own. Unless `options` say otherwise, it has a lone master and large chunks. */
+export function story(
+  tell: (tools: Tools) => Promise<void>,
+  options = {},
+  variant?: string,
+): () => Promise<void> {
   return async () => {
-    const world = await StoryWorld.up(target, variant);
+    const subject = {
+      ...target,
+      options: { ...DEFAULTS, fullBytes: 2048, ...options },
+      workloads: [...target.workloads, { checkers: [chunkReplication] }],
+    };
+    const world = await StoryWorld.up(subject, variant);
     await tell(toolsOf(world)).finally(() => world.stop());
   };
 }

@@ -5,31 +5,35 @@
  * The master never orders a removal, because a late order could hit a newer replica. Instead, a server names replicas
  * in its heartbeat. The master answers which of them are garbage, and suggests which to name next. If a suggestion is
  * lost, the server's next complete report makes up for it.
+ *
+ * A deposed master would take the chunks of its successor for garbage. So the answer waits until the log is `durable`.
  */
-import type { NodeId } from '../../harness/node/program.ts';
+import type { NodeId } from '../../../harness/node/program.ts';
 import type { MasterState } from './leases.ts';
-import type { Answer, ChunkId, Heartbeat } from './messages.ts';
-import type { File } from './namespace.ts';
-import { UPLOADS } from './paths.ts';
-import { settingsOf } from './settings.ts';
-
-/** After this time, the master gives up a new chunk that is in no file, and an upload that has not grown. */
-const ABANDONED_MS = 5 * 60_000;
+import type { Answer, Chunk, ChunkId, Heartbeat } from '../messages.ts';
+import type { File } from './metadata.ts';
+import { UPLOADS } from '../paths.ts';
+import { settingsOf, takeReport } from '../settings.ts';
 
 export class Garbage {
   readonly #master: MasterState;
-  /** The new chunks that are in no file yet, each with its time, the oldest first. A restart forgets them. */
+  /** The new chunks that are in no file yet, each with its time, the oldest first. A new master has none. */
   readonly #reserved = new Map<ChunkId, number>();
   readonly #uploads = new WeakMap<File, { readonly chunks: number; readonly since: number }>();
-  readonly #review: ReadonlyMap<NodeId, ChunkId[]>;
+  readonly #review: ReadonlyMap<NodeId, Set<ChunkId>>;
+  /** The servers that have reported all their replicas to this master. */
+  readonly #surveyed = new Set<NodeId>();
+  readonly #abandonedMs: number;
 
   constructor(master: MasterState) {
     this.#master = master;
-    this.#review = new Map(settingsOf(master.context).servers.map((server) => [server, []]));
+    const { servers, abandonedMs } = settingsOf(master.context);
+    this.#abandonedMs = abandonedMs;
+    this.#review = new Map(servers.map((server) => [server, new Set()]));
     master.namespace.observe((id, before, after) => {
       this.#reserved.delete(id);
       for (const server of before?.servers ?? []) {
-        if (after?.servers.includes(server) !== true) this.#review.get(server)?.push(id);
+        if (after?.servers.includes(server) !== true) this.#review.get(server)?.add(id);
       }
     });
   }
@@ -41,6 +45,14 @@ export class Garbage {
     return id;
   }
 
+  /** Gives up the chunks of a write that has failed. */
+  release(chunks: readonly Chunk[]): void {
+    for (const { id, servers } of chunks) {
+      this.#reserved.delete(id);
+      for (const server of servers) this.#review.get(server)?.add(id);
+    }
+  }
+
   isReserved(id: ChunkId): boolean {
     return this.#reserved.has(id);
   }
@@ -49,26 +61,32 @@ export class Garbage {
     const { context, namespace } = this.#master;
     const now = context.clock.monotonic();
     for (const [id, since] of this.#reserved) {
-      if (now - since < ABANDONED_MS) break;
+      if (now - since < this.#abandonedMs) break;
       this.#reserved.delete(id);
     }
     for (const file of namespace.under(UPLOADS)) {
       const seen = this.#uploads.get(file);
       if (seen?.chunks !== file.chunks.length)
         this.#uploads.set(file, { chunks: file.chunks.length, since: now });
-      else if (now - seen.since > ABANDONED_MS) namespace.log({ change: { f: 'remove', path: file.path } });
+      else if (now - seen.since > this.#abandonedMs)
+        namespace.log({ change: { f: 'remove', path: file.path } });
     }
   }
 
   answer(server: NodeId, { held, isComplete }: Heartbeat): Answer<'heartbeat'> {
     const { namespace, busy } = this.#master;
     const isListed = (id: ChunkId): boolean => namespace.chunks.get(id)?.servers.includes(server) === true;
-    const review = this.#review.get(server)?.splice(0) ?? [];
+    const review = this.#review.get(server) ?? new Set();
     if (isComplete) {
+      this.#surveyed.add(server);
       // A server with a new disk learns here which replicas it has lost.
       const reported = new Set(held);
-      for (const id of namespace.chunks.keys()) if (!reported.has(id) && isListed(id)) review.push(id);
+      for (const id of namespace.chunks.keys()) if (!reported.has(id) && isListed(id)) review.add(id);
     }
-    return { garbage: held.filter((id) => !isListed(id) && !busy.has(id) && !this.isReserved(id)), review };
+    return {
+      garbage: held.filter((id) => !isListed(id) && !busy.has(id) && !this.isReserved(id)),
+      review: takeReport(review),
+      wantsAll: !this.#surveyed.has(server),
+    };
   }
 }

@@ -3,17 +3,14 @@
  * step is one entry in the operation log, so a crash leaves all of it or nothing.
  *
  * The log has the outcome of a change together with its effect. So a copy of the request gets the same answer and has
- * no effect, even after a restart.
+ * no effect, even at a later master.
  */
-import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
-import type { Change, Chunk, ChunkId, Located, Moves, Outcome, Ticket } from './messages.ts';
-import { foldersOf, missing, taken } from './paths.ts';
-
-const IDS_PER_EPOCH = 1e10;
+import type { NodeId } from '../../../harness/node/program.ts';
+import type { Change, Chunk, ChunkId, Located, Moves, Outcome, Ticket } from '../messages.ts';
+import { foldersOf, isFile, isFolder, missing, taken } from '../paths.ts';
 
 export type Entry = Readonly<{
-  /** Counts the starts of the master. */
+  /** Counts the masters: each start or change of leader makes a new one. */
   epoch?: number;
   change?: Change;
   /** The new state of an existing chunk. */
@@ -38,8 +35,21 @@ interface Session {
 /** Called for each chunk that is added, changed or removed. */
 type Observer = (id: ChunkId, before: Chunk | undefined, after: Chunk | undefined) => void;
 
-export class Namespace {
-  readonly #state: DurableState;
+type Paths = Pick<ReadonlySet<string>, 'has'>;
+
+/** A name stands for a file or for a folder, never for both. */
+function clashOf(path: string, files: Paths, folders: Paths): string | undefined {
+  if (files.has(path)) return taken(path);
+  if (folders.has(path)) return isFolder(path);
+  const above = foldersOf(path).find((folder) => files.has(folder));
+  return above === undefined ? undefined : isFile(above, path);
+}
+
+function refusal(refused: string | undefined): Outcome | undefined {
+  return refused === undefined ? undefined : { refused };
+}
+
+export class Metadata {
   readonly #files = new Map<string, File>();
   /** The files under each folder, at any depth. */
   readonly #folders = new Map<string, Set<File>>();
@@ -47,10 +57,9 @@ export class Namespace {
   readonly #sessions = new Map<NodeId, Session>();
   readonly #observers: Observer[] = [];
   #epoch = 0;
-  #ids = 0;
 
-  constructor(disk: NodeDisk) {
-    this.#state = new DurableState(disk, 'namespace', () => this.#image());
+  get epoch(): number {
+    return this.#epoch;
   }
 
   get files(): ReadonlyMap<string, File> {
@@ -63,27 +72,6 @@ export class Namespace {
 
   observe(observer: Observer): void {
     this.#observers.push(observer);
-  }
-
-  async recover(): Promise<void> {
-    await this.#state.recover((entry) => this.#apply(entry as Entry));
-    this.log({ epoch: this.#epoch + 1 });
-    await this.durable();
-  }
-
-  /** Applies the entry at once. No other node may learn of it before it is `durable`. */
-  log(entry: Entry): void {
-    this.#apply(entry);
-    this.#state.record(entry);
-  }
-
-  durable(): Promise<void> {
-    return this.#state.durable();
-  }
-
-  /** A number above all earlier ones, also those from before a restart. */
-  nextId(): number {
-    return this.#epoch * IDS_PER_EPOCH + ++this.#ids;
   }
 
   /** The file with this path, and the files under it. */
@@ -112,30 +100,39 @@ export class Namespace {
     return session < known.session || serial < known.oldest ? null : known.outcomes.get(serial);
   }
 
-  /** Why the change is impossible, if it is. */
-  objectionTo(change: Change): string | undefined {
+  /** The refusal of the change, if it is impossible. */
+  objectionTo(change: Change): Outcome | undefined {
     if (change.f === 'remove') return undefined;
-    if (change.f === 'rename') return this.#objectionToMoves(change.moves);
+    if (change.f === 'rename') return refusal(this.#objectionToMoves(change.moves));
     const { path, offset } = change;
+    if (offset === undefined) return refusal(this.objectionToNew(path));
     const file = this.#files.get(path);
-    if (offset === 0) return file && taken(path);
-    if (file === undefined) return missing(path);
+    if (file === undefined) return { refused: missing(path) };
     const length = this.lengthOf(file);
-    return offset === length ? undefined : `bad-request: "offset" must be ${length}, where ${path} ends`;
+    if (offset === length) return undefined;
+    return { refused: `bad-request: "offset" must be ${length}, where the upload ends`, details: { length } };
   }
 
+  /** Why no file can get this path, if none can. */
+  objectionToNew(path: string): string | undefined {
+    return clashOf(path, this.#files, this.#folders);
+  }
+
+  /** A new path must be free before the rename, and must not clash with another new path. */
   #objectionToMoves(moves: Moves): string | undefined {
-    const [left, entered] = [new Set<string>(), new Set<string>()];
+    const [left, entered, folders] = [new Set<string>(), new Set<string>(), new Set<string>()];
     for (const [from, to] of moves) {
       if (!this.#files.has(from) || left.has(from)) return missing(from);
-      if (this.#files.has(to) || entered.has(to)) return taken(to);
+      const clash = this.objectionToNew(to) ?? clashOf(to, entered, folders);
+      if (clash !== undefined) return clash;
       left.add(from);
       entered.add(to);
+      for (const folder of foldersOf(to)) folders.add(folder);
     }
     return undefined;
   }
 
-  #apply({ epoch, change, chunk, answered }: Entry): void {
+  apply({ epoch, change, chunk, answered }: Entry): void {
     this.#epoch = epoch ?? this.#epoch;
     if (chunk !== undefined) this.#setChunk(chunk.id, chunk);
     if (answered !== undefined) this.#remember(answered.node, answered.ticket, answered.outcome);
@@ -198,11 +195,12 @@ export class Namespace {
     while (known.oldest < oldest) known.outcomes.delete(known.oldest++);
   }
 
-  *#image(): Iterable<Entry> {
+  /** The entries that rebuild this state. */
+  *image(): Iterable<Entry> {
     yield { epoch: this.#epoch };
     for (const file of this.#files.values()) {
       const chunks = this.locate(file).map(({ chunk }) => chunk);
-      yield { change: { f: 'add', path: file.path, offset: 0, chunks } };
+      yield { change: { f: 'add', path: file.path, chunks } };
     }
     for (const [node, { session, oldest, outcomes }] of this.#sessions) {
       for (const [serial, outcome] of outcomes) {

@@ -5,9 +5,9 @@
  * Silence is counted in the master's ticks, not on a clock. So a master that was paused or busy does not declare all
  * servers dead.
  */
-import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import type { Chunk, ChunkId } from './messages.ts';
-import { settingsOf } from './settings.ts';
+import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
+import type { Chunk, ChunkId } from '../messages.ts';
+import { settingsOf } from '../settings.ts';
 
 /** Ticks of silence until a server is quiet (gets new replicas last) or dead (its replicas are replaced). */
 const SILENT_TICKS = { quiet: 3, dead: 10 };

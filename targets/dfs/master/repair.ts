@@ -5,17 +5,18 @@
  * A damaged or unreachable replica is given up only when its replacement exists, because it may hold the last intact
  * copy of some block.
  */
-import type { NodeId } from '../../harness/node/program.ts';
-import { pause } from '../lib/calls.ts';
+import type { NodeId } from '../../../harness/node/program.ts';
+import { pause } from '../../lib/calls.ts';
 import type { Leases, MasterState } from './leases.ts';
-import type { Chunk, ChunkId } from './messages.ts';
-import { HEARTBEAT_MS, REPLICAS } from './settings.ts';
+import type { Chunk, ChunkId } from '../messages.ts';
+import { HEARTBEAT_MS, settingsOf } from '../settings.ts';
 
 const BYTES_PER_MS = 8000;
 
 export class Repair {
   readonly #master: MasterState;
   readonly #leases: Leases;
+  readonly #replicas: number;
   /** The chunks that may need a replica. A round looks only at these, so an idle master has no work. */
   readonly #doubtful = new Set<ChunkId>();
   /** The live servers at the start of the round. */
@@ -24,6 +25,7 @@ export class Repair {
   constructor(master: MasterState, leases: Leases) {
     this.#master = master;
     this.#leases = leases;
+    this.#replicas = settingsOf(master.context).replicas;
     master.namespace.observe((id) => this.consider(id));
   }
 
@@ -60,7 +62,7 @@ export class Repair {
     const chunk = namespace.chunks.get(id);
     const { alive } = roster;
     if (chunk?.servers.some((server) => alive.includes(server)) !== true) return undefined;
-    return roster.healthy(chunk).length < Math.min(REPLICAS, alive.length) ? chunk : undefined;
+    return roster.healthy(chunk).length < Math.min(this.#replicas, alive.length) ? chunk : undefined;
   }
 
   async #repair(id: ChunkId): Promise<void> {
@@ -86,7 +88,10 @@ export class Repair {
     if ((await peers.ask(target, 'copy', chunk)) !== true || !namespace.chunks.has(id)) return;
     context.failPoint('before-copy-logged');
     roster.repaired(target, id);
-    const servers = [...new Set([target, ...roster.healthy(chunk), ...chunk.servers])].slice(0, REPLICAS);
+    const servers = [...new Set([target, ...roster.healthy(chunk), ...chunk.servers])].slice(
+      0,
+      this.#replicas,
+    );
     namespace.log({ chunk: { ...chunk, servers } });
     context.log.info('chunk-copied', { id, to: target, servers });
   }

@@ -1,9 +1,10 @@
 /**
  * The master. It answers from memory, and no file contents pass through it. An answer leaves only when the state that
- * it shows is in the log, so no node acts on a state that a crash can undo.
+ * it shows is in the log, so no node acts on a state that a crash or a change of leader can undo.
  */
-import { firstIndexWhere } from '../../harness/base/searching.ts';
-import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
+import { firstIndexWhere } from '../../../harness/base/searching.ts';
+import type { NodeContext, NodeId, NodeStatus } from '../../../harness/node/program.ts';
+import { fits, PIECE_BYTES_MAX } from '../../lib/sizes.ts';
 import { Garbage } from './garbage.ts';
 import { Leases } from './leases.ts';
 import type {
@@ -12,18 +13,17 @@ import type {
   ChunkId,
   Handlers,
   Heartbeat,
+  MasterCall,
   MasterProtocol,
+  MasterReply,
   Outcome,
   Request,
-} from './messages.ts';
+} from '../messages.ts';
 import type { Namespace } from './namespace.ts';
-import type { Peers } from './peers.ts';
+import type { Peers } from '../peers.ts';
 import { Repair } from './repair.ts';
 import { Roster } from './roster.ts';
-import { HEARTBEAT_MS, MIB } from './settings.ts';
-
-/** A listing must fit into one message. */
-const LIST_BYTES_MAX = 15 * MIB;
+import { HEARTBEAT_MS, settingsOf } from '../settings.ts';
 
 export class Master {
   readonly #context: NodeContext;
@@ -33,10 +33,11 @@ export class Master {
   readonly #repair: Repair;
   readonly #garbage: Garbage;
 
-  readonly handlers: Handlers<keyof MasterProtocol> = {
-    number: () => this.#namespace.nextId(),
+  readonly #handlers: Handlers<keyof MasterProtocol> = {
+    number: () => this.#number(),
     allocate: (_, from) => ({ id: this.#garbage.reserve(), servers: this.#roster.placement(from) }),
     change: (request, from) => this.#change(from, request),
+    objection: (path) => this.#logged(this.#namespace.objectionToNew(path) ?? false),
     list: (path) => this.#logged(this.#list(path)),
     locate: (request) => this.#logged(this.#locate(request)),
     lease: async (path) => {
@@ -67,6 +68,11 @@ export class Master {
     void this.#repair.run();
   }
 
+  async handle({ f, request }: MasterCall, from: NodeId): Promise<MasterReply> {
+    const handler = this.#handlers[f] as (request: unknown, from: NodeId) => unknown;
+    return { answer: await handler(request, from) };
+  }
+
   status(): NodeStatus {
     const { files, chunks } = this.#namespace;
     const { alive } = this.#roster;
@@ -86,10 +92,17 @@ export class Master {
     return answer;
   }
 
+  /** A deposed master's numbers are below those of its successor. Only a lone master need not make sure. */
+  #number(): number | Promise<number> {
+    const number = this.#namespace.nextId();
+    return settingsOf(this.#context).masters.length === 1 ? number : this.#logged(number);
+  }
+
   async #change(node: NodeId, { ticket, change }: Request<'change'>): Promise<Outcome | null> {
     const earlier = this.#namespace.outcomeOf(node, ticket);
     if (earlier !== undefined) return this.#logged(earlier);
     const failure = this.#failureOf(change);
+    if (failure !== undefined && change.f === 'add') this.#garbage.release(change.chunks);
     const answered = { node, ticket, outcome: failure ?? {} };
     this.#namespace.log(failure === undefined ? { answered, change } : { answered });
     await this.#namespace.durable();
@@ -98,8 +111,8 @@ export class Master {
   }
 
   #failureOf(change: Change): Outcome | undefined {
-    const refused = this.#namespace.objectionTo(change);
-    if (refused !== undefined) return { refused };
+    const objection = this.#namespace.objectionTo(change);
+    if (objection !== undefined) return objection;
     const isExpired = change.f === 'add' && change.chunks.some(({ id }) => !this.#garbage.isReserved(id));
     return isExpired ? { expired: true } : undefined;
   }
@@ -109,7 +122,7 @@ export class Master {
       .under(path)
       .map((file) => ({ path: file.path, chunks: this.#namespace.locate(file).map(({ chunk }) => chunk) }))
       .sort((a, b) => (a.path < b.path ? -1 : 1));
-    return Buffer.byteLength(JSON.stringify(files)) > LIST_BYTES_MAX ? 'too-long' : files;
+    return fits(files, PIECE_BYTES_MAX) ? files : 'too-long';
   }
 
   #locate({ path, range: { offset, length } }: Request<'locate'>): Answer<'locate'> {

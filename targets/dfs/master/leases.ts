@@ -7,14 +7,17 @@
  * - To revoke it, the master asks the replicas for their lengths, and logs the shortest. An acknowledged record is on
  *   all replicas, so it lies within that length. One replica with the new version is enough to stop the old primary.
  *
- * So the master need not wait for a lease to run out, and safety does not depend on clocks.
+ * So the master need not wait for a lease to run out, and safety does not depend on clocks. Leases and versions are in
+ * the log, so a new master goes on with them. A replica moves only from the version that the request names, so a late
+ * request of an earlier master at most repeats a step that the present one would take too.
  */
-import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import type { Answer, Chunk, ChunkId, Located } from './messages.ts';
-import type { File, Namespace } from './namespace.ts';
-import type { Peers } from './peers.ts';
+import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
+import type { Answer, Chunk, ChunkId, Located } from '../messages.ts';
+import type { File } from './metadata.ts';
+import type { Namespace } from './namespace.ts';
+import type { Peers } from '../peers.ts';
 import type { Roster } from './roster.ts';
-import { REPLICAS, settingsOf, type Settings } from './settings.ts';
+import { settingsOf, type Settings } from '../settings.ts';
 
 /** A lease ends when its primary has not used it for this time. */
 const LEASE_MS = 5000;
@@ -89,23 +92,25 @@ export class Leases {
     });
   }
 
-  /** Continues the last chunk if possible, and else begins a new one. */
+  /** Continues the last chunk if all its replicas take part, and else begins a new one. */
   async #provide(file: File): Promise<void> {
     const { namespace, roster, busy } = this.#master;
     const last = namespace.locate(file, -1).at(0)?.chunk;
     if (last?.lease !== undefined) return;
     const hasRoom = last !== undefined && last.length < this.#settings.fullBytes;
-    if (hasRoom && !busy.has(last.id) && (await this.#grant(file, last))) return;
-    await this.#grant(file, { id: namespace.nextId(), version: 0, servers: roster.placement(), length: 0 });
+    if (hasRoom && !busy.has(last.id) && (await this.#grant(file, last, last.servers.length))) return;
+    const fresh = { id: namespace.nextId(), version: 0, servers: roster.placement(), length: 0 };
+    await this.#grant(file, fresh, 0);
   }
 
-  async #grant(file: File, chunk: Chunk): Promise<boolean> {
+  async #grant(file: File, chunk: Chunk, needed: number): Promise<boolean> {
     const { context, namespace, busy } = this.#master;
     busy.add(chunk.id);
     const replicas = await this.#advance(chunk);
     busy.delete(chunk.id);
     const { path } = file;
-    if (replicas.size < this.#settings.replicasMin || namespace.files.get(path) !== file) return false;
+    if (replicas.size < Math.max(needed, this.#settings.replicasMin) || namespace.files.get(path) !== file)
+      return false;
     const [primary, { life }] = context.random.pick([...replicas]);
     const leased = {
       ...chunk,
@@ -123,7 +128,11 @@ export class Leases {
   async #advance(chunk: Chunk): Promise<Map<NodeId, Answer<'advance'>>> {
     const { context, namespace, peers } = this.#master;
     await namespace.durable();
-    const gathering = { wanted: REPLICAS, needed: this.#settings.replicasMin, timeoutMs: ADVANCE_MS };
+    const gathering = {
+      wanted: this.#settings.replicas,
+      needed: this.#settings.replicasMin,
+      timeoutMs: ADVANCE_MS,
+    };
     const replicas = await peers.gather(chunk.servers, 'advance', chunk, gathering);
     context.failPoint('before-version-logged');
     return replicas;

@@ -1,0 +1,95 @@
+/**
+ * Whether a file system has put acknowledged data on several disks. Reads cannot show this, because a node that was
+ * killed returns with its disk. And the master's word proves nothing. So the evidence comes from the chunk servers:
+ * each logs `replica-written` with `{ id, version, length }` when a client's bytes are synced. The answer to a write
+ * names its `chunks` in the same form, and the answer to an append its `chunk`.
+ *
+ * Copies that the master orders later do not count, because the replicas are promised with the acknowledgement.
+ */
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { plural } from '../../harness/base/words.ts';
+import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
+import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { blame, labelledCalls } from '../common/blame.ts';
+import { entriesOf } from '../common/calls.ts';
+import { finding, undecided, verdictOn } from '../common/findings.ts';
+
+const REPLICAS_MIN = 2;
+
+type Receipt = Readonly<{ id: number; version: number; length: number }>;
+
+interface Acknowledged {
+  /** The chunk's id. */
+  readonly value: number;
+  readonly call: Call;
+  readonly servers: readonly string[];
+}
+
+/**
+ * `chunk-replication`: false if fewer than two servers have written an acknowledged chunk. One is enough in a cluster of
+ * two nodes, where the other is the master. `unknown` without logs, or if no answer names a chunk.
+ */
+export const chunkReplication: Checker = {
+  name: 'chunk-replication',
+  check(history, { logs }) {
+    const needed = Math.min(REPLICAS_MIN, Object.keys(logs).length - 1);
+    if (needed < 1)
+      return undecided('The logs are missing', 'This check reads the logs of the chunk servers.');
+    const written = lengthsIn(logs);
+    const chunks = pairCalls(history).flatMap((call) =>
+      receiptsOf(call).map(({ id, version, length }): Acknowledged => {
+        const servers = [...(written.get(`${id}/${version}`) ?? [])].filter(([, has]) => has >= length);
+        return { value: id, call, servers: servers.map(([server]) => server) };
+      }),
+    );
+    const short = chunks.filter(({ servers }) => servers.length < needed);
+    const findings = [finding('on too few disks', short, (chunk) => explain(chunk, needed))];
+    return weighed(
+      verdictOn(
+        plural(chunks.length, 'acknowledged chunk'),
+        findings,
+        { chunks: chunks.length },
+        { judged: chunks.length, what: 'acknowledged chunks', remedy: 'A write or an append must succeed.' },
+      ),
+    );
+  },
+};
+
+/** For each version of each chunk, the length that each server has written. */
+function lengthsIn(logs: CheckContext['logs']): Map<string, Map<string, number>> {
+  const lengths = new Map<string, Map<string, number>>();
+  for (const [server, log] of Object.entries(logs)) {
+    for (const entry of log) {
+      if (entry.event !== 'replica-written' || !isReceipt(entry)) continue;
+      const name = `${entry.id}/${entry.version}`;
+      const servers = lengths.get(name) ?? new Map<string, number>();
+      lengths.set(name, servers.set(server, Math.max(entry.length, servers.get(server) ?? 0)));
+    }
+  }
+  return lengths;
+}
+
+function receiptsOf({ completion }: Call): Receipt[] {
+  if (completion?.type !== 'ok' || !isJsonObject(completion.value)) return [];
+  const { chunk, chunks } = completion.value;
+  return (Array.isArray(chunks) ? (chunks as readonly Json[]) : [chunk]).filter(isReceipt);
+}
+
+function isReceipt(value: unknown): value is Receipt {
+  const { id, version, length } = (value ?? {}) as Partial<Record<string, unknown>>;
+  return [id, version, length].every((field) => typeof field === 'number');
+}
+
+function explain({ value: id, call, servers }: Acknowledged, needed: number): Problem {
+  const where = servers.length === 0 ? 'no server' : `only ${servers.join(' ')}`;
+  return {
+    title: `Chunk ${id} has too few replicas`,
+    explanation:
+      `The ${call.invoke.f} at operation ${call.invoke.index} was acknowledged, and ${where} logged that it has ` +
+      `written these bytes of chunk ${id}. At least ${needed} must, or the loss of one disk loses them.`,
+    operations: entriesOf([call]),
+    ...blame('missing replica', call, `was acknowledged, though ${where} had written it`),
+    figures: [labelledCalls(`Chunk ${id}`, [call, `${call.invoke.f}, on ${where}`])],
+  };
+}

@@ -1,0 +1,133 @@
+/**
+ * The master's replicas, as a Raft group. Raft's log is the operation log, and each replica applies the committed
+ * entries to its own metadata. The leader also runs a `Master`, on a copy of that metadata, for the length of its term.
+ * So a change of leader looks like a restart of a lone master.
+ *
+ * A deposed master may not know it yet. But `durable` asks a majority, as a read does, so such a master never answers:
+ * it grants no lease, moves no version, and calls no replica garbage. What it sent earlier is just a late message.
+ */
+import type { Json } from '../../../harness/base/json.ts';
+import type { NodeContext, NodeId, NodeStatus, NodeTimers } from '../../../harness/node/program.ts';
+import { NOTHING, type Command, type Outcome, type Query } from '../../lib/replicated-log/state-machine.ts';
+import type { StateMachine } from '../../lib/replicated-log/state-machine.ts';
+import { RaftNode } from '../../raft/raft.ts';
+import type { Storage } from '../../raft/storage.ts';
+import type { MasterCall, MasterReply } from '../messages.ts';
+import type { Master } from './master.ts';
+import { Metadata, type Entry } from './metadata.ts';
+import type { OperationLog } from './namespace.ts';
+
+class MetadataMachine implements StateMachine {
+  #metadata = new Metadata();
+
+  apply(_index: number, command: Command | null): Outcome {
+    if (command !== null) this.#metadata.apply(command as Entry);
+    return NOTHING;
+  }
+
+  read({ f }: Query): Outcome {
+    return f === 'image' ? { ok: true, value: [...this.#metadata.image()] } : NOTHING;
+  }
+
+  save(): string {
+    return JSON.stringify([...this.#metadata.image()]);
+  }
+
+  restore(text: string): void {
+    this.#metadata = new Metadata();
+    for (const entry of JSON.parse(text) as Entry[]) this.#metadata.apply(entry);
+  }
+}
+
+type MakeMaster = (timers: NodeTimers, log: OperationLog) => Master;
+
+export class MasterReplica extends RaftNode {
+  readonly #makeMaster: MakeMaster;
+  /** The master of this term, once it has started. */
+  #master: Master | undefined;
+  /** The requests that the master has not answered yet. */
+  readonly #open = new Set<(reply: MasterReply) => void>();
+
+  constructor(context: NodeContext, storage: Storage, makeMaster: MakeMaster) {
+    super(context, storage);
+    this.#makeMaster = makeMaster;
+  }
+
+  override start(): void {
+    super.start();
+    // A new cluster need not wait for an election timeout.
+    if (this.term === 0 && this.context.id === this.electorate.voters[0])
+      this.onTimeoutNow({ type: 'timeout-now', term: 0 });
+  }
+
+  handle(call: MasterCall, from: NodeId): Promise<MasterReply> {
+    return new Promise((resolve) => {
+      if (this.#master === undefined) {
+        resolve({ leader: this.leader });
+        return;
+      }
+      this.#open.add(resolve);
+      void this.#master
+        .handle(call, from)
+        .then(resolve)
+        .finally(() => this.#open.delete(resolve));
+    });
+  }
+
+  override status(): NodeStatus & { readonly [field: string]: Json } {
+    return { ...(this.#master?.status() as Record<string, Json> | undefined), ...super.status() };
+  }
+
+  protected override createMachine(): StateMachine {
+    return new MetadataMachine();
+  }
+
+  /** The master's answers show entries that are not committed yet, so its reads wait for the whole log. */
+  protected override readIndex(): number {
+    return this.log.lastIndex;
+  }
+
+  /** With its no-op, a leader has applied all entries of earlier masters. */
+  protected override entryApplied(index: number, outcome: Outcome): void {
+    super.entryApplied(index, outcome);
+    if (this.role === 'leader' && index === this.noopIndex) void this.#takeOver(this.term);
+  }
+
+  protected override leadershipLost(): void {
+    super.leadershipLost();
+    this.#master = undefined;
+    for (const resolve of this.#open) resolve({ leader: this.leader });
+    this.#open.clear();
+  }
+
+  /** After the term, the master's timers do not fire and `durable` does not resolve. So all its work stops. */
+  async #takeOver(term: number): Promise<void> {
+    const leads = (): boolean => this.role === 'leader' && this.term === term;
+    const timers: NodeTimers = {
+      after: (ms, run) =>
+        this.context.timers.after(ms, () => {
+          if (leads()) run();
+        }),
+    };
+    const master = this.#makeMaster(timers, {
+      recover: (apply) => {
+        const { value: image } = this.machine.read({ f: 'image' }) as { value: Json };
+        for (const entry of image as readonly Entry[]) apply(entry);
+        return Promise.resolve();
+      },
+      record: (entry) => {
+        if (leads()) this.append({ command: { f: 'log', ...entry } });
+      },
+      durable: () =>
+        new Promise((resolve) => {
+          if (leads())
+            this.read({ f: 'confirm' }).then(
+              () => resolve(),
+              () => undefined,
+            );
+        }),
+    });
+    await master.start();
+    if (leads()) this.#master = master;
+  }
+}

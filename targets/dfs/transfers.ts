@@ -1,0 +1,37 @@
+/**
+ * Limits the chunks that a node's client library has under way. A link drops messages when its queue is full, and
+ * sending them again would only fill it further.
+ */
+import { MIB } from './settings.ts';
+
+/** Number of chunks that one operation transfers at a time. */
+const WINDOW = 4;
+/** A transfer waits while all operations together have this many bytes under way. */
+const BYTES_MAX = 8 * MIB;
+
+export class Transfers {
+  #bytes = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  async run<Result>(bytes: number, transfer: () => Promise<Result>): Promise<Result> {
+    while (this.#bytes >= BYTES_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    this.#bytes += bytes;
+    try {
+      return await transfer();
+    } finally {
+      this.#bytes -= bytes;
+      for (const wake of this.#waiting.splice(0)) wake();
+    }
+  }
+}
+
+export async function inWindows<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += WINDOW) {
+    results.push(...(await Promise.all(items.slice(at, at + WINDOW).map(work))));
+  }
+  return results;
+}

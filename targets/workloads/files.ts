@@ -1,0 +1,76 @@
+/**
+ * Whole files in a small tree, which several clients write, upload, rename and remove at once. Each key is a tree of
+ * its own. It has few names, and each can be a file or a folder, so that changes often collide.
+ */
+import { linearizable } from '../../checkers/index.ts';
+import { files as model } from '../../checkers/models/files.ts';
+import type { Json } from '../../harness/base/json.ts';
+import type { Random } from '../../harness/base/random.ts';
+import {
+  fromFunction,
+  op,
+  repeat,
+  sequence,
+  untilOk,
+  concurrentKeys,
+} from '../../harness/generator/index.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { large } from '../lib/large-values.ts';
+import { onManyKeys, updateAndRead } from './keys.ts';
+
+const PATHS = ['/a', '/a/x', '/a/y', '/b', '/b/x', '/c'];
+/** The whole tree. */
+const ROOT = { path: '' };
+const FUNCTIONS = ['write', 'write', 'upload', 'rename', 'rename', 'remove', 'list', 'read'];
+/** A large file has several chunks in a test. Each costs a transfer to three servers, so few files are large. */
+const LARGE = { share: 0.2, bytes: [20_000, 50_000] };
+const SMALL_BYTES = 100;
+/** Few, because each operation with an unknown outcome doubles the orders that the checker must try. */
+const PER_KEY = { operations: 60, processes: 10 };
+
+function content(id: number, bytes: number): { text: string; length: number } {
+  return { text: large(id, bytes), length: bytes };
+}
+
+function argumentOf(f: string, index: number, random: Random): Json {
+  const path = (): string => random.pick(PATHS);
+  if (f === 'rename') return { moves: Array.from({ length: 1 + random.int(2) }, () => [path(), path()]) };
+  if (f === 'list') return { path: random.pick([ROOT.path, path()]) };
+  if (f !== 'write' && f !== 'upload') return { path: path() };
+  const bytes = random.chance(LARGE.share) ? random.pick(LARGE.bytes) : SMALL_BYTES;
+  return { path: path(), ...content(index, bytes) };
+}
+
+const listAll = repeat(op('list', ROOT));
+
+export const files: Workload = {
+  name: 'files',
+  summary:
+    'write, upload, rename, remove, list and read files; all are linearizable, and so are the refusals',
+  operations: model.operations,
+  generator: ({ concurrency }) =>
+    onManyKeys(
+      concurrency,
+      () => ({
+        updates: fromFunction((index, { random }) => {
+          const f = random.pick(FUNCTIONS);
+          return { f, value: argumentOf(f, index, random) };
+        }),
+        reads: fromFunction((index, { random }) => {
+          const f = random.pick(['list', 'read']);
+          return { f, value: argumentOf(f, index, random) };
+        }),
+      }),
+      PER_KEY,
+    ),
+  progressGenerator: () =>
+    updateAndRead(
+      fromFunction((index) => ({ f: 'write', value: { path: `/${index}`, ...content(index, SMALL_BYTES) } })),
+      listAll,
+    ),
+  finalGenerator: ({ keys }) =>
+    concurrentKeys(1, keys, () =>
+      sequence(...PATHS.map((path) => untilOk(repeat(op('read', { path })))), untilOk(listAll)),
+    ),
+  checkers: [linearizable(model)],
+};
