@@ -8,3 +8,4 @@ export { jumpHash } from '../../targets/lib/rings/jump.ts';
 export { ketamaRing, type KetamaOptions } from '../../targets/lib/rings/ketama.ts';
 export { Rendezvous } from '../../targets/lib/rings/rendezvous.ts';
 export { HashRing, type Hash, type RingNode, type RingOptions } from '../../targets/lib/rings/ring.ts';
+export { acquireLock, type Lock, type LockSettings } from './locks.ts';

@@ -38,7 +38,7 @@ export class CoordinationServer extends RaftNode {
   private readonly watches = new Watches(this.context.timers, (query) => this.machine.read(query));
 
   protected override createMachine(): StateMachine {
-    return new Tree();
+    return new Tree(this.options.maxStoreBytes);
   }
 
   protected createSessionClock(): SessionClock {

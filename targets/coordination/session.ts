@@ -29,14 +29,16 @@ interface Pending {
 export class Session {
   readonly #context: ClientContext;
   readonly #leader: LeaderSearch;
+  readonly #ttlMs: number;
   #id: number | null = null;
   #sequence = 0;
   #pending: Pending | null = null;
   /** When the last answered request was sent, on the client's clock. */
   #confirmed = -Infinity;
 
-  constructor(context: ClientContext) {
+  constructor(context: ClientContext, ttlMs = TTL_MS) {
     this.#context = context;
+    this.#ttlMs = ttlMs;
     this.#leader = new LeaderSearch(context, lockServersOf(context.nodes));
   }
 
@@ -47,7 +49,7 @@ export class Session {
 
   /** The time until which the client can rely on the session, on its own clock. */
   get validUntil(): number {
-    return leaseEnd(this.#confirmed);
+    return leaseEnd(this.#confirmed, this.#ttlMs);
   }
 
   /** True if there is no session that the client can rely on. */
@@ -61,7 +63,7 @@ export class Session {
    */
   async open(deadline: number): Promise<Asked<number>> {
     if (this.#id !== null) return { kind: 'done', value: this.#id };
-    const attempts = await this.#leader.request('open-session', { ttlMs: TTL_MS }, deadline);
+    const attempts = await this.#leader.request('open-session', { ttlMs: this.#ttlMs }, deadline);
     if (attempts.kind === 'none') return { kind: 'refused', error: `no session: ${attempts.error}` };
     this.#id = Number(attempts.body.value);
     this.#confirmed = attempts.sentAt;

@@ -9,6 +9,7 @@ import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { checked, noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
 import { lockClaims, writerWaited } from '../lib/guarded-resource/claims.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
+import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { election, lock, optimistic, readWriteLock, sessions, watches, znodes } from '../workloads/index.ts';
 import { client as nameOrder } from './broken/name-order.ts';
 import { client as previousSession } from './broken/previous-session.ts';
@@ -45,6 +46,7 @@ export default defineTarget({
   mayMiss: minorityOfServers,
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
+  upOptions: { ...LOG_DEFAULTS },
   client,
   workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches],
   checkers: [electionSafety, agreement, progress],

@@ -15,8 +15,8 @@
  * The tree has no clock, because replicas would disagree about the time. So a session expires by a command as
  * well (session-clock.ts).
  */
-import type { Json } from '../../harness/base/json.ts';
-import { answeredBefore, type LastCommand } from '../lib/replicated-log/sessions.ts';
+import { textBytes, type Json } from '../../harness/base/json.ts';
+import { answeredBefore, fingerprintOf, type LastCommand } from '../lib/replicated-log/sessions.ts';
 import {
   NOTHING,
   type Command,
@@ -69,6 +69,7 @@ const failed = (error: string): Outcome => ({ ok: false, error });
 
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+const sizeOf = (path: string, { data }: Pick<Znode, 'data'>): number => path.length + textBytes(data);
 
 function newNode(zxid: number, data: Json, owner: number | null): Znode {
   return { data, version: 0, czxid: zxid, owner, counter: 0, changes: [zxid], children: new Set() };
@@ -79,6 +80,13 @@ export class Tree implements StateMachine {
   readonly #sessions = new Map<number, Session>();
   /** Index of the last applied entry. */
   #zxid = 0;
+  /** The size of all paths and data. A snapshot is one text, so it has a limit. */
+  #bytes = sizeOf(ROOT, { data: null });
+  readonly #bytesMax: number;
+
+  constructor(bytesMax = Infinity) {
+    this.#bytesMax = bytesMax;
+  }
 
   apply(index: number, given: Command | null): Outcome {
     this.#zxid = index;
@@ -102,14 +110,17 @@ export class Tree implements StateMachine {
 
   #updateOnce(command: Update): Outcome {
     const session = this.#sessions.get(command.session);
-    const before = answeredBefore(session?.last, command.sequence);
+    const fingerprint = fingerprintOf(command);
+    const before = answeredBefore(session?.last, command.sequence, fingerprint);
     if (session === undefined || before !== undefined) return before ?? failed('session-expired');
     const outcome = this.#update(command, session);
-    session.last = { sequence: command.sequence, outcome };
+    session.last = { sequence: command.sequence, outcome, fingerprint };
     return outcome;
   }
 
   #update(command: Update, session: Session): Outcome {
+    if (command.f !== 'delete' && this.#bytes + sizeOf(command.path, command) > this.#bytesMax)
+      return failed('store-full');
     switch (command.f) {
       case 'create':
         return this.#create(command, session);
@@ -145,6 +156,7 @@ export class Tree implements StateMachine {
   #add(path: string, data: Json, owner: number | null): Znode {
     const node = newNode(this.#zxid, data, owner);
     this.#nodes.set(path, node);
+    this.#bytes += sizeOf(path, node);
     this.#nodes.get(parentOf(path))?.children.add(nameOf(path));
     return node;
   }
@@ -158,6 +170,7 @@ export class Tree implements StateMachine {
       return done({ version: 0, zxid: this.#zxid });
     }
     if (version !== null && version !== node.version) return failed('bad-version');
+    this.#bytes += sizeOf(path, { data }) - sizeOf(path, node);
     node.data = data;
     node.version += 1;
     node.changes = [...node.changes, this.#zxid].slice(-CHANGES_KEPT);
@@ -174,8 +187,10 @@ export class Tree implements StateMachine {
   }
 
   #remove(path: string): void {
-    const owner = this.#nodes.get(path)?.owner ?? null;
-    if (owner !== null) this.#sessions.get(owner)?.nodes.delete(path);
+    const node = this.#nodes.get(path);
+    if (node === undefined) return;
+    if (node.owner !== null) this.#sessions.get(node.owner)?.nodes.delete(path);
+    this.#bytes -= sizeOf(path, node);
     this.#nodes.delete(path);
     this.#nodes.get(parentOf(path))?.children.delete(nameOf(path));
   }
@@ -257,6 +272,7 @@ export class Tree implements StateMachine {
   restore(text: string): void {
     const { zxid, nodes, sessions } = JSON.parse(text) as Saved;
     this.#zxid = zxid;
+    this.#bytes = nodes.reduce((sum, [path, node]) => sum + sizeOf(path, node), 0);
     this.#nodes.clear();
     this.#sessions.clear();
     for (const [id, ttlMs, last] of sessions) this.#sessions.set(id, { ttlMs, last, nodes: new Set() });

@@ -61,7 +61,8 @@ export class LeaseLockServer extends LockServer {
       };
       const waiter = { request, since, until: since + waitMs, settle };
       this.#lines.set(request.key, [...(this.#lines.get(request.key) ?? []), waiter]);
-      this.#serve(request.key);
+      // A real clock moves between two readings, which would be too late for a client that does not wait.
+      this.#serve(request.key, since);
       this.context.timers.after(waitMs, () => this.#giveUp(waiter));
     });
   }
@@ -78,7 +79,7 @@ export class LeaseLockServer extends LockServer {
   }
 
   /** Grants the lock to the first in line if it is free. Otherwise tries again when its lease ends. */
-  #serve(key: string): void {
+  #serve(key: string, now = this.context.clock.monotonic()): void {
     const line = this.#lines.get(key);
     if (line === undefined) return;
     const lease = this.holder(key);
@@ -88,13 +89,12 @@ export class LeaseLockServer extends LockServer {
     }
     const [first, ...rest] = line;
     this.#setLine(key, rest);
-    first.settle(this.#grantTo(first));
-    this.#serve(key);
+    first.settle(this.#grantTo(first, now));
+    this.#serve(key, now);
   }
 
   /** Grants the lock, unless this node was paused for so long that the client has given up. */
-  #grantTo({ request, since, until }: Waiter): Grant | undefined {
-    const now = this.context.clock.monotonic();
+  #grantTo({ request, since, until }: Waiter, now: number): Grant | undefined {
     if (now > until) return undefined;
     this.grant(request);
     return { token: this.fence(request.key), waitedMs: now - since };

@@ -29,9 +29,11 @@ const RETRY_MS = 100;
 export class LeaseLockService implements LockService {
   protected readonly context: ClientContext;
   readonly #server: string;
+  readonly #ttlMs: number;
 
-  constructor(context: ClientContext) {
+  constructor(context: ClientContext, ttlMs = TTL_MS) {
     this.context = context;
+    this.#ttlMs = ttlMs;
     this.#server = lockServersOf(context.nodes)[0];
   }
 
@@ -56,7 +58,7 @@ export class LeaseLockService implements LockService {
   async #tryOnce(lock: Json, owner: string, until: number, deadline: number): Promise<[Reply, Grant?]> {
     const asked = this.context.now();
     const waitMs = Math.max(0, until - asked);
-    const reply = await this.#call('acquire', { key: lock, owner, ttlMs: TTL_MS, waitMs }, deadline);
+    const reply = await this.#call('acquire', { key: lock, owner, ttlMs: this.#ttlMs, waitMs }, deadline);
     const { token, waitedMs } = reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : {};
     if (typeof token !== 'number' || typeof waitedMs !== 'number') return [reply];
     return [reply, { owner, token, validUntil: this.validUntil(asked + waitedMs) }];
@@ -76,7 +78,7 @@ export class LeaseLockService implements LockService {
 
   /** The earliest end of a lease that was granted no earlier than `granted`. */
   protected validUntil(granted: number): number {
-    return leaseEnd(granted);
+    return leaseEnd(granted, this.#ttlMs);
   }
 
   #call(path: string, body: JsonObject, deadline: number): Promise<Reply> {

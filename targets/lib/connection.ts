@@ -1,5 +1,5 @@
 /** Lets a program outside a test use the targets' clients, on a cluster that runs somewhere. */
-import { randomUUID } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
 import { UsageError } from '../../harness/base/errors.ts';
 import { createRandom } from '../../harness/base/random.ts';
 import { sleep } from '../../harness/base/time.ts';
@@ -25,7 +25,8 @@ export function connect(addresses: Addresses): ClientContext {
   const nodes = [...origins.keys()];
   const session = randomUUID();
   return {
-    process: 0,
+    // Redlock keeps the tokens of concurrent clients apart by this number.
+    process: randomInt(2 ** 40),
     session,
     node: nodes[0],
     nodes,

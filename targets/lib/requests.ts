@@ -19,6 +19,8 @@ export function textOf(body: JsonObject, field: string): string {
 
 export function numberOf(body: JsonObject, field: string): number {
   const value = body[field];
+  if (typeof value === 'number' && value > Number.MAX_SAFE_INTEGER)
+    throw malformed(field, 'must be below 2^53');
   if (typeof value === 'number' && value >= 0) return value;
   throw malformed(field, 'must be a number from 0');
 }

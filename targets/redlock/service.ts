@@ -47,9 +47,11 @@ const PROCESSES_MAX = 1_000_000;
 export class Redlock implements LockService {
   protected readonly context: ClientContext;
   readonly #servers: readonly NodeId[];
+  readonly #ttlMs: number;
 
-  constructor(context: ClientContext) {
+  constructor(context: ClientContext, ttlMs = TTL_MS) {
     this.context = context;
+    this.#ttlMs = ttlMs;
     this.#servers = lockServersOf(context.nodes);
   }
 
@@ -93,7 +95,7 @@ export class Redlock implements LockService {
 
   /** The end of a lease whose first request was sent at `begun`. */
   protected validUntil(begun: number): number {
-    return leaseEnd(begun);
+    return leaseEnd(begun, this.#ttlMs);
   }
 
   /** One attempt. If it fails, the client releases everything that it acquired. */
@@ -118,7 +120,7 @@ export class Redlock implements LockService {
     const fences: number[] = [];
     for (const [asked, server] of servers.entries()) {
       if (fences.length + servers.length - asked < this.quorum(servers.length)) break;
-      const reply = await this.#ask(server, 'acquire', { key: lock, owner, ttlMs: TTL_MS });
+      const reply = await this.#ask(server, 'acquire', { key: lock, owner, ttlMs: this.#ttlMs });
       const fence = reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body['fence'] : undefined;
       if (typeof fence === 'number') fences.push(fence);
     }

@@ -7,6 +7,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
+import { LOCK_DEFAULTS } from '../lib/guarded-resource/lock-server.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
 import { lock } from '../workloads/index.ts';
 import { client as halfQuorum } from './broken/half-quorum.ts';
@@ -22,6 +23,7 @@ export default defineTarget({
   nodes: 6,
   nodesMin: 4,
   mayMiss: minorityOfServers,
+  upOptions: LOCK_DEFAULTS,
   client,
   workloads: [lock],
   checkers: [progress],

@@ -9,6 +9,8 @@
  * - A grant is durable before the client learns of it. No monotonic clock survives a restart, so a restarted
  *   server does not know how much of a lease has passed. It gives each stored lease its full length again: a
  *   lock may be held for longer than requested, but never for less. So a renewal need not be durable.
+ * - The server remembers the last token of the `maxFences` locks that were granted most recently. For all others it
+ *   keeps one number, the greatest of their tokens. So a lock's tokens can jump, but never begin again.
  */
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import {
@@ -20,9 +22,15 @@ import {
 } from '../../../harness/node/program.ts';
 import { CorruptFileError } from '../storage/record.ts';
 import { DurableState } from '../storage/durable-state.ts';
+import { count, optionsOf } from '../replicated-log/options.ts';
 import { keyOf, numberOf, textOf } from '../requests.ts';
+import { withinLimits } from '../sizes.ts';
 
 const FILE = 'locks.journal';
+/** Stands for all locks whose own last token is forgotten. No real key is empty, because keys are JSON. */
+const FORGOTTEN = '';
+
+export const LOCK_DEFAULTS = { maxFences: 10_000 };
 
 export interface Lease {
   readonly owner: string;
@@ -48,17 +56,25 @@ export class LockServer implements RunningNode {
   protected readonly context: NodeContext;
   readonly #state: DurableState;
   readonly #leases = new Map<string, Lease>();
-  /** The greatest fencing token of each lock. Never deleted, because tokens must not start again. */
+  /** The greatest fencing token of each lock, the least recently raised first. */
   readonly #fences = new Map<string, number>();
+  readonly #maxFences: number;
+  #forgotten = 0;
 
   constructor(context: NodeContext) {
     this.context = context;
+    this.#maxFences = optionsOf(
+      'a lock server',
+      LOCK_DEFAULTS,
+      { maxFences: count },
+      context.options,
+    ).maxFences;
     this.#state = new DurableState(context.disk, FILE, () => this.#image());
   }
 
   async start(): Promise<void> {
     await this.#state.recover((record) => this.recovered(changeOf(record)));
-    this.context.clients.serve(this.handlers());
+    this.context.clients.serve(withinLimits(this.handlers()));
   }
 
   status(): NodeStatus {
@@ -103,7 +119,7 @@ export class LockServer implements RunningNode {
   }
 
   protected fence(key: string): number {
-    return this.#fences.get(key) ?? 0;
+    return this.#fences.get(key) ?? this.#forgotten;
   }
 
   /** From now on, every new token of this lock is greater than `fence`. */
@@ -151,14 +167,27 @@ export class LockServer implements RunningNode {
   #apply(change: LockChange): void {
     const { type, key } = change;
     if (type === 'release') this.#leases.delete(key);
-    else if (type === 'fence') this.#fences.set(key, change.fence);
+    else if (type === 'fence') this.#keepFence(key, change.fence);
     else {
       const { owner, ttlMs } = change;
       this.#leases.set(key, { owner, ttlMs, expires: this.now() + ttlMs });
     }
   }
 
+  #keepFence(key: string, fence: number): void {
+    this.#fences.delete(key);
+    if (key === FORGOTTEN) this.#forgotten = Math.max(this.#forgotten, fence);
+    else this.#fences.set(key, fence);
+    if (this.#fences.size <= this.#maxFences) return;
+    const [[oldest, last]] = this.#fences;
+    this.#fences.delete(oldest);
+    this.#keepFence(FORGOTTEN, last);
+  }
+
+  /** Also drops the leases that have ended without a release. */
   *#image(): Iterable<LockChange> {
+    for (const key of this.#leases.keys()) if (this.holder(key) === undefined) this.#leases.delete(key);
+    if (this.#forgotten > 0) yield { type: 'fence', key: FORGOTTEN, fence: this.#forgotten };
     for (const [key, fence] of this.#fences) yield { type: 'fence', key, fence };
     for (const [key, { owner, ttlMs }] of this.#leases) yield { type: 'grant', key, owner, ttlMs };
   }

@@ -26,8 +26,11 @@ import {
 import { CorruptFileError } from '../storage/record.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import { keyOf, numberOf, optionalNumberOf, textOf } from '../requests.ts';
+import { withinLimits } from '../sizes.ts';
 
 const FILE = 'resource.journal';
+/** Each key remembers this many of its latest writes. Workloads write less often to one key. */
+const EFFECTS_KEPT = 256;
 
 type Effect = {
   /** The writer's name for this write. */
@@ -46,7 +49,7 @@ interface Cell {
   /** The greatest token seen, and the greatest token of clients that do not share the lock. */
   mark: number;
   exclusiveMark: number;
-  /** All accepted writes. The version of the key is that of the last one. */
+  /** The latest accepted writes. The version of the key is that of the last one. */
   readonly effects: Effect[];
 }
 
@@ -66,15 +69,14 @@ export class GuardedResource implements RunningNode {
 
   async start(): Promise<void> {
     await this.#state.recover((record) => this.#apply(changeOf(record)));
-    this.#context.clients.serve({
-      read: (body) => this.#read(body),
-      write: (body) => this.#write(body),
-    });
+    this.#context.clients.serve(
+      withinLimits({ read: (body) => this.#read(body), write: (body) => this.#write(body) }),
+    );
   }
 
   status(): NodeStatus {
     let effects = 0;
-    for (const cell of this.#cells.values()) effects += cell.effects.length;
+    for (const cell of this.#cells.values()) effects += versionOf(cell);
     return { role: 'resource', effects };
   }
 
@@ -83,8 +85,8 @@ export class GuardedResource implements RunningNode {
   }
 
   /**
-   * With a token: returns the value, for a holder that is about to write. Without: returns the value and all
-   * accepted writes.
+   * With a token: returns the value, for a holder that is about to write. Without: returns the value and the
+   * latest writes.
    */
   async #read(body: JsonObject): Promise<Json> {
     const key = keyOf(body);
@@ -96,9 +98,8 @@ export class GuardedResource implements RunningNode {
       if (token > (shared ? cell.mark : cell.exclusiveMark))
         this.#record({ type: 'mark', key, token, shared });
     }
-    const { value, effects } = cell;
-    const found = { value, version: effects.length };
-    const answer = token === undefined ? { ...found, effects: [...effects] } : found;
+    const found = { value: cell.value, version: versionOf(cell) };
+    const answer = token === undefined ? { ...found, effects: [...cell.effects] } : found;
     // Both the returned value and the token must survive a crash.
     await this.#state.durable();
     return answer;
@@ -109,7 +110,7 @@ export class GuardedResource implements RunningNode {
     const cell = this.#cell(key);
     const token = optionalNumberOf(body, 'token');
     const expected = optionalNumberOf(body, 'expected');
-    const version = cell.effects.length;
+    const version = versionOf(cell);
     if (token === undefined && expected === undefined) {
       throw new Refusal('unguarded: a write needs a token, or the version that it expects');
     }
@@ -133,11 +134,7 @@ export class GuardedResource implements RunningNode {
   }
 
   #cell(key: string): Cell {
-    const found = this.#cells.get(key);
-    if (found !== undefined) return found;
-    const cell: Cell = { value: null, mark: 0, exclusiveMark: 0, effects: [] };
-    this.#cells.set(key, cell);
-    return cell;
+    return this.#cells.get(key) ?? { value: null, mark: 0, exclusiveMark: 0, effects: [] };
   }
 
   #record(change: Change): void {
@@ -147,9 +144,10 @@ export class GuardedResource implements RunningNode {
 
   #apply(change: Change): void {
     const cell = this.#cell(change.key);
+    this.#cells.set(change.key, cell);
     if (change.type === 'write') {
       cell.value = change.value;
-      cell.effects.push(change.effect);
+      if (cell.effects.push(change.effect) > EFFECTS_KEPT) cell.effects.shift();
     }
     const token = (change.type === 'write' ? change.effect.token : change.token) ?? 0;
     const shared = change.type === 'mark' && change.shared;
@@ -157,14 +155,19 @@ export class GuardedResource implements RunningNode {
     if (!shared) cell.exclusiveMark = Math.max(cell.exclusiveMark, token);
   }
 
-  /** The whole state as records: every write, with the current value, and the two greatest tokens. */
+  /** The whole state as records: the latest writes, the last with the value, and the two greatest tokens. */
   *#image(): Iterable<Change> {
     for (const [key, { value, mark, exclusiveMark, effects }] of this.#cells) {
-      for (const effect of effects) yield { type: 'write', key, value, effect };
+      for (const effect of effects)
+        yield { type: 'write', key, value: effect === effects.at(-1) ? value : null, effect };
       yield { type: 'mark', key, token: mark, shared: true };
       yield { type: 'mark', key, token: exclusiveMark, shared: false };
     }
   }
+}
+
+function versionOf({ effects }: Cell): number {
+  return effects.at(-1)?.version ?? 0;
 }
 
 function changeOf(record: Json): Change {

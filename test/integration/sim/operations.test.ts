@@ -1,12 +1,12 @@
 /**
  * Nothing that a target offers goes untested. Each request that its nodes serve gets an answer in a run of one of its
- * workloads, and a checker notices if the results of one function of that workload are falsified.
+ * workloads, and a checker notices if the results of one function of a workload are falsified.
  */
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import { isJsonObject } from '../../../harness/base/json.ts';
+import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/simulate.ts';
-import { checkersOf, type Testbed } from '../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../harness/explore/testbed.ts';
 import { isClient, type Operation } from '../../../harness/history/operation.ts';
 import { applicable, runChecker } from '../../../harness/run/checks/check-run.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
@@ -17,6 +17,11 @@ import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 import { simulated } from '../../support/targets/simulated.ts';
 
 const RUN = { seed: 1, timeLimitMs: 5000, intervalMs: 1500, rate: 40 };
+
+/** Functions whose results a short run without faults cannot falsify, each with what judges it instead. */
+const JUDGED_OTHERWISE: Readonly<Record<string, Record<string, string>>> = {
+  coordination: { touch: 'sessions, which catches the variant unconfirmed-heartbeat by it' },
+};
 
 /** A node lists its requests when it is sent one that it does not know. */
 async function offeredBy(target: Target): Promise<string[]> {
@@ -45,51 +50,68 @@ async function runOf(testbed: Testbed, workload: Workload, nemesis: string, answ
   }
 }
 
-/** A successful operation gets another result, or is said to have had no effect. */
+const zeroed = (value: Json): Json =>
+  JSON.parse(JSON.stringify(value), (_, part: Json) => (typeof part === 'number' ? 0 : part)) as Json;
+
+/** A successful operation is said to have had no effect, or gets another result. */
 const FALSIFICATIONS: readonly ((entry: Operation) => Operation)[] = [
   (entry) => ({ ...entry, type: 'fail', error: 'falsified' }),
   (entry) => ({ ...entry, value: 'falsified' }),
+  (entry) => ({ ...entry, value: zeroed(entry.value) }),
 ];
 
-/** The functions of the workload that never succeeded, or whose results no checker judges. */
-async function unjudged(testbed: Testbed, workload: Workload, run: SimulatedRun): Promise<string[]> {
+/** Adds the functions of the workload to the set whose results a checker judges. */
+async function addJudged(
+  testbed: Testbed,
+  workload: Workload,
+  run: SimulatedRun,
+  judged: Set<string>,
+): Promise<void> {
   // The standard checkers would notice only that a function never succeeds.
   const own = [...workload.checkers, ...(testbed.target.checkers ?? [])];
   const context = { logs: run.logs, startedMs: run.startedMs, timeoutMs: 60_000 };
-  const passed = async (history: readonly Operation[]): Promise<number> => {
-    const checkers = applicable(checkersOf(testbed, workload), history).filter((each) => own.includes(each));
-    const checks = await Promise.all(checkers.map((checker) => runChecker(checker, history, context)));
-    return checks.filter(({ valid }) => valid === true).length;
+  const verdicts = async (history: readonly Operation[], wanted: boolean): Promise<number> => {
+    const checks = await Promise.all(
+      applicable(own, history).map((each) => runChecker(each, history, context)),
+    );
+    return checks.filter(({ valid }) => valid === wanted).length;
   };
-  const whole = await passed(run.history);
+  assert.equal(await verdicts(run.history, false), 0, workload.name);
+  const passed = await verdicts(run.history, true);
   const isJudged = async (f: string): Promise<boolean> => {
-    const isResult = (entry: Operation): boolean => isClient(entry) && entry.f === f && entry.type === 'ok';
-    for (const falsified of FALSIFICATIONS)
-      if ((await passed(run.history.map((entry) => (isResult(entry) ? falsified(entry) : entry)))) < whole)
-        return true;
-    return false;
+    const isOwn = (entry: Operation): boolean => isClient(entry) && entry.f === f;
+    for (const falsified of FALSIFICATIONS) {
+      const history = run.history.map((entry) =>
+        isOwn(entry) && entry.type === 'ok' ? falsified(entry) : entry,
+      );
+      if ((await verdicts(history, true)) < passed) return true;
+    }
+    // An operation such as a release has no result. It is judged if the others are wrong without it.
+    const without = run.history.filter((entry) => !isOwn(entry)).map((entry, index) => ({ ...entry, index }));
+    return (await verdicts(without, false)) > 0;
   };
-  const found: string[] = [];
-  for (const f of Object.keys(workload.operations)) if (!(await isJudged(f))) found.push(f);
-  return found;
+  for (const f of Object.keys(workload.operations)) if (!judged.has(f) && (await isJudged(f))) judged.add(f);
 }
 
 async function gapsOf(testbed: Testbed): Promise<{ notPerformed: string[]; notJudged: string[] }> {
   const { target } = testbed;
   const answered = new Set<string>();
-  const notJudged: string[] = [];
+  const judged = new Set<string>();
   for (const workload of target.workloads) {
     const run = await runOf(testbed, workload, 'none', answered);
-    notJudged.push(...(await unjudged(testbed, workload, run)).map((f) => `${workload.name}: ${f}`));
+    await addJudged(testbed, workload, run, judged);
   }
   if (target.membership !== undefined) await runOf(testbed, target.workloads[0], 'membership', answered);
+  const functions = new Set(target.workloads.flatMap(({ operations }) => Object.keys(operations)));
+  const notJudged = [...functions.difference(judged)].sort();
   return { notPerformed: (await offeredBy(target)).filter((request) => !answered.has(request)), notJudged };
 }
 
 describe('the operations of a target', () => {
   for (const name of Object.keys(targets))
     it(`should all be performed by a workload, and judged by a checker: ${name}`, async () => {
-      assert.deepEqual(await gapsOf(await testbedOf(name)), { notPerformed: [], notJudged: [] });
+      const notJudged = Object.keys(JUDGED_OTHERWISE[name] ?? {});
+      assert.deepEqual(await gapsOf(await testbedOf(name)), { notPerformed: [], notJudged });
     });
 
   it('should be missed if a workload or a checker is left out', async () => {
@@ -98,6 +120,6 @@ describe('the operations of a target', () => {
     const target = { ...testbed.target, workloads: [{ ...register, checkers: [] }], checkers: [] };
     const { notPerformed, notJudged } = await gapsOf({ ...testbed, target });
     assert.ok(notPerformed.includes('append') && !notPerformed.includes('cas'), notPerformed.join());
-    assert.deepEqual(notJudged.toSorted(), ['register: cas', 'register: read', 'register: write']);
+    assert.deepEqual(notJudged, ['cas', 'read', 'write']);
   });
 });

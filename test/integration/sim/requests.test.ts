@@ -49,7 +49,8 @@ async function sendMutants(
     let isRefused = true;
     for (const asked of node === 'leader' ? nodes.nodes : [node]) {
       const reply = await nodes.call(asked, request, mutant, TIMEOUT_MS);
-      if (reply.kind !== 'answer' && reply.mistake)
+      const isOtherRole = reply.kind === 'refused' && 'handlers' in reply.details;
+      if (reply.kind !== 'answer' && reply.mistake && !isOtherRole)
         assert.fail(`${reply.mistake}: ${shown(request, mutant)}`);
       isRefused = reply.kind === 'refused';
       if (!isRefused) break;

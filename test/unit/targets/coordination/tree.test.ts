@@ -11,7 +11,7 @@ import type { Outcome } from '../../../../targets/lib/replicated-log/state-machi
 
 /** A tree with clients that number their commands. */
 class Subject {
-  readonly tree = new Tree();
+  tree = new Tree();
   #index = 0;
   readonly #sequences = new Map<number, number>();
 
@@ -81,6 +81,35 @@ describe('tree of the coordination service', () => {
   beforeEach(() => {
     subject = new Subject();
     session = subject.open();
+  });
+
+  it('should answer a repeated command as before, and refuse another one with its number or with 0', () => {
+    const tree = new Subject();
+    const set = { f: 'set', session: tree.open(), path: '/a', version: null, create: true } as const;
+    const sent = [
+      [0, 'a'],
+      [1, 'a'],
+      [1, 'a'],
+      [1, 'b'],
+    ] as const;
+    const outcomes = sent.map(([sequence, data]) => tree.apply({ ...set, sequence, data }));
+    assert.deepEqual(
+      outcomes.map(({ error }) => error),
+      ['stale-sequence', undefined, undefined, 'stale-sequence'],
+    );
+  });
+
+  it('should refuse data when it is full, also after a snapshot, until something is deleted', () => {
+    const subject = new Subject();
+    const session = subject.open();
+    for (const path of ['/a', '/b']) subject.create(session, path);
+    subject.set(session, '/a', 'x'.repeat(600));
+    const saved = subject.tree.save();
+    subject.tree = new Tree(1000);
+    subject.tree.restore(saved);
+    assert.equal(subject.set(session, '/b', 'x'.repeat(600)).error, 'store-full');
+    subject.delete(session, '/a');
+    assert.equal(subject.set(session, '/b', 'x'.repeat(600)).ok, true);
   });
 
   it('should create nodes and their missing parents', () => {

@@ -3,6 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import leaseLock from '../../../../targets/lease-lock/target.ts';
+import { simulated } from '../../../support/targets/simulated.ts';
 import { endOf, StoryWorld, valueOf } from '../../../support/targets/story-world.ts';
 
 describe('lease-lock', () => {
@@ -20,6 +21,23 @@ describe('lease-lock', () => {
     assert.equal(endOf(await b('release')), 'ok');
     assert.equal(valueOf(await waiting[1])['token'], 3);
     assert.deepEqual(await world.broken(), []);
+  });
+
+  it('should forget the tokens of old locks, and still never give a lower one', async () => {
+    const plan = { nodes: ['n1', 'n2'], nodeModule: leaseLock.nodeModule, options: { maxFences: 2 } };
+    await using nodes = await simulated(plan);
+    const tokenOf = async (key) => {
+      const { body } = await nodes.call('n1', 'acquire', { key, owner: 'me', ttlMs: 1000, waitMs: 0 }, 1000);
+      await nodes.call('n1', 'release', { key, owner: 'me' }, 1000);
+      return body.token;
+    };
+    const tokens = [];
+    for (const key of 'aaabcd') tokens.push(await tokenOf(key));
+    assert.deepEqual(tokens, [1, 2, 3, 1, 1, 4]);
+    // The second start reads the journal that the first one has shortened.
+    for (let starts = 0; starts < 2; starts++)
+      await nodes.cluster.kill('n1').then(() => nodes.cluster.restart('n1'));
+    assert.deepEqual([await tokenOf('c'), await tokenOf('a')], [2, 4]);
   });
 
   it('should pass on a lock when its lease ends, and refuse clients whose wait is over', async () => {

@@ -27,6 +27,14 @@ describe('the guarded resource', () => {
     assert.deepEqual(await write('c', { token: 2 }), { version: 2 });
   });
 
+  it('should keep the last 256 writes of a key, and go on counting versions after a restart', async () => {
+    for (let at = 1; at <= 300; at++) await write(`${at}`, { token: 1 });
+    for (let starts = 0; starts < 2; starts++)
+      await world.cluster.kill('n2').then(() => world.cluster.restart('n2'));
+    const { value, version, effects } = await answer('read');
+    assert.deepEqual([value, version, effects.length, effects[0].version], [['300'], 300, 256, 45]);
+  });
+
   it('should remember the token of a read', async () => {
     assert.deepEqual(await answer('read', { token: 5 }), { value: null, version: 0 });
     assert.equal(await write('a', { token: 4 }), 'refused: stale-token');

@@ -1,0 +1,114 @@
+/**
+ * Locks for programs outside a test. The protocols are the clients that the targets' workloads use. This file adds what
+ * a program needs around them: it waits for a lock, renews the lease, and says when the lock cannot be trusted.
+ */
+import { Line } from '../../targets/coordination/line.ts';
+import { Session } from '../../targets/coordination/session.ts';
+import { LeaseLockService } from '../../targets/lease-lock/service.ts';
+import { connect, type Addresses } from '../../targets/lib/connection.ts';
+import type { Grant, LockService } from '../../targets/lib/guarded-resource/lock-service.ts';
+import { Redlock } from '../../targets/redlock/service.ts';
+import { UsageError } from '../base/errors.ts';
+import { sleep, startTimer } from '../base/time.ts';
+import type { ClientContext } from '../client/client.ts';
+import { Refusal } from '../node/program.ts';
+
+const SERVICES = {
+  'lease-lock': (context, ttlMs) => new LeaseLockService(context, ttlMs),
+  redlock: (context, ttlMs) => new Redlock(context, ttlMs),
+  coordination: (context, ttlMs) => new Line(context, new Session(context, ttlMs)),
+} satisfies Record<string, (context: ClientContext, ttlMs: number) => LockService>;
+
+/** The time for one attempt of a protocol to acquire or release a lock. */
+const ATTEMPT_MS = 3000;
+const RETRY_MS = 50;
+/** Shorter leases leave no time to renew them, and `coordination` grants no longer ones. */
+const TTL_MS = { least: 500, usual: 10_000, most: 60_000 };
+
+/** The settings of `acquireLock`. */
+export interface LockSettings {
+  /** The target that runs at the addresses. */
+  readonly service: keyof typeof SERVICES;
+  /** All its nodes, the resource included. */
+  readonly addresses: Addresses;
+  /** How long the lock outlives a holder that died: 500 to 60,000. Default: 10,000. */
+  readonly ttlMs?: number;
+  /** No new attempt begins after this time; one attempt can take 3 s. Default: 30,000. */
+  readonly waitMs?: number;
+}
+
+/** A lock that this program holds. Its lease is renewed until it is released. */
+export interface Lock {
+  /** The fencing token, which is greater for each later holder. Send it with each change that the lock guards. */
+  readonly token: number;
+  /** Aborts when the lock is released, or when its lease may have ended. */
+  readonly signal: AbortSignal;
+  /** Never rejects: a lock that the service does not release ends with its lease. */
+  release(): Promise<void>;
+}
+
+/** Waits for the lock with this name. Rejects with a `Refusal` if it is not granted in time. */
+export async function acquireLock(name: string, settings: LockSettings): Promise<Lock> {
+  const { service: kind, addresses, ttlMs = TTL_MS.usual, waitMs = 30_000 } = settings;
+  if (!Object.hasOwn(SERVICES, kind))
+    throw new UsageError(`service: expected one of ${Object.keys(SERVICES).join(', ')}, got "${kind}"`);
+  if (!(ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most))
+    throw new UsageError(`ttlMs: expected ${TTL_MS.least} to ${TTL_MS.most}, got ${ttlMs}`);
+  const context = connect(addresses);
+  if (context.nodes.length < 2)
+    throw new UsageError('addresses: expected those of all nodes, the resource included');
+  const service = SERVICES[kind](context, ttlMs);
+  const until = context.now() + waitMs;
+  for (let attempt = 1; ; attempt++) {
+    const asked = await service.acquire(
+      name,
+      `${context.session}.${attempt}`,
+      context.now() + ATTEMPT_MS,
+      null,
+    );
+    if (asked.kind === 'done' && context.now() < asked.value.validUntil)
+      return held({ name, service, context }, asked.value);
+    const error = asked.kind === 'done' ? 'the lease was over when the answer came' : asked.error;
+    if (context.now() >= until || error.startsWith('bad-request'))
+      throw new Refusal(`the lock "${name}" was not granted: ${error}`);
+    await context.sleep(RETRY_MS);
+  }
+}
+
+interface Holder {
+  readonly name: string;
+  readonly service: LockService;
+  readonly context: ClientContext;
+}
+
+function held({ name, service, context }: Holder, first: Grant): Lock {
+  const ended = new AbortController();
+  const { signal } = ended;
+  let grant = first;
+  const leftMs = (): number => grant.validUntil - context.now();
+  const watch = (): (() => void) =>
+    startTimer(leftMs(), () => ended.abort(new Error(`the lease of the lock "${name}" may have ended`)));
+  const renew = async (): Promise<void> => {
+    let cancel = watch();
+    for (;;) {
+      await sleep(Math.max(RETRY_MS, leftMs() / 3), signal);
+      if (signal.aborted) break;
+      const asked = await service.renew(name, grant, context.now() + leftMs() / 2);
+      if (asked.kind !== 'done') continue;
+      cancel();
+      grant = asked.value;
+      cancel = watch();
+    }
+    cancel();
+  };
+  const renewing = renew();
+  return {
+    token: first.token,
+    signal,
+    async release() {
+      ended.abort(new Error(`the lock "${name}" was released`));
+      await renewing;
+      await service.release(name, grant, context.now() + ATTEMPT_MS);
+    },
+  };
+}
