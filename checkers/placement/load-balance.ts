@@ -22,14 +22,15 @@ const PROBLEMS_MAX = 10;
 const LANES_MAX = 6;
 
 /** Replays the log of one balancer. */
-class Balancer {
+export class Balancer {
   /** The first few violations. */
   readonly problems: Problem[] = [];
   violations = 0;
   requests = 0;
   readonly #name: string;
   readonly #epsilon: number;
-  #up: readonly string[] = [];
+  /** The backends that get requests. */
+  up: readonly string[] = [];
   /** The time of the current entry. */
   #now = 0;
   /** The requests in progress, by id. */
@@ -51,21 +52,33 @@ class Balancer {
     if (event === 'ended') this.#open.delete(id);
   }
 
+  /** Whether one more request would keep the backend within the bound. */
+  hasRoom(backend: string): boolean {
+    return this.#loadOf(backend) < this.#boundFor(this.#total() + 1);
+  }
+
+  #total(): number {
+    return this.up.reduce((sum, node) => sum + this.#loadOf(node), 0);
+  }
+
+  #boundFor(total: number): number {
+    return Math.ceil(((1 + this.#epsilon) * total) / this.up.length);
+  }
+
   #assign(id: string, backend: string, at: string): void {
     this.requests += 1;
     this.#open.set(id, { backend, since: this.#now });
-    if (!this.#up.includes(backend)) {
+    if (!this.up.includes(backend)) {
       this.#report(backend, 'gets a request, but is not up', {
         kind: 'request to a backend that is not up',
         sentence: `Balancer ${this.#name} sent a request to ${backend}, which was not among its backends that are up.`,
         title: `${backend} got a request though it was not up`,
-        explanation: `By ${at}, requests could go to ${this.#up.join(' ')}, and one went to ${backend}.`,
+        explanation: `By ${at}, requests could go to ${this.up.join(' ')}, and one went to ${backend}.`,
       });
       return;
     }
-    const loads = this.#up.map((node) => this.#loadOf(node));
-    const total = loads.reduce((sum, load) => sum + load, 0);
-    const bound = Math.ceil(((1 + this.#epsilon) * total) / loads.length);
+    const total = this.#total();
+    const bound = this.#boundFor(total);
     const load = this.#loadOf(backend);
     if (load <= bound) return;
     this.#report(backend, `gets request ${load}`, {
@@ -74,13 +87,13 @@ class Balancer {
       mismatch: { expected: `at most ${plural(bound, 'request')}`, got: String(load) },
       title: `${backend} was overloaded: ${load} requests, and ${bound} are allowed`,
       explanation:
-        `By ${at}, ${backend} had ${load} of ${total} requests in progress at ${loads.length} backends. The bound is ` +
-        `1 + ${this.#epsilon} times the mean, rounded up: ${bound}.`,
+        `By ${at}, ${backend} had ${load} of ${total} requests in progress at ${this.up.length} backends. The bound ` +
+        `is 1 + ${this.#epsilon} times the mean, rounded up: ${bound}.`,
     });
   }
 
   #change(members: readonly string[], up: readonly string[], at: string): void {
-    this.#up = up;
+    this.up = up;
     for (const backend of new Set([...this.#open.values()].map((request) => request.backend))) {
       if (members.includes(backend)) continue;
       const load = this.#loadOf(backend);
@@ -99,7 +112,7 @@ class Balancer {
   #report(backend: string, step: string, problem: Problem): void {
     if (++this.violations > PROBLEMS_MAX) return;
     const now = { logged: this.#now };
-    const lanes = [...new Set([backend, ...this.#up])].slice(0, LANES_MAX).map((node): Lane => {
+    const lanes = [...new Set([backend, ...this.up])].slice(0, LANES_MAX).map((node): Lane => {
       const oldest = [...this.#open.values()].find((request) => request.backend === node);
       // The clock may have jumped back since the oldest request.
       const marks: Mark[] = [

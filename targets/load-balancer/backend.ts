@@ -1,36 +1,40 @@
 /**
  * A backend. It works on each request for a while, and is faster if it knows the key from earlier requests. So it pays
- * to send a key to the same backend again.
+ * to send a key to the same backend again. Its answer has the body of the request, so a client can tell its own.
  *
  * The balancer repeats a request until it has an answer. The backend recognises a request that it is working on by its
  * id, and does not begin again.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
+import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { pause, type CallHandler } from '../lib/calls.ts';
 
 /** How long a request takes if its key is cached, and if it is not. */
 const WORK_MS = { cached: 40, fresh: 100 };
 
-/** A message from a balancer: a request to work on, or the question whether the backend is up. */
-type BackendCall =
-  { readonly f: 'work'; readonly id: string; readonly key: string } | { readonly f: 'health' };
+export type Work = { readonly key: string; readonly body?: Json };
 
-export function backend({ timers, failPoint }: NodeContext): CallHandler {
+/** A message from a balancer: a request to work on, or the question whether the backend is up. */
+type BackendCall = (Work & { readonly f: 'work'; readonly id: string }) | { readonly f: 'health' };
+
+export function backend({ timers, failPoint, options }: NodeContext): CallHandler {
+  /** The least recently used key comes first. */
   const cache = new Set<string>();
   const underWay = new Map<string, Promise<JsonObject>>();
-  const work = async (id: string, key: string): Promise<JsonObject> => {
+  const work = async (id: string, { key, body }: Work): Promise<JsonObject> => {
     const cached = cache.has(key);
     await pause(timers, cached ? WORK_MS.cached : WORK_MS.fresh);
     failPoint('work-done');
-    cache.add(key);
+    cache.delete(key);
+    const [leastRecentlyUsed] = cache.add(key);
+    if (cache.size > Number(options.keysMax)) cache.delete(leastRecentlyUsed);
     underWay.delete(id);
-    return { cached };
+    return body === undefined ? { cached } : { cached, body };
   };
   return (_from, request) => {
     const call = request as BackendCall;
     if (call.f === 'health') return {};
-    const answer = underWay.get(call.id) ?? work(call.id, call.key);
+    const answer = underWay.get(call.id) ?? work(call.id, call);
     underWay.set(call.id, answer);
     return answer;
   };

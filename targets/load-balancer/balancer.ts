@@ -5,14 +5,17 @@
  * A backend is down if it leaves a request or a health check unanswered. Its requests go to other backends, so they may
  * be done twice. Each balancer counts only its own requests, and finds out by itself which backends are up.
  *
- * The checker `load-balance` counts again from the log entries `balancer-started`, `backends`, `assigned` and `ended`.
+ * Checkers count again from the log entries `balancer-started`, `backends`, `assigned` and `ended`.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
+import { InFlight } from '../lib/in-flight.ts';
+import { textOf } from '../lib/requests.ts';
 import type { BoundedLoads } from '../lib/rings/bounded-loads.ts';
 import { logPlacement } from '../lib/rings/placement-log.ts';
 import { HashRing } from '../lib/rings/ring.ts';
+import type { Work } from './backend.ts';
 import type { Members } from './members.ts';
 
 const ANSWER_MS = 500;
@@ -27,6 +30,7 @@ export class Balancer {
   readonly #calls: Calls;
   readonly #loads: BoundedLoads;
   readonly #down = new Set<NodeId>();
+  readonly #inFlight = new InFlight();
   /** Unique to this start of the node, so that backends never mistake a new request for an old one. */
   readonly #incarnation: string;
   #members: Members = { epoch: 0, backends: [], leaving: [] };
@@ -58,8 +62,13 @@ export class Balancer {
     return { epoch, unfinished: Object.fromEntries(leaving.map((node) => [node, this.#loads.loadOf(node)])) };
   }
 
-  async serve({ key = null }: JsonObject): Promise<JsonObject> {
-    if (typeof key !== 'string') throw new Refusal('bad-request: "key" must be a text');
+  serve(request: JsonObject): Promise<JsonObject> {
+    const work = { key: textOf(request, 'key'), ...('body' in request && { body: request.body }) };
+    return this.#inFlight.admit(work, () => this.#pass(work));
+  }
+
+  async #pass(work: Work): Promise<JsonObject> {
+    const { key } = work;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       if (this.#up().length === 0) {
         if (attempt === 0) throw new Refusal('no backend is up');
@@ -67,8 +76,8 @@ export class Balancer {
       }
       const backend = this.#loads.assign(key);
       const id = `${this.#incarnation}/${++this.#requests}`;
-      this.#context.log.info('assigned', { id, backend });
-      const answer = await this.#calls.ask(backend, { f: 'work', id, key }, ANSWER_MS);
+      this.#context.log.info('assigned', { id, backend, key });
+      const answer = await this.#calls.ask(backend, { f: 'work', id, ...work }, ANSWER_MS);
       this.#loads.release(backend);
       this.#context.log.info('ended', { id, backend });
       if (answer !== undefined) return { backend, ...answer };

@@ -5,6 +5,7 @@
 import { Refusal, type NodeContext, type NodeProgram, type RunningNode } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
 import { BoundedLoads } from '../lib/rings/bounded-loads.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { backend } from './backend.ts';
 import { Balancer, type LoadsClass } from './balancer.ts';
 import { BALANCERS, MemberList, REGISTRAR, type Members } from './members.ts';
@@ -56,13 +57,15 @@ async function startBalancer(context: NodeContext, { Loads, Registrar: Own }: Pa
       : ((await calls.ask(node, members, REPORT_MS)) as Report | undefined);
   const registrar = context.id === REGISTRAR ? new Own(context, list, informAny) : undefined;
   void registrar?.run();
-  context.clients.serve({
-    request: (body) => balancer.serve(body),
-    members(body) {
-      if (registrar !== undefined) return registrar.change(body);
-      throw new Refusal(`${REGISTRAR} changes the members`, { leader: REGISTRAR });
-    },
-  });
+  context.clients.serve(
+    withinLimits({
+      request: (body) => balancer.serve(body),
+      members(body) {
+        if (registrar !== undefined) return registrar.change(body);
+        throw new Refusal(`${REGISTRAR} changes the members`, { leader: REGISTRAR });
+      },
+    }),
+  );
   return {
     status: () => ({
       role: registrar === undefined ? 'balancer' : 'primary',

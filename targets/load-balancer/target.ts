@@ -13,8 +13,7 @@ import {
   safe,
   variantsBeside,
 } from '../lib/claims.ts';
-import { hotKeys } from '../workloads/index.ts';
-import { EPSILON } from '../workloads/hot-keys.ts';
+import { bodies, EPSILON, hotKeys } from '../workloads/hot-keys.ts';
 import { client } from './client.ts';
 import { membership } from './membership.ts';
 
@@ -40,12 +39,13 @@ export default defineTarget({
   nodesMin: 4,
   // One balancer and one backend are enough.
   mayMiss: () => 1,
-  options: { epsilon: EPSILON },
+  options: { epsilon: EPSILON, keysMax: 100 },
+  upOptions: { epsilon: 0.25, keysMax: 10_000 },
   client,
   membership,
   // A backend can only leave while both balancers run, so the other faults are mild. A backend that left joins again.
   nemesis: 'kill:one,pause:one,membership:leave',
-  workloads: [hotKeys],
+  workloads: [hotKeys, bodies],
   checkers: [progress],
   claims: [
     safe('no backend gets much more than its share of the requests', 'load-balance'),
@@ -56,6 +56,8 @@ export default defineTarget({
       membersChanged,
     ),
     safe('balancers place keys alike', 'placement'),
+    safe("a request goes to its key's owner, unless that is full or gone", 'key-affinity'),
+    safe('each client gets the answer to its own body', 'own-answer'),
     noNodeFails,
     progressOf('cluster'),
   ],
@@ -66,5 +68,6 @@ export default defineTarget({
       'load-balance',
     ),
     ...variant('no-draining', 'A backend is removed while it still has requests.', 'load-balance'),
+    ...variant('key-ignored', 'Requests are spread over the backends whatever their keys.', 'key-affinity'),
   },
 });

@@ -5,9 +5,15 @@
  * The popular key changes now and then, so that the load moves among the backends.
  */
 import { loadBalance, placement } from '../../checkers/index.ts';
-import { fromFunction, op, repeat } from '../../harness/generator/index.ts';
+import { keyAffinity } from '../../checkers/placement/key-affinity.ts';
+import { ownAnswer } from '../../checkers/workloads/own-answer.ts';
+import type { Random } from '../../harness/base/random.ts';
+import { fromFunction, onKey, op, repeat } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { retried } from './keys.ts';
+import { large } from '../lib/large-values.ts';
+import { HashRing } from '../lib/rings/ring.ts';
+import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
+import { numbered, retried } from './keys.ts';
 
 /** The bound for loads: no backend may have more than 1 + ε times the mean. */
 export const EPSILON = 0.25;
@@ -16,16 +22,44 @@ const POPULAR = 0.7;
 /** The popular key changes after this many requests. */
 const POPULAR_FOR = 50;
 
+function keyOf(index: number, random: Random): string {
+  return random.next() < POPULAR ? `popular/${Math.floor(index / POPULAR_FOR)}` : `key/${random.int(KEYS)}`;
+}
+
 export const hotKeys: Workload = {
   name: 'hot-keys',
   summary: 'requests that backends share, most of them for one popular key',
   operations: { request: '{ value: key } has a backend do a request; returns { backend, cached }' },
+  generator: () => fromFunction((index, { random }) => ({ f: 'request', value: keyOf(index, random) })),
+  progressGenerator: () => retried(repeat(op('request', 'progress'))),
+  checkers: [
+    loadBalance({ epsilon: EPSILON }),
+    placement,
+    keyAffinity({ epsilon: EPSILON, ringOf: (backends) => new HashRing(backends) }),
+  ],
+};
+
+/** Large bodies cost much time, so they come in a few bursts, which begin with these requests. */
+const BURSTS = [10, 300];
+const BURST_LENGTH = 3;
+/** The quotes count too. */
+const LARGEST = VALUE_BYTES_MAX - 2;
+
+export const bodies: Workload = {
+  ...hotKeys,
+  name: 'bodies',
+  summary: 'like hot-keys, with a body in each request, and bursts of large bodies',
+  operations: {
+    send: '{ key, value } has a backend do a request with that body; returns the body of its answer',
+  },
   generator: () =>
     fromFunction((index, { random }) => {
-      const popular = `popular/${Math.floor(index / POPULAR_FOR)}`;
-      const key = random.next() < POPULAR ? popular : `key/${random.int(KEYS)}`;
-      return { f: 'request', value: key };
+      const isLarge = BURSTS.some((first) => index >= first && index < first + BURST_LENGTH);
+      const body = isLarge
+        ? large(index, index % BURST_LENGTH === 0 ? LARGEST : LARGEST / 2)
+        : { number: index };
+      return { f: 'send', key: keyOf(index, random), value: body };
     }),
-  progressGenerator: () => retried(repeat(op('request', 'progress'))),
-  checkers: [loadBalance({ epsilon: EPSILON }), placement],
+  progressGenerator: () => onKey('progress', retried(numbered('send'))),
+  checkers: [...hotKeys.checkers, ownAnswer],
 };

@@ -15,7 +15,12 @@ async function leaveWhileBusy(world) {
   await requests;
 }
 
-const STORIES = { 'unbounded-loads': hotKey, 'no-draining': leaveWhileBusy };
+/** A client asks for one key while all backends are idle. */
+async function oneAfterAnother(world) {
+  for (let turn = 0; turn < 5; turn++) await askTogether(world, 1);
+}
+
+const STORIES = { 'unbounded-loads': hotKey, 'no-draining': leaveWhileBusy, 'key-ignored': oneAfterAnother };
 
 async function brokenBy(story, variant) {
   const world = await up(variant);

@@ -1,5 +1,7 @@
 /** The correct load balancer, one property at a time. */
 import assert from 'node:assert/strict';
+import { large } from '../../../../targets/lib/large-values.ts';
+import { VALUE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
 import { endOf, valueOf } from '../../../support/targets/story-world.ts';
 import { ask, askForMany, askTogether, awaitLeave, up } from './stories.ts';
 
@@ -23,6 +25,27 @@ describe('load balancer', () => {
       [false, true, true, true],
     );
     assert.deepEqual(new Set(served.map(({ node }) => node)), new Set(['n1', 'n2']));
+  });
+
+  it('should pass the largest body on and back, and refuse a larger one, and a second one in progress', async () => {
+    const send = (body) => ask(world, 'n1', 'request', { key: 'x', body });
+    const body = large(1, VALUE_BYTES_MAX - 2);
+    assert.equal((await world.actor()('send', body)).value, body);
+    assert.match(await send('x'.repeat(VALUE_BYTES_MAX - 1)), /"body" must have at most 2097152 bytes/);
+    const both = await Promise.all(['a', 'b'].map((letter) => send(letter.repeat(VALUE_BYTES_MAX - 2))));
+    assert.deepEqual(both.map((reply) => reply.body?.length ?? reply.slice(0, 4)).sort(), [
+      VALUE_BYTES_MAX - 2,
+      'busy',
+    ]);
+  });
+
+  it('should let a backend forget the key that it used least recently', async () => {
+    for (const remove of ['n4', 'n5']) await ask(world, 'n1', 'members', { remove });
+    await awaitLeave(world, 'n5');
+    const isCached = async (key) => (await ask(world, 'n1', 'request', { key })).cached;
+    for (const key of ['kept', 'old', 'kept']) await isCached(key);
+    await askForMany(world, 99);
+    assert.deepEqual([await isCached('kept'), await isCached('old')], [true, false]);
   });
 
   it('should spread the requests for a hot key over all backends', async () => {

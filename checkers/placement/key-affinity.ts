@@ -1,0 +1,118 @@
+/**
+ * Key affinity: a balancer sends a request to the owner of its key on the ring of the backends that are up. Only if the
+ * owner is full may another backend get it.
+ *
+ * The evidence is the log that load-balance.ts describes, in which `assigned` also has the `key`. The checker finds the
+ * owner on a ring of its own. A balancer could log another key or backend than the real one, so the log must agree
+ * with each `request` of the history, which takes a key and returns the `backend`.
+ */
+import { canonical } from '../../harness/base/json.ts';
+import { plural } from '../../harness/base/words.ts';
+import type { CheckContext, Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
+import { pairCalls, type History } from '../../harness/history/operation.ts';
+import { show } from '../../harness/history/words.ts';
+import { blame } from '../common/blame.ts';
+import { answerOf } from '../common/calls.ts';
+import { finding, verdictOn } from '../common/findings.ts';
+import { Balancer } from './load-balance.ts';
+
+interface Ring {
+  ownerOf(key: string): string;
+}
+
+interface Options {
+  readonly epsilon: number;
+  readonly ringOf: (backends: readonly string[]) => Ring;
+}
+
+/** A request that must go to the owner of its key, which is `value`. */
+interface Bound {
+  readonly value: string;
+  readonly balancer: string;
+  readonly owner: string;
+  readonly backend: string;
+}
+
+/** The requests of one balancer whose owner had room, and was not the only backend. */
+function boundRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf }: Options): Bound[] {
+  const balancer = new Balancer(name, epsilon);
+  const bound: Bound[] = [];
+  let ring: Ring | undefined;
+  for (const entry of log) {
+    const { event, ['key']: key, ['backend']: backend } = entry;
+    if (event === 'backends') ring = undefined;
+    if (
+      event === 'assigned' &&
+      typeof key === 'string' &&
+      typeof backend === 'string' &&
+      balancer.up.length > 1
+    ) {
+      const owner = (ring ??= ringOf(balancer.up)).ownerOf(key);
+      if (balancer.hasRoom(owner)) bound.push({ value: key, balancer: name, owner, backend });
+    }
+    balancer.follow(entry);
+  }
+  return bound;
+}
+
+function misplaced({ value: key, balancer, owner, backend }: Bound): Problem {
+  return {
+    title: `Key ${show(key)} went to ${backend}, and not to ${owner}`,
+    kind: 'request passed its owner',
+    sentence: `Balancer ${balancer} sent key ${show(key)} to ${backend}, though its owner ${owner} was up and had room.`,
+    explanation: `By the log of ${balancer}, one more request would have kept ${owner} within the bound.`,
+    mismatch: { expected: owner, got: backend },
+    nodes: [balancer],
+  };
+}
+
+/** The answers whose key and backend are not in the log of their balancer. */
+function unlogged(history: History, logs: CheckContext['logs']): (Problem & { readonly value: string })[] {
+  const assigned = Object.entries(logs).flatMap(([node, log]) =>
+    log
+      .filter(({ event }) => event === 'assigned')
+      .map(({ ['key']: key = null, ['backend']: backend = null }) => canonical([node, key, backend])),
+  );
+  const known = new Set(assigned);
+  // Without such entries there is nothing to compare with, and nothing is judged.
+  if (known.size === 0) return [];
+  return pairCalls(history).flatMap((call) => {
+    const { invoke, completion } = call;
+    const { f, value: key } = invoke;
+    const { backend = null } = answerOf(call);
+    if (f !== 'request' || completion?.type !== 'ok') return [];
+    if (known.has(canonical([completion.node ?? null, key, backend]))) return [];
+    const did = `was answered by ${show(backend)}, but the balancer's log has no such request for key ${show(key)}`;
+    return {
+      value: show(key),
+      title: `The request for key ${show(key)} is not in the log`,
+      explanation: `Operation ${invoke.index} ${did}.`,
+      operations: [invoke.index],
+      ...blame('request not logged', call, did),
+    };
+  });
+}
+
+/** `key-affinity`: false if a request passed an owner that was up and had room, or if the log hides a request. */
+export function keyAffinity(options: Options): Checker {
+  return {
+    name: 'key-affinity',
+    check(history, { logs }) {
+      const bound = Object.entries(logs).flatMap(([node, log]) => boundRequests(node, log, options));
+      const wrong = bound.filter(({ owner, backend }) => owner !== backend);
+      const findings = [
+        finding('sent elsewhere', wrong, misplaced),
+        finding('not logged', unlogged(history, logs), ({ value: _, ...problem }) => problem),
+      ];
+      const examined = {
+        judged: bound.length,
+        what: 'requests whose owner had room',
+        remedy: 'A balancer must log "assigned" with the key of a request, and have at least two backends.',
+      };
+      return weighed(
+        verdictOn(`${plural(bound.length, 'request')} whose owner had room`, findings, {}, examined),
+      );
+    },
+  };
+}
