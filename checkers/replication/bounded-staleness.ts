@@ -5,20 +5,27 @@
  * The smallest bound that a history keeps is its Δ (weaker/staleness.ts), which is exact. A write takes effect at some
  * moment between its start and its end. A write with an unknown outcome takes effect at any time after its start, or
  * never. So a correct system is never accused. Each value must be written to its key only once.
+ *
+ * A `delete` counts as the write of a value that no read returns. A read of null on such a key does not tell which
+ * delete it saw, so it is judged by itself, with the delete that suits it best.
  */
 import assert from 'node:assert/strict';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
-import type { History } from '../../harness/history/operation.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { freshness, inUnits, measureStaleness, type KeyStaleness } from '../weaker/staleness.ts';
 import { undecided } from '../common/findings.ts';
 import { blame, callAt } from '../common/blame.ts';
+import { byKey, entriesOf } from '../common/calls.ts';
+import { returnOf } from '../common/elements.ts';
 
 const PROBLEMS_MAX = 20;
 const READS: readonly string[] = ['read', 'get'];
+const WRITES: readonly string[] = ['write', 'put'];
 
 export interface StalenessBound {
   readonly maxStalenessMs: number;
@@ -65,26 +72,69 @@ function problemsOf(
   ];
 }
 
+const isNullRead = ({ invoke, completion }: Call): boolean =>
+  READS.includes(invoke.f) && completion?.type === 'ok' && completion.value === null;
+
+/** The history with writes in place of deletes, and without the reads that may have seen a delete. */
+function withoutDeletes(history: History, deletedKeys: readonly (readonly Call[])[]): History {
+  const unclear = new Set(entriesOf(deletedKeys.flat().filter(isNullRead)));
+  return history
+    .filter(({ index }) => !unclear.has(index))
+    .map((entry) =>
+      entry.f === 'delete' ? { ...entry, f: 'write', value: { delete: entry.index } } : entry,
+    );
+}
+
+/** The reads of null on one key, although a write had followed all deletes for too long. */
+function missedWrites(calls: readonly Call[], maxNs: number): Problem[] {
+  const deletes = calls.filter(
+    ({ invoke, completion }) => invoke.f === 'delete' && completion?.type !== 'fail',
+  );
+  const writes = calls.filter((call) => WRITES.includes(call.invoke.f) && returnOf(call) < Infinity);
+  return calls.filter(isNullRead).flatMap((read) => {
+    const seen = deletes.filter(({ invoke }) => invoke.index < returnOf(read));
+    const deletedBy = seen.reduce((latest, call) => Math.max(latest, returnOf(call)), -1);
+    const ageOf = ({ invoke, completion = invoke }: Call): number => read.invoke.time - completion.time;
+    const write = writes.find((each) => each.invoke.index > deletedBy && ageOf(each) > maxNs);
+    if (write === undefined) return [];
+    const value = show(write.invoke.value);
+    const did = `returned null, though ${value} had been written ${inUnits(ageOf(write))} earlier and not deleted`;
+    return {
+      title: titleOf('Stale read', read.invoke.key ?? null),
+      explanation: `The read at operation ${read.invoke.index} ${did}.`,
+      operations: [write.invoke.index, read.invoke.index],
+      ...blame('stale read', read, `${did}; the limit is ${inUnits(maxNs)}`),
+      mismatch: { expected: `${value} or a newer value`, got: 'null' },
+    };
+  });
+}
+
 function check(history: History, maxNs: number): Verdict {
-  const result = measureStaleness(history);
+  const deletedKeys = byKey(pairCalls(history)).filter((calls) =>
+    calls.some(({ invoke }) => invoke.f === 'delete'),
+  );
+  const missed = deletedKeys.flatMap((calls) => missedWrites(calls, maxNs));
+  const result = measureStaleness(withoutDeletes(history, deletedKeys));
   const { keys, why, deltaNs } = result;
-  const valid = freshness(result, maxNs);
-  const summary = `${result.summary} The limit is ${inUnits(maxNs)}.`;
+  const valid = missed.length === 0 && freshness(result, maxNs);
+  const found =
+    missed.length === 0 ? result.summary : `${plural(missed.length, 'read')} of null missed a write.`;
+  const summary = `${found} The limit is ${inUnits(maxNs)}.`;
   if (valid === 'unknown') return undecided('Not every read tells which write it saw', why ?? '');
   const bad = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
   const reads = history.filter(({ type, f }) => type === 'ok' && READS.includes(f));
   return weighed({
     valid,
     summary,
-    problems: valid ? [] : bad.flatMap((key) => problemsOf(key, maxNs, history)).slice(0, PROBLEMS_MAX),
+    problems: [...missed, ...bad.flatMap((key) => problemsOf(key, maxNs, history))].slice(0, PROBLEMS_MAX),
     examined: { judged: reads.length, what: 'reads' },
     details: { keys: keys.length, deltaNs, stale: bad.length },
   });
 }
 
 /**
- * `staleness`: for `read` and `write` of single keys. False if a read was staler than the bound. `unknown` if a value
- * that was read had been written twice.
+ * `staleness`: for `read`, `write` and `delete` of single keys. False if a read was staler than the bound. `unknown` if
+ * a value that was read had been written twice.
  */
 export function boundedStaleness({ maxStalenessMs }: StalenessBound): Checker {
   return {

@@ -1,7 +1,10 @@
 /**
- * The client of the cache. It reads by looking aside: it asks the cache server of the key, and on a miss it reads the
- * store and fills in the value. If the cache server does not answer, the client reads the store, so a dead server only
- * makes reads slower.
+ * The client of the cache. A `read` looks aside: it asks the cache server of the key, and on a miss it reads the store
+ * and fills in the value. If the cache server does not answer, the client reads the store, so a dead server only makes
+ * reads slower.
+ *
+ * A `get` asks the cache server once, and reads the store only with a token. So the history shows exactly whom the
+ * cache has sent to the store: the node of a completed read is the one that had the value.
  *
  * Clients may write to the store or through the cache, even to the same key. Here, processes with odd numbers write
  * through the cache.
@@ -18,7 +21,9 @@ import type { Reply } from '../../harness/cluster/cluster.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { callWhenUp } from '../lib/call-when-up.ts';
-import { Placement } from './placement.ts';
+import { withLargeValues } from '../lib/large-values.ts';
+import { ttlOf } from '../workloads/cached.ts';
+import { Placement, STORE } from './placement.ts';
 
 /** Longest wait for an answer of a cache server. */
 const CACHE_MS = 500;
@@ -26,56 +31,105 @@ const CACHE_MS = 500;
 const WAIT_MS = 20;
 /** Some clients are slow to fill in the value that they have read, as if their process had been paused. */
 const SLOW = { share: 0.2, ms: 500 };
+/** A `get` stands for a costly query, during which other clients miss the same key. */
+const QUERY_MS = 60;
+const FETCHING = 'another client is fetching the value';
+
+/** The reply of a cache server, and which server it was. */
+type Asked = readonly [reply: Reply, server: NodeId];
 
 class CacheClient implements Client {
   readonly #context: ClientContext;
-  readonly #placement: Placement;
+  #known: { readonly members: string; readonly placement: Placement } | undefined;
+  /** The end of the current operation's time. */
+  #deadline = 0;
 
   constructor(context: ClientContext) {
     this.#context = context;
-    this.#placement = new Placement(context.nodes);
   }
 
   async invoke({ f, key = null, value }: Invocation, timeoutMs: number): Promise<Completion> {
-    const server = this.#placement.serverOf(canonical(key));
-    if (f === 'read') return this.#read(key, server, this.#context.now() + timeoutMs);
-    const node = this.#context.process % 2 === 1 ? server : this.#placement.store;
-    return completionOf(await callWhenUp(this.#context, node, 'write', { key, value }, timeoutMs), node);
+    this.#deadline = this.#context.now() + timeoutMs;
+    if (f === 'read') return this.#read(key);
+    if (f === 'get') return this.#get(key);
+    const body = f === 'delete' ? { key } : { key, value };
+    const send = (node: NodeId, more: JsonObject = {}): Promise<Reply> =>
+      callWhenUp(this.#context, node, f, { ...body, ...more }, this.#leftMs());
+    if (this.#context.process % 2 === 0) return completionOf(await send(STORE), STORE);
+    return completionOf(...(await this.#askOwner(key, (server) => send(server, lifeOf(key)))));
   }
 
-  async #read(key: Json, server: NodeId, deadline: number): Promise<Completion> {
-    while (this.#context.now() < deadline) {
-      const found = bodyOf(await this.#askCache(server, 'get', { key }, deadline));
-      if (found.value !== undefined) return { type: 'ok', value: found.value, node: server };
-      if (found.wait !== true) return this.#fetch(key, server, found.token, deadline);
+  async #read(key: Json): Promise<Completion> {
+    const { random } = this.#context;
+    const slowMs = (): number => (random.chance(SLOW.share) ? random.between(0, SLOW.ms) : 0);
+    while (this.#context.now() < this.#deadline) {
+      const [reply, server] = await this.#look(key);
+      const { value, wait, token } = bodyOf(reply);
+      if (value !== undefined) return { type: 'ok', value, node: server };
+      if (wait !== true) return this.#fetch(key, server, token, slowMs);
       await this.#context.sleep(WAIT_MS);
     }
-    return { type: 'fail', error: 'another client is fetching the value' };
+    return { type: 'fail', error: FETCHING };
   }
 
-  /** Reads the store, and fills in the value if the cache server has given a token. */
-  async #fetch(key: Json, server: NodeId, token: Json | undefined, deadline: number): Promise<Completion> {
-    const { store } = this.#placement;
-    const { random } = this.#context;
-    const leftMs = Math.max(1, deadline - this.#context.now());
-    const reply = await callWhenUp(this.#context, store, 'read', { key }, leftMs);
+  async #get(key: Json): Promise<Completion> {
+    const [reply, server] = await this.#look(key);
+    const { value, token } = bodyOf(reply);
+    if (value !== undefined) return { type: 'ok', value, node: server };
+    if (token !== undefined) return this.#fetch(key, server, token, () => QUERY_MS);
+    await this.#context.sleep(WAIT_MS);
+    return { type: 'fail', error: reply.kind === 'answer' ? FETCHING : reply.error, node: server };
+  }
+
+  /** Reads the store, and fills in the value after a pause if the cache server has given a token. */
+  async #fetch(
+    key: Json,
+    server: NodeId,
+    token: Json | undefined,
+    pauseMs: () => number,
+  ): Promise<Completion> {
+    const reply = await callWhenUp(this.#context, STORE, 'read', { key }, this.#leftMs());
     // A read has no effect, so without an answer it counts as failed.
-    if (reply.kind !== 'answer') return { type: 'fail', error: reply.error, node: store };
+    if (reply.kind !== 'answer') return { type: 'fail', error: reply.error, node: STORE };
     if (token !== undefined) {
-      if (random.chance(SLOW.share)) await this.#context.sleep(random.between(0, SLOW.ms));
-      await this.#askCache(server, 'fill', { key, token, row: reply.body }, deadline);
+      const ms = pauseMs();
+      if (ms > 0) await this.#context.sleep(ms);
+      await this.#askCache(server, 'fill', { key, token, row: reply.body, ...lifeOf(key) });
     }
-    return { type: 'ok', value: bodyOf(reply).value ?? null, node: store };
+    return { type: 'ok', value: bodyOf(reply).value ?? null, node: STORE };
   }
 
-  #askCache(server: NodeId, path: string, body: JsonObject, deadline: number): Promise<Reply> {
-    const leftMs = Math.max(1, deadline - this.#context.now());
-    return this.#context.call(server, path, body, Math.min(CACHE_MS, leftMs));
+  #look(key: Json): Promise<Asked> {
+    return this.#askOwner(key, (server) => this.#askCache(server, 'get', { key }));
   }
+
+  /** Asks the key's server. If that one knows other members and names another owner, asks there. */
+  async #askOwner(key: Json, ask: (server: NodeId) => Promise<Reply>): Promise<Asked> {
+    const { nodes } = this.#context;
+    const members = nodes.join();
+    if (this.#known?.members !== members) this.#known = { members, placement: new Placement(nodes) };
+    const server = this.#known.placement.serverOf(canonical(key));
+    const reply = await ask(server);
+    const named = reply.kind === 'refused' ? reply.details['server'] : undefined;
+    return typeof named === 'string' ? [await ask(named), named] : [reply, server];
+  }
+
+  #askCache(server: NodeId, path: string, body: JsonObject): Promise<Reply> {
+    return this.#context.call(server, path, body, Math.min(CACHE_MS, this.#leftMs()));
+  }
+
+  #leftMs(): number {
+    return Math.max(1, this.#deadline - this.#context.now());
+  }
+}
+
+function lifeOf(key: Json): JsonObject {
+  const ttlMs = ttlOf(key);
+  return ttlMs === undefined ? {} : { ttlMs };
 }
 
 function bodyOf(reply: Reply): Readonly<Record<string, Json | undefined>> {
   return reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : {};
 }
 
-export const client: ClientFactory = (context) => new CacheClient(context);
+export const client: ClientFactory = withLargeValues((context) => new CacheClient(context));

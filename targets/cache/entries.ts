@@ -10,19 +10,19 @@
  * after that moment, and this limit is the cache's promise. Each answer of the store advances that moment. If the store
  * is silent, or if this node was paused, the time runs out by itself.
  */
-import type { Json } from '../../harness/base/json.ts';
-import type { Row } from './messages.ts';
-
-/** How long other clients wait for the client that has the token. */
-const LEASE_MS = 300;
+import { textBytes, type Json } from '../../harness/base/json.ts';
+import type { Changed, Row } from './messages.ts';
 
 export type Limits = {
   /** How long a value may be served after the last moment at which it was known to be the latest. */
   readonly maxStalenessMs: number;
-  /** A value is forgotten after this time. */
+  /** How long other clients wait for the client that has the token. */
+  readonly leaseMs: number;
+  /** The time to live of a value that comes without one. */
   readonly ttlMs: number;
-  /** Number of keys. The least recently used is forgotten first. */
+  /** Number of keys, and the size of them and their values. The least recently used key is forgotten first. */
   readonly keysMax: number;
+  readonly bytesMax: number;
 };
 
 export type Found =
@@ -38,6 +38,7 @@ export interface Copy extends Row {
   /** A time at which the value was known to be the latest. */
   readonly latestAt: number;
   readonly expires: number;
+  readonly bytes: number;
   readonly isReplaced: boolean;
 }
 
@@ -60,6 +61,7 @@ export class Entries {
   /** The cache has heard of every change before this moment. */
   #heardAt = -Infinity;
   #tokens = 0;
+  #bytes = 0;
 
   /** @param session part of each token, so that tokens of an earlier incarnation of this node are void */
   constructor(now: () => number, session: number, limits: Limits) {
@@ -72,6 +74,10 @@ export class Entries {
     return this.#slots.size;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   find(name: string): Found {
     const { copy, lease } = this.#slots.get(name) ?? {};
     const usable = copy !== undefined && this.#isUsable(copy) ? copy : undefined;
@@ -79,8 +85,9 @@ export class Entries {
       this.#use(name, { copy, lease });
       return { value: usable.value };
     }
-    if (lease === undefined || this.now() >= lease.since + LEASE_MS) return { token: this.lease(name) };
-    return usable === undefined ? { wait: true } : { value: usable.value, stale: true };
+    if (lease === undefined || this.now() >= lease.since + this.#limits.leaseMs)
+      return { token: this.lease(name) };
+    return this.duringLease(lease, usable);
   }
 
   /** Grants a lease. A token that another client has for this key becomes void. */
@@ -91,14 +98,16 @@ export class Entries {
   }
 
   /** Takes a value from the store, unless the token is void. Returns whether the value was taken. */
-  fill(name: string, token: string, row: Row): boolean {
+  fill(name: string, token: string, row: Row, ttlMs = this.#limits.ttlMs): boolean {
     const lease = this.validLease(name, token);
     if (lease === undefined) return false;
-    // The client read the store after it got the token, so the value is at least as recent as the lease.
+    // The client read the store after it got the token, so the value is at least as recent as the lease. The time
+    // to live counts from then too, so a fill that arrives late does not prolong it.
     const copy = {
       ...row,
       latestAt: lease.since,
-      expires: this.now() + this.#limits.ttlMs,
+      expires: lease.since + ttlMs,
+      bytes: textBytes([name, row.value]),
       isReplaced: false,
     };
     this.#use(name, { copy });
@@ -110,8 +119,9 @@ export class Entries {
    *
    * @param asked when the cache asked for them
    */
-  invalidate(changed: Readonly<Record<string, number>>, asked: number): void {
-    for (const [name, version] of Object.entries(changed)) {
+  invalidate(changed: Changed, asked: number): void {
+    if (changed === 'all') this.forget(() => true);
+    for (const [name, version] of changed === 'all' ? [] : Object.entries(changed)) {
       const copy = this.#slots.get(name)?.copy;
       if (copy === undefined) this.#slots.delete(name);
       // A write through this cache is announced too, although the cache already has its value.
@@ -119,6 +129,16 @@ export class Entries {
       else this.#slots.set(name, { copy: { ...copy, latestAt: this.latestAt(copy), isReplaced: true } });
     }
     this.#heardAt = asked;
+  }
+
+  /** Forgets the values and leases of some keys. */
+  forget(isMeant: (name: string) => boolean): void {
+    for (const name of this.#slots.keys()) if (isMeant(name)) this.#remove(name);
+  }
+
+  /** The answer to a miss while another client has the token. */
+  protected duringLease(_lease: Lease, replaced: Copy | undefined): Found {
+    return replaced === undefined ? { wait: true } : { value: replaced.value, stale: true };
   }
 
   /** The lease of this token. Undefined if the token is void. */
@@ -138,11 +158,18 @@ export class Entries {
   }
 
   #use(name: string, slot: Slot): void {
-    this.#slots.delete(name);
+    this.#remove(name);
     this.#slots.set(name, slot);
-    if (this.#slots.size <= this.#limits.keysMax) return;
-    const [leastRecentlyUsed] = this.#slots.keys();
-    this.#slots.delete(leastRecentlyUsed);
+    this.#bytes += slot.copy?.bytes ?? 0;
+    for (const leastRecentlyUsed of this.#slots.keys()) {
+      if (this.#slots.size <= this.#limits.keysMax && this.#bytes <= this.#limits.bytesMax) return;
+      this.#remove(leastRecentlyUsed);
+    }
+  }
+
+  #remove(name: string): void {
+    this.#bytes -= this.#slots.get(name)?.copy?.bytes ?? 0;
+    this.#slots.delete(name);
   }
 }
 

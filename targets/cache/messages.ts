@@ -1,21 +1,36 @@
 /** The messages between cache servers and the store. Keys are canonical JSON. */
 import type { Json } from '../../harness/base/json.ts';
+import type { NodeId } from '../../harness/node/program.ts';
 
-/** A value with the version of its write. Version 0: the key was never written. */
+/** A value with the version of its write. Version 0: the key was never written, or is deleted. */
 export type Row = { readonly value: Json; readonly version: number };
 
-/**
- * The order of the writes through a cache server: the number of the server's session, and of the write in that session.
- * The network can deliver a copy of a write after a later write. The store recognises the copy by its order.
- */
-export type WriteOrder = readonly [session: number, write: number];
+/** A new value for a key. Without a value, the key is deleted. */
+export type Update = { readonly name: string; readonly value?: Json };
+
+/** Numbers a write through a cache server, so that the store recognises its copies (applied-writes.ts). */
+export type WriteId = {
+  readonly session: number;
+  readonly write: number;
+  /** The oldest write of this session for which the server still waits. */
+  readonly oldest: number;
+};
+
+/** The cache servers, and the version with which this list was made. */
+export type Members = { readonly epoch: number; readonly servers: readonly NodeId[] };
 
 export type ServerRequest =
-  /** Begins a session when the server has started. Its number is higher than all earlier ones. */
+  /** Begins a session when the server has started. */
   | { readonly f: 'join' }
-  /** Confirms all changes up to this version, and asks for the later ones. */
+  /** Asks for the changes after this version. */
   | { readonly f: 'changes'; readonly since: number }
-  | { readonly f: 'write'; readonly name: string; readonly value: Json; readonly order: WriteOrder };
+  | { readonly f: 'write'; readonly update: Update; readonly id: WriteId };
 
-/** The keys that have changed, with their versions, and the version up to which this is complete. */
-export type Changes = { readonly upTo: number; readonly changed: Readonly<Record<string, number>> };
+/** The number of a session is a version of its own, so it is higher than all earlier ones. */
+export type Joined = { readonly session: number; readonly members: Members };
+
+/** Keys with the version of their last change. `all` if the store cannot tell which keys have changed. */
+export type Changed = Readonly<Record<string, number>> | 'all';
+
+/** The server's keys that have changed up to a version, and the members if they have changed too. */
+export type Changes = { readonly upTo: number; readonly changed: Changed; readonly members?: Members };

@@ -1,23 +1,18 @@
 /**
- * The roles of the nodes. The first one is the store, and all others are cache servers. A hash ring assigns keys to
- * cache servers, so adding a server moves only the keys that it takes over. Nodes and clients both use this file.
+ * The roles of the nodes. The first one is the store, and the other members are cache servers. A hash ring assigns keys
+ * to cache servers, so adding a server moves only the keys that it takes over. Nodes and clients both use this file.
  */
-import type { NodeContext, NodeId } from '../../harness/node/program.ts';
+import type { NodeId } from '../../harness/node/program.ts';
 import { HashRing } from '../lib/rings/ring.ts';
-import { inOrder } from '../lib/node-order.ts';
+
+export const STORE: NodeId = 'n1';
 
 export class Placement {
-  readonly store: NodeId;
-  readonly servers: readonly NodeId[];
   readonly #ring: HashRing;
 
-  constructor(nodes: readonly NodeId[]) {
-    [this.store, ...this.servers] = nodes.toSorted(inOrder) as [NodeId, ...NodeId[]];
-    this.#ring = new HashRing(this.servers);
-  }
-
-  static of({ id, peers }: NodeContext): Placement {
-    return new Placement([id, ...peers]);
+  /** @param members with or without the store */
+  constructor(members: readonly NodeId[]) {
+    this.#ring = new HashRing(members.filter((node) => node !== STORE));
   }
 
   /** The cache server of a key, which is given as canonical JSON. */

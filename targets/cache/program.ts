@@ -2,11 +2,14 @@
  * The node program. All nodes run the same program, and each finds out its role from its name. Broken variants replace
  * one of the parts.
  */
-import type { NodeContext, NodeProgram, RunningNode } from '../../harness/node/program.ts';
+import type { NodeContext, NodeProgram, NodeStatus, RunningNode } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
+import { malformed, optionalNumberOf } from '../lib/requests.ts';
+import { PIECE_BYTES_MAX, withinLimits } from '../lib/sizes.ts';
 import { Entries, type EntriesClass, type Limits } from './entries.ts';
-import type { ServerRequest } from './messages.ts';
-import { Placement } from './placement.ts';
+import type { Joined, ServerRequest } from './messages.ts';
+import { STORE } from './placement.ts';
+import { nameOf, updateOf } from './requests.ts';
 import { CacheServer, type CacheServerClass } from './server.ts';
 import { Store, type StoreClass } from './store.ts';
 
@@ -21,8 +24,7 @@ const CORRECT: Parts = { Store, Entries, Server: CacheServer };
 export function cacheProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };
   return {
-    start: (context) =>
-      context.id === Placement.of(context).store ? startStore(context, parts) : startServer(context, parts),
+    start: (context) => (context.id === STORE ? startStore(context, parts) : startServer(context, parts)),
   };
 }
 
@@ -30,27 +32,41 @@ async function startStore(context: NodeContext, { Store: Own }: Parts): Promise<
   const store = new Own(context);
   await store.recover();
   new Calls(context, (server, request) => store.serve(server, request as ServerRequest));
-  context.clients.serve({ read: (body) => store.read(body), write: (body) => store.write(body) });
+  context.clients.serve(
+    withinLimits({
+      read: (body) => store.read(nameOf(body)),
+      write(body) {
+        if ('ttlMs' in body)
+          throw malformed('ttlMs', "is for cached values: write through the key's cache server");
+        return store.write(updateOf(body));
+      },
+      delete: (body) => store.write({ name: nameOf(body) }),
+      members: (body) => store.changeMembers(body),
+    }),
+  );
   return { status: () => store.status() };
 }
 
 /** Returns at once, without waiting for the store. Requests are refused until the store has granted a session. */
 function startServer(context: NodeContext, { Entries: Memory, Server }: Parts): RunningNode {
   const calls = new Calls(context, () => undefined);
-  let keys = (): number => 0;
+  let held = (): NodeStatus => ({ keys: 0, bytes: 0 });
   const serve = async (): Promise<void> => {
-    const joined = await calls.ask(Placement.of(context).store, { f: 'join' });
-    const session = Number(joined?.session);
+    const { session, members } = (await calls.ask(STORE, { f: 'join' })) as Joined;
     const entries = new Memory(() => context.clock.monotonic(), session, context.options as Limits);
-    const server = new Server({ context, calls, session, entries });
-    keys = () => entries.size;
+    const server = new Server({ context, calls, session, members, entries });
+    held = () => ({ keys: entries.size, bytes: entries.bytes });
     context.clients.serve({
-      get: (body) => server.get(body),
-      fill: (body) => server.fill(body),
-      write: (body) => server.write(body),
+      ...withinLimits({
+        get: (body) => server.get(body),
+        write: (body) => server.write(updateOf(body), optionalNumberOf(body, 'ttlMs')),
+        delete: (body) => server.write({ name: nameOf(body) }, optionalNumberOf(body, 'ttlMs')),
+      }),
+      // A row is larger than its value, which `rowOf` limits.
+      ...withinLimits({ fill: (body) => server.fill(body) }, PIECE_BYTES_MAX),
     });
     await server.listen();
   };
   void serve();
-  return { status: () => ({ role: 'cache', keys: keys() }) };
+  return { status: () => ({ role: 'cache', ...held() }) };
 }

@@ -3,38 +3,44 @@
  *
  * Clients use it in two ways. A client that looks aside asks for a value here, reads the store on a miss, and writes to
  * the store. A client that writes through sends its write here, and the server passes it on to the store.
+ *
+ * A spare, or a server that has left, runs like the others but owns no keys.
  */
-import type { Json, JsonObject } from '../../harness/base/json.ts';
+import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
+import { InFlight } from '../lib/in-flight.ts';
+import { optionalNumberOf } from '../lib/requests.ts';
 import type { Entries, Found } from './entries.ts';
-import type { Changes, Row, ServerRequest } from './messages.ts';
-import { Placement } from './placement.ts';
-import { nameOf, rowOf, tokenOf, valueOf } from './requests.ts';
+import type { Changes, Joined, Row, ServerRequest, Update } from './messages.ts';
+import { Placement, STORE } from './placement.ts';
+import { nameOf, rowOf, tokenOf } from './requests.ts';
 
 /** Time between two polls for changes. */
 const NEWS_GAP_MS = 50;
 /** Time for a write at the store. After it, the outcome is unknown. */
 const WRITE_MS = 2000;
 
-export interface ServerParts {
+export interface ServerParts extends Joined {
   readonly context: NodeContext;
   readonly calls: Calls;
-  readonly session: number;
   readonly entries: Entries;
 }
 
 export class CacheServer {
   protected readonly context: NodeContext;
-  readonly #placement: Placement;
   readonly #calls: Calls;
   readonly #session: number;
   readonly #entries: Entries;
+  readonly #inFlight = new InFlight();
+  /** The writes that wait for the store. The oldest comes first. */
+  readonly #open = new Set<number>();
+  #placement: Placement;
   #writes = 0;
 
-  constructor({ context, calls, session, entries }: ServerParts) {
+  constructor({ context, calls, session, members, entries }: ServerParts) {
     this.context = context;
-    this.#placement = Placement.of(context);
+    this.#placement = new Placement(members.servers);
     this.#calls = calls;
     this.#session = session;
     this.#entries = entries;
@@ -42,54 +48,67 @@ export class CacheServer {
 
   /** Answers `get`: the value, or what to do without one. */
   get(body: JsonObject): Found {
-    return this.#entries.find(this.#ownName(body));
+    return this.#entries.find(this.#own(nameOf(body)));
   }
 
   /** Answers `fill`: takes the value that a client has read from the store. */
   fill(body: JsonObject): JsonObject {
-    return { taken: this.#entries.fill(this.#ownName(body), tokenOf(body), rowOf(body)) };
+    const ttlMs = optionalNumberOf(body, 'ttlMs');
+    return { taken: this.#entries.fill(this.#own(nameOf(body)), tokenOf(body), rowOf(body), ttlMs) };
   }
 
-  /** Answers `write`: writes the value to the store, and keeps a copy. */
-  async write(body: JsonObject): Promise<null> {
-    const [name, value] = [this.#ownName(body), valueOf(body)];
-    // The lease keeps this copy from replacing a later value that arrives during the write.
-    const token = this.#entries.lease(name);
-    const row = await this.writeToStore(name, value);
-    this.context.failPoint('written-through');
-    this.#entries.fill(name, token, row);
-    return null;
+  /** Answers `write` and `delete`: passes the update on to the store, and keeps a copy of the result. */
+  write(update: Update, ttlMs?: number): Promise<null> {
+    const name = this.#own(update.name);
+    return this.#inFlight.admit(update, async () => {
+      // The lease keeps this copy from replacing a later value that arrives during the write.
+      const token = this.#entries.lease(name);
+      const row = await this.writeToStore(update);
+      this.context.failPoint('written-through');
+      this.#entries.fill(name, token, row, ttlMs);
+      return null;
+    });
   }
 
   async listen(): Promise<never> {
-    let since = 0;
+    // The server was empty when its session began, so earlier changes do not concern it.
+    let since = this.#session;
     for (;;) {
       const asked = this.context.clock.monotonic();
-      const { upTo, changed } = (await this.#ask({ f: 'changes', since })) as Changes;
+      const { upTo, changed, members } = (await this.#ask({ f: 'changes', since })) as Changes;
+      if (members !== undefined) {
+        this.#placement = new Placement(members.servers);
+        // A key may come back, and the server hears nothing of it in between.
+        this.#entries.forget((name) => this.#placement.serverOf(name) !== this.context.id);
+      }
       this.#entries.invalidate(changed, asked);
       since = upTo;
       await pause(this.context.timers, NEWS_GAP_MS);
     }
   }
 
-  /** Resolves with the row when the write is durable. Rejects if the outcome is unknown. */
-  protected async writeToStore(name: string, value: Json, timeoutMs = WRITE_MS): Promise<Row> {
-    const order = [this.#session, ++this.#writes] as const;
-    const row = await this.#ask({ f: 'write', name, value, order }, timeoutMs);
+  /** Resolves with the row when the update is durable. Rejects if the outcome is unknown. */
+  protected async writeToStore(update: Update, timeoutMs = WRITE_MS): Promise<Row> {
+    const write = ++this.#writes;
+    const [oldest] = this.#open.add(write);
+    const row = await this.#ask(
+      { f: 'write', update, id: { session: this.#session, write, oldest } },
+      timeoutMs,
+    );
+    this.#open.delete(write);
     if (row === undefined) throw new Error('the store did not answer in time');
     return row as Row;
   }
 
   #ask(request: ServerRequest, timeoutMs?: number): Promise<JsonObject | undefined> {
-    return this.#calls.ask(this.#placement.store, request, timeoutMs);
+    return this.#calls.ask(STORE, request, timeoutMs);
   }
 
-  /** The request's key. Refuses keys of other servers, because only a key's own server gets its invalidations. */
-  #ownName(body: JsonObject): string {
-    const name = nameOf(body);
+  /** Refuses keys of other servers, because only a key's own server gets its invalidations. */
+  #own(name: string): string {
     const server = this.#placement.serverOf(name);
-    if (server !== this.context.id) throw new Refusal(`misdirected: key ${name} belongs to ${server}`);
-    return name;
+    if (server === this.context.id) return name;
+    throw new Refusal(`misdirected: key ${name} belongs to ${server}`, { server });
   }
 }
 

@@ -2,103 +2,119 @@
  * The store behind the caches: a database with a durable log. Every write has a version, which is its place in the log.
  *
  * The store also tells each cache server which of its keys have changed. The server asks for the changes after a
- * version, and by that confirms all earlier ones. The store repeats a change until it is confirmed, and finds all
- * changes again in its log when it restarts. So no invalidation is lost.
+ * version until it has an answer, and the store finds the changes again in its log when it restarts. So no
+ * invalidation is lost.
+ *
+ * The list of cache servers is in the same log, and a server gets a new list together with the changes. So it has heard
+ * of every change to the keys that it owns by its own list, even while other servers use another list.
  *
  * A write takes effect at once, but no answer leaves the store before everything that it shows is on disk.
  */
-import type { Json, JsonObject } from '../../harness/base/json.ts';
+import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
-import type { Changes, Row, ServerRequest, WriteOrder } from './messages.ts';
+import { AppliedWrites, type Origin } from './applied-writes.ts';
+import type { Changed, Changes, Joined, Members, Row, ServerRequest, Update } from './messages.ts';
+import { changedServers, firstMembers } from './members.ts';
 import { Placement } from './placement.ts';
-import { nameOf, valueOf } from './requests.ts';
+import { RecentChanges, type SavedChanges } from './recent-changes.ts';
 
-type StoredRow = Row & {
-  /** The order of this row's last write that came through a cache server. */
-  readonly order: WriteOrder;
+/** A record of the log. Without other fields, it only uses up a version. */
+type LogRecord = {
+  readonly version: number;
+  /** The key that gets the row. Without a row, the key is deleted. */
+  readonly name?: string;
+  readonly row?: Row;
+  readonly origin?: Origin;
+  readonly members?: Members;
+  /** Only at the end of a rewritten log, which has no records of deleted keys. */
+  readonly recent?: SavedChanges;
 };
 
-/** A record of the log. Without a row, it only uses up a version. */
-type LogRecord = { readonly version: number; readonly name?: string; readonly row?: StoredRow };
-
-const NO_ROW: StoredRow = { value: null, version: 0, order: [0, 0] };
+const NO_ROW: Row = { value: null, version: 0 };
 
 export class Store {
   protected readonly context: NodeContext;
-  readonly #placement: Placement;
+  protected readonly recent: RecentChanges;
   readonly #log: DurableState;
-  readonly #rows = new Map<string, StoredRow>();
-  /** For each cache server, the changes that it has not confirmed: keys with the version of their last change. */
-  readonly #unconfirmed: ReadonlyMap<NodeId, Map<string, number>>;
+  readonly #rows = new Map<string, Row>();
+  readonly #applied = new AppliedWrites();
+  #members: Members;
+  #placement: Placement;
   #version = 0;
   #reads = 0;
 
   constructor(context: NodeContext) {
     this.context = context;
-    this.#placement = Placement.of(context);
-    this.#unconfirmed = new Map(this.#placement.servers.map((server) => [server, new Map()]));
+    this.recent = new RecentChanges(Number(context.options.changesMax));
+    this.#members = firstMembers(context);
+    this.#placement = new Placement(this.#members.servers);
     this.#log = new DurableState(context.disk, 'store', () => this.#image());
   }
 
-  async recover(): Promise<void> {
-    await this.#log.recover((record) => this.#apply(record as LogRecord));
-    for (const [name, { version }] of this.#rows) this.announce(name, version);
+  recover(): Promise<void> {
+    return this.#log.recover((json) => {
+      const record = json as LogRecord;
+      this.#apply(record);
+      if (record.name !== undefined) this.recent.add(record.name, record.version);
+    });
   }
 
   status(): NodeStatus {
-    return { role: 'primary', version: this.#version, reads: this.#reads };
+    const [version, reads, keys] = [this.#version, this.#reads, this.#rows.size];
+    return { role: 'primary', version, reads, keys, members: this.#members };
   }
 
-  read(body: JsonObject): Promise<Row> {
-    const name = nameOf(body);
+  read(name: string): Promise<Row> {
     this.#reads += 1;
     return this.#show(name);
   }
 
-  async write(body: JsonObject): Promise<null> {
-    const [name, value] = [nameOf(body), valueOf(body)];
-    await this.change(name, value, this.#row(name).order);
+  async write(update: Update): Promise<null> {
+    await this.change(update);
     return null;
   }
 
-  async serve(server: NodeId, request: ServerRequest): Promise<JsonObject> {
-    if (request.f === 'join') return this.#whenDurable({ session: this.advance() });
-    if (request.f === 'changes') {
-      const changed = this.unconfirmed(server, request.since);
-      return this.#whenDurable<Changes>({ upTo: this.#version, changed });
+  /** Answers `members`. No values move: a server begins without the keys that it takes over. */
+  changeMembers(body: JsonObject): Promise<Members> {
+    const servers = changedServers(this.context, this.#members.servers, body);
+    const version = this.#version + 1;
+    if (servers.length !== this.#members.servers.length) {
+      this.#record({ version, members: { epoch: version, servers } });
     }
-    const { name, value, order } = request;
-    // Skips a late duplicate, and a write that a later one has overtaken.
-    if (isLater(order, this.#row(name).order)) await this.change(name, value, order);
-    return this.#show(name);
+    return this.#whenDurable(this.#members);
+  }
+
+  async serve(server: NodeId, request: ServerRequest): Promise<JsonObject> {
+    const members = this.#members;
+    if (request.f === 'join') return this.#whenDurable<Joined>({ session: this.advance(), members });
+    if (request.f === 'changes') {
+      const changes = { upTo: this.#version, changed: this.changedAfter(request.since, server) };
+      return this.#whenDurable<Changes>(request.since < members.epoch ? { ...changes, members } : changes);
+    }
+    const origin = { ...request.id, server };
+    if (this.#applied.isNew(origin)) await this.change(request.update, origin);
+    return this.#show(request.update.name);
   }
 
   /** Makes a change and announces it. Resolves when it is durable. */
-  protected async change(name: string, value: Json, order: WriteOrder): Promise<void> {
-    this.announce(name, this.enter(name, value, order));
+  protected async change(update: Update, origin?: Origin): Promise<void> {
+    this.recent.add(update.name, this.enter(update, origin));
     this.context.failPoint('write-recorded');
     await this.durable();
     this.context.failPoint('write-durable');
   }
 
-  /** Logs a new row and makes it current. Returns its version. */
-  protected enter(name: string, value: Json, order: WriteOrder): number {
+  /** Logs an update and applies it. Returns its version. */
+  protected enter({ name, value }: Update, origin?: Origin): number {
     const version = this.#version + 1;
-    this.#record({ version, name, row: { value, version, order } });
+    const row = value === undefined ? {} : { row: { value, version } };
+    this.#record({ version, name, ...row, ...(origin && { origin }) });
     return version;
   }
 
-  /** Notifies the key's cache server that the key changed with this version. */
-  protected announce(name: string, version: number): void {
-    this.#unconfirmed.get(this.#placement.serverOf(name))?.set(name, version);
-  }
-
-  /** Forgets this server's changes up to the version `confirmed`, and returns the rest. */
-  protected unconfirmed(server: NodeId, confirmed: number): Changes['changed'] {
-    const changes = this.#unconfirmed.get(server) ?? new Map<string, number>();
-    for (const [name, version] of changes) if (version <= confirmed) changes.delete(name);
-    return Object.fromEntries(changes);
+  protected changedAfter(since: number, server: NodeId): Changed {
+    return this.recent.after(since, (name) => this.#placement.serverOf(name) === server);
   }
 
   /** Uses up a version, and returns it. */
@@ -112,7 +128,7 @@ export class Store {
   }
 
   #show(name: string): Promise<Row> {
-    const { value, version } = this.#row(name);
+    const { value, version } = this.#rows.get(name) ?? NO_ROW;
     return this.#whenDurable({ value, version });
   }
 
@@ -122,28 +138,30 @@ export class Store {
     return answer;
   }
 
-  #row(name: string): StoredRow {
-    return this.#rows.get(name) ?? NO_ROW;
-  }
-
   #record(record: LogRecord): void {
     this.#log.record(record);
     this.#apply(record);
   }
 
-  #apply({ version, name, row }: LogRecord): void {
+  #apply({ version, name, row, origin, members, recent }: LogRecord): void {
     this.#version = version;
-    if (name !== undefined && row !== undefined) this.#rows.set(name, row);
+    if (name !== undefined) {
+      if (row === undefined) this.#rows.delete(name);
+      else this.#rows.set(name, row);
+    }
+    if (origin !== undefined) this.#applied.add(origin);
+    if (recent !== undefined) this.recent.restore(recent);
+    if (members === undefined) return;
+    this.#members = members;
+    this.#placement = new Placement(members.servers);
   }
 
-  *#image(): Iterable<Json> {
+  *#image(): Iterable<LogRecord> {
+    const version = this.#version;
     for (const [name, row] of this.#rows) yield { version: row.version, name, row };
-    yield { version: this.#version };
+    for (const origin of this.#applied.all()) yield { version, origin };
+    yield { version, members: this.#members, recent: this.recent.save() };
   }
 }
 
 export type StoreClass = new (context: NodeContext) => Store;
-
-function isLater([session, write]: WriteOrder, [otherSession, otherWrite]: WriteOrder): boolean {
-  return session > otherSession || (session === otherSession && write > otherWrite);
-}

@@ -3,26 +3,35 @@ import { progress } from '../../checkers/index.ts';
 import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { cached } from '../workloads/index.ts';
-import { MAX_STALENESS_MS } from '../workloads/cached.ts';
+import { CHANGE_MEMBERS, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { cached, cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS } from '../workloads/cached.ts';
 import { client } from './client.ts';
+import { membership } from './membership.ts';
+import { STORE } from './placement.ts';
 
 const variant = variantsBeside(import.meta.url);
 
-/** The first node (placement.ts). A read that another node completes came from a cache. */
-const STORE = 'n1';
-
+/** A read that another node than the store completes came from a cache. */
 const cachedValueReplaced: Need = {
   unmet: 'no key was written after a cache server had served it',
   remedy: 'run longer',
   isMet({ history }) {
     const served = new Set<string>();
     for (const { type, f, key = null, node } of history) {
-      if (type === 'ok' && f === 'read' && node !== STORE) served.add(canonical(key));
+      if (type === 'ok' && (f === 'read' || f === 'get') && node !== STORE) served.add(canonical(key));
       if (type === 'ok' && f === 'write' && served.has(canonical(key))) return true;
     }
     return false;
+  },
+};
+
+const keyChangedOwner: Need = {
+  unmet: 'no key was served by two cache servers',
+  remedy: CHANGE_MEMBERS,
+  isMet({ history }) {
+    const served = history.filter(({ type, node }) => type === 'ok' && node !== STORE);
+    const byKey = Map.groupBy(served, ({ key = null }) => canonical(key));
+    return [...byKey.values()].some((own) => own.some(({ node }) => node !== own[0].node));
   },
 };
 
@@ -34,15 +43,37 @@ export default defineTarget({
   nodesMin: 2,
   // The store is needed for every write.
   mayMiss: () => 0,
-  // The margin allows for clocks of clients and nodes whose rates differ by one percent.
-  options: { maxStalenessMs: 0.99 * MAX_STALENESS_MS, ttlMs: 60_000, keysMax: 1000 },
+  options: {
+    // The margin allows for clocks of clients and nodes whose rates differ by one percent.
+    maxStalenessMs: 0.99 * MAX_STALENESS_MS,
+    leaseMs: LEASE_MS,
+    ttlMs: 60_000,
+    keysMax: 1000,
+    // The largest value leaves little room, and a server that is cut off for some seconds misses too many changes.
+    bytesMax: 3_000_000,
+    changesMax: 16,
+  },
+  upOptions: {
+    maxStalenessMs: 990,
+    leaseMs: 300,
+    ttlMs: 60_000,
+    keysMax: 100_000,
+    bytesMax: 64 * 2 ** 20,
+    changesMax: 1000,
+  },
   client,
-  workloads: [cached],
+  membership,
+  nemesis: 'partition,kill,pause,membership:join+leave+replace',
+  workloads: [cached, expiring, cachedLarge],
   checkers: [progress],
   claims: [
     safe('bounded staleness', 'staleness', cachedValueReplaced),
+    safe('bounded staleness while keys change their servers', 'staleness', keyChangedOwner),
     safe('no acknowledged write is lost, and no stale value remains', 'durability', cachedValueReplaced),
     safe('no acknowledged write is lost', 'durability'),
+    safe('no value is served after its time to live', 'time-to-live'),
+    safe('reads of a cached key do not reach the store', 'caching'),
+    safe('concurrent misses of a key reach the store about once', 'herd'),
     noNodeFails,
     progressOf('cluster'),
   ],
@@ -64,5 +95,7 @@ export default defineTarget({
       'A cache server that hears nothing from the store takes its values for fresh.',
       'staleness',
     ),
+    ...variant('never-caches', 'A cache server takes values, but does not keep them.', 'caching'),
+    ...variant('thundering-herd', 'Every client that misses a key is sent to the store.', 'herd'),
   },
 });

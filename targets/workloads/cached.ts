@@ -1,15 +1,34 @@
 /**
  * Registers behind a cache. Reads may be stale, but only by a limited time. So the final reads wait until every old
  * value must be gone. Each of them must then give the latest value.
+ *
+ * A client names the node that had the value as the node of its read. So checkers see which reads reached the store.
  */
+import { caching, herd } from '../../checkers/caching/misses.ts';
+import { timeToLive } from '../../checkers/caching/time-to-live.ts';
 import { boundedStaleness, durability } from '../../checkers/index.ts';
-import { fromFunction, sequence, sleep } from '../../harness/generator/index.ts';
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import {
+  eachThread,
+  fromFunction,
+  onKey,
+  op,
+  phases,
+  repeat,
+  sequence,
+  sleep,
+  type Generator,
+} from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { onManyKeys, readEveryKey } from './keys.ts';
+import { large } from '../lib/large-values.ts';
+import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
+import { onManyKeys, readEveryKey, type KeyedOperations } from './keys.ts';
 import { readsAndWrites } from './read-write.ts';
 
 /** The staleness that the cache promises not to exceed, in milliseconds. */
 export const MAX_STALENESS_MS = 1000;
+/** How long the cache promises to send no second client to the store for a key. */
+export const LEASE_MS = 300;
 
 /** Caches are for values that are read more often than written. Rare writes also leave time to see a stale value. */
 const WRITE_SHARE = 0.15;
@@ -21,12 +40,86 @@ const updates = fromFunction((index, { random }) =>
   index === 0 || random.chance(WRITE_SHARE) ? { f: 'write', value: index } : { f: 'read', value: null },
 );
 
+const staleness = boundedStaleness({ maxStalenessMs: MAX_STALENESS_MS });
+
+const readInTheEnd = (keys: readonly Json[]): Generator =>
+  sequence(sleep(MAX_STALENESS_MS), readEveryKey(keys));
+
 export const cached: Workload = {
   name: 'cached',
   summary: 'read and write registers under many keys; reads may be stale for a second, and nothing is lost',
   ...readsAndWrites,
   generator: ({ concurrency }) =>
     onManyKeys(concurrency, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
-  finalGenerator: ({ keys }) => sequence(sleep(MAX_STALENESS_MS), readEveryKey(keys)),
-  checkers: [boundedStaleness({ maxStalenessMs: MAX_STALENESS_MS }), durability()],
+  finalGenerator: ({ keys }) => readInTheEnd(keys),
+  checkers: [staleness, durability()],
+};
+
+/** The time to live of a key such as `[{ ttlMs: 200 }, 7]`. It is part of the key, so that the history shows it. */
+export function ttlOf(key: Json): number | undefined {
+  const [first = null] = Array.isArray(key) ? (key as readonly Json[]) : [];
+  return isJsonObject(first) ? Number(first.ttlMs) : undefined;
+}
+
+const TTLS_MS = [200, 700, 30_000];
+const CHANGE_SHARE = 0.2;
+/** So often in the end do all clients ask for a new key together. Then no fault can excuse a miss. */
+const HERDS = 6;
+const GET = { f: 'get', value: null };
+
+const steady = fromFunction((index) => (index === 0 ? { f: 'write', value: index } : GET));
+const changing = fromFunction((index, { random }) => {
+  if (index > 0 && !random.chance(CHANGE_SHARE)) return GET;
+  return random.chance(1 / 2) ? { f: 'write', value: index } : { f: 'delete', value: null };
+});
+
+const cache = { store: 'n1', ttlOf, leaseMs: LEASE_MS, maxStalenessMs: MAX_STALENESS_MS };
+
+export const expiring: Workload = {
+  name: 'expiring',
+  summary: 'get, write and delete keys with a time to live; the cache must spare the store',
+  ...readsAndWrites,
+  operations: {
+    ...readsAndWrites.operations,
+    get: '{ key } is a read that fails unless the cache gives the value or a token',
+    delete: '{ key } removes the value',
+  },
+  generator: ({ concurrency }) =>
+    onManyKeys(
+      concurrency,
+      (index) => ({ updates: index % 2 === 0 ? steady : changing, reads: repeat(op('get')) }),
+      {
+        keyOf: (index) => [{ ttlMs: TTLS_MS[index % TTLS_MS.length] }, index],
+        operations: OPERATIONS_PER_KEY,
+      },
+    ),
+  finalGenerator: ({ keys }) =>
+    phases(
+      readInTheEnd(keys),
+      onKey('herd', phases(...Array.from({ length: HERDS }, () => eachThread(op('get'))))),
+    ),
+  checkers: [staleness, durability().ignoring('get'), timeToLive(cache), caching(cache), herd(cache)],
+};
+
+/** Large values cost much time, so only two keys have them. In a cluster of five, the two share a cache server. */
+const LARGE_KEYS = [1, 12];
+/** The quotes count too. */
+const LARGEST = VALUE_BYTES_MAX - 2;
+
+const burst = {
+  updates: sequence(
+    op('write', large(1, LARGEST)),
+    op('write', large(2, LARGEST / 2)),
+    op('read'),
+    op('read'),
+  ),
+  reads: op('read'),
+};
+const operationsOn = (index: number): KeyedOperations => (LARGE_KEYS.includes(index) ? burst : { updates });
+
+export const cachedLarge: Workload = {
+  ...cached,
+  name: 'cached-large',
+  summary: 'like cached, with bursts of large values',
+  generator: ({ concurrency }) => onManyKeys(concurrency, operationsOn, { operations: OPERATIONS_PER_KEY }),
 };

@@ -4,9 +4,9 @@
  * That looks safe, because no old value is in the cache when the write is acknowledged. But in between, a client can
  * read the old value from the store and put it into the cache, where it stays.
  */
-import type { Json } from '../../../harness/base/json.ts';
 import { pause } from '../../lib/calls.ts';
-import type { WriteOrder } from '../messages.ts';
+import type { Origin } from '../applied-writes.ts';
+import type { Update } from '../messages.ts';
 import { cacheProgram } from '../program.ts';
 import { Store } from '../store.ts';
 
@@ -14,10 +14,10 @@ import { Store } from '../store.ts';
 const HEARD_MS = 80;
 
 class InvalidateFirst extends Store {
-  protected override async change(name: string, value: Json, order: WriteOrder): Promise<void> {
-    this.announce(name, this.advance());
+  protected override async change(update: Update, origin?: Origin): Promise<void> {
+    this.recent.add(update.name, this.advance());
     await pause(this.context.timers, HEARD_MS);
-    this.enter(name, value, order);
+    this.enter(update, origin);
     await this.durable();
   }
 }

@@ -4,15 +4,19 @@
  * If the network loses one, the cache server keeps the old value, and later answers of the store make it look fresh.
  */
 import type { NodeId } from '../../../harness/node/program.ts';
-import type { Changes } from '../messages.ts';
+import type { Changed } from '../messages.ts';
 import { cacheProgram } from '../program.ts';
 import { Store } from '../store.ts';
 
 class SentOnce extends Store {
-  protected override unconfirmed(server: NodeId, confirmed: number): Changes['changed'] {
-    const changes = super.unconfirmed(server, confirmed);
-    super.unconfirmed(server, Infinity);
-    return changes;
+  /** The latest change that each server was sent. */
+  readonly #sent = new Map<NodeId, number>();
+
+  protected override changedAfter(since: number, server: NodeId): Changed {
+    const from = Math.max(since, this.#sent.get(server) ?? 0);
+    const changed = super.changedAfter(from, server);
+    if (changed !== 'all') this.#sent.set(server, Math.max(from, ...Object.values(changed)));
+    return changed;
   }
 }
 

@@ -4,18 +4,17 @@
  * Writes become much faster, and reads find the new value in the cache. But a cache server has nothing on disk. If it
  * dies in that moment, the write is lost.
  */
-import type { Json } from '../../../harness/base/json.ts';
 import { pause } from '../../lib/calls.ts';
-import type { Row } from '../messages.ts';
+import type { Row, Update } from '../messages.ts';
 import { cacheProgram } from '../program.ts';
 import { CacheServer } from '../server.ts';
 
 const BEHIND_MS = 200;
 
 class WriteBehind extends CacheServer {
-  protected override writeToStore(name: string, value: Json): Promise<Row> {
-    void pause(this.context.timers, BEHIND_MS).then(() => super.writeToStore(name, value, Infinity));
-    return Promise.resolve({ value, version: 0 });
+  protected override writeToStore(update: Update): Promise<Row> {
+    void pause(this.context.timers, BEHIND_MS).then(() => super.writeToStore(update, Infinity));
+    return Promise.resolve({ value: update.value ?? null, version: 0 });
   }
 }
 

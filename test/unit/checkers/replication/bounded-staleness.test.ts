@@ -74,6 +74,29 @@ describe('boundedStaleness', () => {
     assert.equal((await check(entries.slice(9))).valid, 'unknown');
   });
 
+  it('should reject a value that was deleted too long ago, and accept null', async () => {
+    const deleted = [...alone(0, 'write', 1), ...alone(0, 'delete', null), ...read(1, null)];
+    assert.equal((await check([...deleted, ...read(1, 1)])).valid, true);
+    assert.equal((await check([...deleted, ...read(1, null), ...read(1, 1)])).valid, false);
+  });
+
+  it('should reject null long after a write, unless a delete may have followed that', async () => {
+    const written = [...alone(0, 'delete', null), ...alone(0, 'write', 1), ...read(1, 1)];
+    const late = [...read(1, 1), ...read(1, null)];
+    const deleted = (type): Entry[] => [
+      [2, 'invoke', 'delete'],
+      [2, type, 'delete'],
+    ];
+    assert.equal((await check([...written, ...read(1, null)])).valid, true);
+    assert.match(
+      (await check([...written, ...late])).problems[0].sentence,
+      /returned null, though 1 had been written/,
+    );
+    assert.equal((await check([...deleted('info'), ...written, ...late])).valid, true);
+    assert.equal((await check([...written, ...deleted('fail'), ...late])).valid, false);
+    assert.equal((await check([...written, ...late, ...deleted('ok')])).valid, false);
+  });
+
   it('should apply if a read was answered', () => {
     const { applies } = boundedStaleness({ maxStalenessMs: 1 });
     assert.equal(applies?.(history(...alone(0, 'write', 1))), false);

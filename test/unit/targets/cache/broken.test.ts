@@ -72,18 +72,31 @@ const cutOff: Story = async (world) => {
   await b('read');
 };
 
+/** A client asks for a key again and again. */
+const repeatedGets: Story = async (world) => {
+  const a = world.actor();
+  for (let turn = 0; turn < 5; turn++) await a('get');
+};
+
+/** Clients miss a key together. */
+const concurrentGets: Story = (world) => Promise.all(Array.from({ length: 5 }, () => world.actor()('get')));
+
 const STORIES: readonly (readonly [variant: string, Story, broken: readonly string[]])[] = [
   ['invalidate-first', readDuringWrite, ['staleness', 'durability']],
   ['sent-once', lostNews, ['staleness', 'durability']],
   ['write-behind', serverDies, ['durability']],
   ['no-lease', slowReader, ['staleness', 'durability']],
   ['silence-is-fresh', cutOff, ['staleness', 'durability']],
+  ['never-caches', repeatedGets, ['caching']],
+  ['thundering-herd', concurrentGets, ['herd']],
 ];
 
 async function brokenBy(story: Story, variant?: string): Promise<string[]> {
   const world = await up(variant);
   await story(world);
   const broken = await world.broken();
+  for (const checker of ['caching', 'herd'])
+    if ((await world.verdict(checker)) === false) broken.push(checker);
   await world.stop();
   return broken;
 }

@@ -1,5 +1,7 @@
 /** The correct cache, one property at a time. */
 import assert from 'node:assert/strict';
+import { large } from '../../../../targets/lib/large-values.ts';
+import { VALUE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
 import { endOf, type StoryWorld } from '../../../support/targets/story-world.ts';
 import { answer, ask, QUIET_MS, serverOf, STORE, up } from './world.ts';
 
@@ -103,6 +105,72 @@ describe('cache', () => {
       assert.equal((await answer(world, STORE, 'read'))['value'], value + 1);
     }
   });
+
+  it('should not let a late copy of a write bring back a deleted key', async () => {
+    const [a, b] = [world.actor(), world.actor()];
+    const links = [{ from: serverOf(world), to: STORE }];
+    // The first message is late, so the server sends the write again.
+    await world.cluster.links.shape(links, { delayMs: 1000 });
+    const written = b('write', 1);
+    await world.sleep(50);
+    await world.cluster.links.shape(links, {});
+    assert.equal(endOf(await written), 'ok');
+    await a('delete');
+    await world.sleep(QUIET_MS);
+    assert.equal((await b('read')).value, null);
+    assert.equal((await answer(world, STORE, '_/status'))['keys'], 0);
+  });
+
+  for (const [what, others] of [
+    ['that the store restarts twice', 0],
+    ['more changes than the store remembers', 20],
+  ] as const) {
+    it(`should drop a deleted value, though its server misses ${what}`, async () => {
+      const [a, b] = [world.actor(), world.actor()];
+      await b('write', 1);
+      await world.sleep(100);
+      const links = [{ from: serverOf(world), to: STORE }];
+      await world.cluster.links.cut(links);
+      await a('delete');
+      for (let key = 0; key < others; key++) await a('write', 1, key);
+      // The second start reads a log without the delete.
+      for (let turn = 0; turn < 2; turn++) await world.restart(STORE);
+      await world.cluster.links.heal(links);
+      await world.sleep(2 * QUIET_MS);
+      assert.equal((await b('read')).value, null);
+    });
+  }
+
+  it('should not serve an old value when a key returns to its server', async () => {
+    const [, b] = [world.actor(), world.actor()];
+    const server = serverOf(world);
+    await b('write', 1);
+    await answer(world, STORE, 'members', { remove: server });
+    await world.sleep(100);
+    assert.notEqual((await b('write', 2)).node, server);
+    await world.restart(STORE);
+    await world.sleep(QUIET_MS);
+    assert.notEqual((await b('read')).node, server);
+    await answer(world, STORE, 'members', { add: server });
+    await world.sleep(QUIET_MS);
+    assert.deepEqual(await b('read'), { type: 'ok', value: 2, node: STORE });
+    assert.deepEqual(await b('read'), { type: 'ok', value: 2, node: server });
+  });
+
+  it('should cache the largest value, and refuse a larger one, and a second one in progress', async () => {
+    const [a, b, , d] = Array.from({ length: 4 }, () => world.actor());
+    const [one, two] = [1, 2].map((id) => large(id, VALUE_BYTES_MAX - 2));
+    for (const writer of [a, b]) {
+      assert.match(endOf(await writer('write', large(0, VALUE_BYTES_MAX - 1))), /^fail.*at most 2097152/);
+    }
+    const [first, second] = await Promise.all([b('write', one), d('write', two)]);
+    assert.equal(endOf(first), 'ok');
+    assert.match(endOf(second), /^fail.*busy/);
+    await a('write', two);
+    await world.sleep(100);
+    assert.deepEqual(await a('read'), { type: 'ok', value: two, node: STORE });
+    assert.deepEqual(await a('read'), { type: 'ok', value: two, node: serverOf(world) });
+  });
 });
 
 describe('requests to the cache', () => {
@@ -115,6 +183,12 @@ describe('requests to the cache', () => {
     const bad: readonly (readonly [node: string, path: string, body: object, why: RegExp])[] = [
       [STORE, 'read', {}, /"key" is missing/],
       [STORE, 'write', { key: 'x' }, /"value" is missing/],
+      [STORE, 'write', { key: 'x', value: 1, ttlMs: 5 }, /"ttlMs" is for cached values/],
+      [STORE, 'delete', {}, /"key" is missing/],
+      [STORE, 'members', { add: 7 }, /must name a node/],
+      [STORE, 'members', { remove: STORE }, /n1 is the store/],
+      [server, 'write', { key: 'x', value: 1, ttlMs: -1 }, /"ttlMs" must be a number from 0/],
+      [server, 'fill', { key: 'x', token, row, ttlMs: '5' }, /"ttlMs" must be a number from 0/],
       [server, 'get', {}, /"key" is missing/],
       [server, 'write', { key: 'x' }, /"value" is missing/],
       [server, 'fill', { key: 'x', row }, /"token" is missing/],
@@ -130,6 +204,13 @@ describe('requests to the cache', () => {
     }
     assert.deepEqual(await answer(world, STORE, 'read'), { value: null, version: 0 });
     assert.deepEqual(await answer(world, server, 'fill', { token, row }), { taken: true });
+    await world.stop();
+  });
+
+  it('should not remove the last cache server', async () => {
+    const world = await up();
+    for (const remove of ['n2', 'n3', 'n4']) await answer(world, STORE, 'members', { remove });
+    assert.equal((await ask(world, STORE, 'members', { remove: 'n5' })).error, 'n5 is the last cache server');
     await world.stop();
   });
 

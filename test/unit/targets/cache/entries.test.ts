@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { Entries } from '../../../../targets/cache/entries.ts';
 
-const LIMITS = { maxStalenessMs: 1000, ttlMs: 10_000, keysMax: 2 };
+const LIMITS = { maxStalenessMs: 1000, leaseMs: 300, ttlMs: 10_000, keysMax: 2, bytesMax: 100 };
 
 describe('entries of a cache server', () => {
   let now: number;
@@ -93,6 +93,24 @@ describe('entries of a cache server', () => {
     assert.deepEqual(entries.find('a'), { value: 'one' });
     now = 10_000;
     assert.ok('token' in entries.find('a'));
+  });
+
+  it("should count a value's own time to live from its token", () => {
+    const token = entries.lease('a');
+    now = 99;
+    entries.fill('a', token, { value: 'one', version: 1 }, 100);
+    assert.deepEqual(entries.find('a'), { value: 'one' });
+    now = 100;
+    assert.ok('token' in entries.find('a'));
+  });
+
+  it('should forget the key that was used least recently when the values are too large', () => {
+    fill('a', 'a'.repeat(42));
+    fill('b', 'b'.repeat(42));
+    assert.deepEqual([entries.size, entries.bytes], [2, 100]);
+    fill('b', 'b'.repeat(43));
+    assert.deepEqual([entries.size, entries.bytes], [1, 51]);
+    assert.ok('value' in entries.find('b'));
   });
 
   it('should forget the key that was used least recently when there are too many', () => {

@@ -1,0 +1,30 @@
+/**
+ * What the checkers of a cache know about it. They judge by what clients saw, and believe nothing that a cache server
+ * says about itself: the node of a completed read is the store if the client had to go there, and else a cache server.
+ */
+import type { Json } from '../../harness/base/json.ts';
+import type { Call } from '../../harness/history/operation.ts';
+
+export interface Cache {
+  /** The node behind the cache. */
+  readonly store: string;
+  /** The time to live of a key's cached values, in milliseconds. Undefined if it outlasts the run. */
+  readonly ttlOf: (key: Json) => number | undefined;
+  /** How long a client that was sent to the store is the only one for its key. */
+  readonly leaseMs: number;
+  /** How long a value may be served without a word from the store. */
+  readonly maxStalenessMs: number;
+}
+
+/** The clocks of clients and cache servers may differ in their rates by this factor. */
+export const DRIFT = 1.02;
+
+/** Whether the call is a write or a delete that may have taken effect. */
+export function isChange({ invoke: { f }, completion }: Call): boolean {
+  return (f === 'write' || f === 'delete') && completion?.type !== 'fail';
+}
+
+/** When the call completed, in nanoseconds. A call with an unknown outcome may go on for ever. */
+export function endOf({ completion }: Call): number {
+  return completion === undefined || completion.type === 'info' ? Infinity : completion.time;
+}
