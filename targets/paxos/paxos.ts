@@ -4,7 +4,7 @@
  *
  * A chosen value never changes, so a learner that knows it answers from memory. After a restart it learns the
  * value again by a new ballot. The node logs every value that it learns, because "only a single value is
- * chosen" must hold for every learner, whether or not a client asks.
+ * chosen" must hold for every learner, whether or not a client asks. Of a large value it logs only a fingerprint.
  */
 import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';

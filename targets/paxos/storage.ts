@@ -16,7 +16,7 @@ import { CorruptFileError } from '../lib/storage/record.ts';
 import { isProposal, type Proposal } from './messages.ts';
 
 export const JOURNAL_FILE = 'paxos.log';
-/** No snapshot is ever written. The journal is rewritten with one record per instance, at each start and when it is long. */
+/** There is no snapshot. At each start, and when it is long, the journal is rewritten with one record per instance. */
 const FILES = { log: JOURNAL_FILE, snapshot: 'paxos.snapshot' };
 /** Every ballot adds a record, also that of a read which finds nothing chosen. */
 const BYTES_MORE = 2 ** 17;

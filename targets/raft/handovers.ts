@@ -26,7 +26,7 @@ export const handover: Checker = {
       const { term = null } = isJsonObject(completion.value) ? completion.value : {};
       const [, log = []] = Object.entries(logs).find(([node]) => node === to) ?? [];
       if (log.some((entry) => entry.event === 'became-leader' && entry.term === term)) return [];
-      const explanation = `A transfer to ${canonical(to)} was acknowledged, but that node did not lead term ${canonical(term)}.`;
+      const explanation = `The transfer succeeded, but ${canonical(to)} did not lead term ${canonical(term)}.`;
       return [
         {
           title: 'Leadership was not handed over',

@@ -96,6 +96,7 @@ function completionOfCommand(attempts: Attempts, value: Json): Completion {
     return { type: attempts.uncertain ? 'info' : 'fail', error: attempts.error };
   }
   const { body, node, uncertain } = attempts;
+  // The answer to a transfer has more than a value.
   if (body.ok === true && 'term' in body) return { type: 'ok', value: body, node };
   if (body.ok === true) return { type: 'ok', value: body.value ?? value, node };
   const error = body.error ?? 'the answer says neither ok nor error';

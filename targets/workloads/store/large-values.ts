@@ -32,7 +32,7 @@ interface Sizes {
 const USUAL: Sizes = { written: [600_000, 600_000, VALUE_BYTES_MAX + 1], appended: [100_000] };
 /** These writes exceed the 16 MiB of a message even without the first, which may travel alone. */
 const FLOOD: Sizes = { written: Array<number>(10).fill(1_900_000), appended: [1_100_000, 1_100_000] };
-const FLOOD_SHARE = 0.1;
+const BURSTS_PER_FLOOD = 16;
 /** The first burst comes at a random time in this range, so that it meets different faults. */
 const FIRST_MS = [700, 3000] as const;
 /** Clients rest before a burst. They then catch up with their rate, so its values are sent at once. */
@@ -56,7 +56,10 @@ function inBursts(f: string, burstOf: BurstOf): Generator {
     }),
   );
   const round = defer(({ time, random }) => {
-    const { burst, after } = burstOf(time, random.chance(FLOOD_SHARE) ? FLOOD : USUAL);
+    const { burst, after } = burstOf(
+      time,
+      random.int(BURSTS_PER_FLOOD) === BURSTS_PER_FLOOD - 1 ? FLOOD : USUAL,
+    );
     return sequence(
       sleep(REST_MS),
       each(burst),

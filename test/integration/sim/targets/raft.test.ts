@@ -1,11 +1,14 @@
 /** Raft in the simulator. Runs repeat byte for byte, the correct Raft passes, and its broken variants are caught. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { EPOCH_MS } from '../../../../harness/runtimes/sim/world.ts';
 import { countOutcomes, isClient } from '../../../../harness/history/operation.ts';
 import { faults } from '../../../../nemesis/index.ts';
 import { inSimulator } from '../../../support/in-simulator.ts';
-import { simulate } from '../../../support/simulate.ts';
+import { simulate, testbedOf } from '../../../support/simulate.ts';
 import { verdictOn } from '../../../support/verdict.ts';
 
 const SEEDS = Array.from({ length: 8 }, (_, index) => index + 1);
@@ -104,6 +107,14 @@ describe('Raft in the simulator', function () {
     );
     assert.ok(ok > 0 && terms.size > ok, `${ok} writes in ${terms.size} terms`);
     assert.equal(await verdictOn(run, 'raft', 'register'), true);
+  });
+
+  it('should recover if the new leader joined by a change that no client has heard of', async () => {
+    const { scenario } = readRepro(
+      join(import.meta.dirname, '../../../fixtures/stored/raft-unknown-leader.json'),
+    );
+    const { valid, failure } = await evaluatorHere(await testbedOf('raft')).evaluate(scenario);
+    assert.notEqual(valid, false, failure?.summary);
   });
 
   const caught = { expect: 'caught', runs: 20, rate: RATE } as const;

@@ -10,6 +10,7 @@ import {
   moved,
   type Configuration,
 } from '../../../../targets/sharded-kv/configuration.ts';
+import { pieceOf } from '../../../../targets/sharded-kv/shard.ts';
 import { ShardMachine } from '../../../../targets/sharded-kv/shard-machine.ts';
 
 const GROUPS = ['a', 'b'];
@@ -107,6 +108,26 @@ describe('group of shards', () => {
     assert.deepEqual(append(a, 1, 1, 1), { ok: false, error: 'session-expired' });
     assert.deepEqual(append(a, 1, 4, 4), DONE);
     assert.deepEqual(read(a, 1), { ok: true, value: [1, 2, 3, 4] });
+  });
+
+  it('should not lock out new sessions because a client made up a huge number', () => {
+    const a = machineOf('a', 2);
+    for (const session of [1e15, 1, 2, 3]) assert.deepEqual(append(a, 1, session, session), DONE);
+  });
+
+  it('should serve a large shard after its last piece, whatever is repeated or restored in between', () => {
+    const [a, b, restored] = [machineOf('a'), machineOf('b'), machineOf('b')];
+    for (const key of ['v', 'w'])
+      a.apply(1, { f: 'write', key, value: key.repeat(600_000), once: null, epoch: 1 });
+    append(a, 1, 1);
+    for (const each of [a, b]) enter(each, SECOND);
+    const install = (to: ShardMachine, offset: number): Outcome =>
+      to.apply(1, { f: 'install', epoch: 2, shard: 0, ...pieceOf(a.contentOf(0) ?? assert.fail(), offset) });
+    for (const offset of [1, 0, 0]) install(b, offset);
+    assert.deepEqual([read(b, 2), b.arrived(0)], [MOVED, 1]);
+    restored.restore(b.save());
+    install(restored, 1);
+    assert.deepEqual([restored.awaited, restored.contentOf(0)], [[], a.contentOf(0)]);
   });
 
   it('should have the same state after a snapshot, frozen and awaited shards included', () => {
