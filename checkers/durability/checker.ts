@@ -32,8 +32,8 @@ import { examinedWrites, explain, isRead, Value, type Loss, type LossFound, type
 
 export interface DurabilityOptions {
   /**
-   * If true, a read returns a list of all concurrent values, and a write returns the values that it replaced. Default:
-   * a read returns one value, or null.
+   * If true, a read returns a list of all concurrent values, and a write or a delete returns the values that it
+   * replaced. Default: a read returns one value, or null.
    */
   readonly siblings?: boolean;
   /** Reads from the logs where keys are and when they moved, for the figures of a failure. */

@@ -5,13 +5,15 @@
  *
  * A successful write returns the list of the values that it replaced. If a write is without an answer, it may have
  * replaced what its process had seen before: the siblings in its latest read of the key, or its own latest value.
+ *
+ * A delete is a write without a value. No read shows whether it took effect, so each one that did not fail may have.
  */
 import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { elementsIn, returnOf, type Elements } from '../common/elements.ts';
 import { isRead, type LossFound, type Read, type Value } from './values.ts';
 
-/** A write that did not fail. */
+/** A write or a delete that did not fail. */
 interface Written {
   readonly call: Call;
   readonly value: Value;
@@ -33,7 +35,7 @@ function writesIn(calls: readonly Call[], values: Elements<Value>): readonly Wri
         ? valuesOf(told as readonly Json[])
         : (seen.get(invoke.process) ?? []);
       writes.push({ call, value, replaces });
-      seen.set(invoke.process, [value]);
+      seen.set(invoke.process, invoke.f === 'delete' ? [] : [value]);
     }
   }
   return writes;
@@ -52,7 +54,7 @@ export function lossesAmongSiblings(
   for (const { call, value, replaces } of writesIn(calls, values).toReversed()) {
     const old = replaces.find((sibling) => shown.has(sibling));
     const isDue = returnOf(call) < last.invoke.index;
-    if (kept.has(value)) {
+    if (call.invoke.f === 'delete' || kept.has(value)) {
       for (const sibling of replaces) kept.add(sibling);
       if (isDue && old !== undefined) {
         losses.push({ kind: 'resurrected', value: old.value, write: call, read: last });

@@ -29,7 +29,7 @@ export class Value extends Element {
  */
 export type Loss = 'lost' | 'stale' | 'resurrected';
 
-/** Evidence against the last read of a key. */
+/** Evidence against a read of a key. */
 export interface LossFound {
   readonly kind: Loss;
   readonly value: Value['value'];
@@ -65,7 +65,12 @@ const KINDS: Readonly<Record<Loss, string>> = {
   resurrected: 'stale value came back',
 };
 
-export function explain({ kind, value, write, read }: LossFound): Problem {
+export function explain(loss: LossFound): Problem {
+  return explainRead(loss, 'last read');
+}
+
+/** `reader` is what the sentences call the read. */
+export function explainRead({ kind, value, write, read }: LossFound, reader: string): Problem {
   const { f, index, value: written } = write.invoke;
   const what = f === 'write' ? `write of ${show(written)}` : f;
   const change = f === 'write' ? `write ${show(written)}` : f;
@@ -75,16 +80,16 @@ export function explain({ kind, value, write, read }: LossFound): Problem {
   return {
     title: `Value ${show(value)} was ${kind}`,
     explanation:
-      `The ${what} at operation ${index} had succeeded. The last read, at operation ${read.invoke.index}, began ` +
+      `The ${what} at operation ${index} had succeeded. The ${reader}, at operation ${read.invoke.index}, began ` +
       `later and returned ${show(read.completion.value)}. ${WRONG[kind]}`,
     operations: entriesOf([write, read]),
     ...blame(KINDS[kind], read, `${did}, which had been acknowledged ${earlierWords(write, read)}`),
     mismatch: { expected: isBack ? `${show(value)} to be gone` : `${show(value)} or a later value`, got },
     figures: [
       labelledCalls(
-        'An acknowledged change, and the last read of its key',
+        `An acknowledged change, and the ${reader} of its key`,
         [write, `${change} acknowledged`],
-        [read, `last read → ${got}`],
+        [read, `${reader} → ${got}`],
       ),
     ],
   };

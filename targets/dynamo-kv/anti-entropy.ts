@@ -1,44 +1,73 @@
 /**
  * Anti-entropy: each node compares its keys with one other node after another, by their Merkle trees, and exchanges the
  * keys that differ. So replicas become equal after a fault even if no client reads the keys. A message has one key, or
- * the digests of a few.
+ * the digests of a few. New owners get their keys in the same way, and former owners hand theirs over.
  */
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { pause, type Calls } from '../lib/calls.ts';
-import type { Compare, Compared, Exchange, Exchanged } from './messages.ts';
+import { pause } from '../lib/calls.ts';
+import { NOTHING_SEEN, seenAfter } from './contexts.ts';
 import { PARTS } from './merkle-tree.ts';
+import type { Compare, Compared, Exchange } from './messages.ts';
+import { REPAIR_MS, type Peers } from './peers.ts';
 import type { Replica } from './replica.ts';
+import { isSmall as isSmallCopy } from './versions.ts';
+import { isSameRound } from './view.ts';
 
 /** Time from the end of one comparison to the next. */
 const PAUSE_MS = 200;
-/** Time that the other node has for each answer. */
-const ANSWER_MS = 500;
+/** Number of keys that a former owner hands over at the same time. */
+const KEYS_AT_ONCE = 16;
 
 export class AntiEntropy {
   readonly #context: NodeContext;
   readonly #replica: Replica;
-  readonly #calls: Calls;
+  readonly #peers: Peers;
 
-  constructor(context: NodeContext, replica: Replica, calls: Calls) {
+  constructor(context: NodeContext, replica: Replica, peers: Peers) {
     this.#context = context;
     this.#replica = replica;
-    this.#calls = calls;
+    this.#peers = peers;
   }
 
   async run(): Promise<void> {
     const { peers, timers, random } = this.#context;
     for (const peer of random.shuffle(peers)) {
       await pause(timers, PAUSE_MS);
-      await this.#compare(peer, []);
+      if (this.#replica.ring.nodes.includes(peer)) await this.#compare(peer, []);
     }
     void this.run();
+  }
+
+  /** Fetches from all other members what this node lacks. False if one does not answer. */
+  async fetchAll(): Promise<boolean> {
+    const others = this.#replica.ring.nodes.filter((node) => node !== this.#context.id);
+    return !(await Promise.all(others.map((peer) => this.#compare(peer, [])))).includes(false);
+  }
+
+  /** Sends each key that this node does not own to all its owners, and then drops it. False if one does not answer. */
+  async handOver(): Promise<boolean> {
+    const replica = this.#replica;
+    const { view } = replica;
+    const handOver = async (key: string): Promise<boolean> => {
+      const isConfirmed = await this.#peers.push(replica.ownersOf(key), key, replica.copy(key));
+      // In a later view, the owners may rely on this node's copy.
+      if (!isConfirmed || !isSameRound(view, replica.view)) return false;
+      this.#context.failPoint('handed-over');
+      replica.drop(key);
+      return true;
+    };
+    const keys = [...replica.strays];
+    for (let at = 0; at < keys.length; at += KEYS_AT_ONCE)
+      if ((await Promise.all(keys.slice(at, at + KEYS_AT_ONCE).map(handOver))).includes(false)) return false;
+    if (keys.length > 0) this.#context.log.info('handed-over', { keys: keys.length });
+    return true;
   }
 
   /** Makes this subtree equal on both nodes. False if the other node does not answer. */
   async #compare(peer: NodeId, part: readonly number[]): Promise<boolean> {
     const { digest, isSmall } = this.#replica.treeWith(peer).at(part);
-    const request: Compare = { f: 'compare', part, digest, isSmall };
-    const answer = (await this.#calls.ask(peer, request, ANSWER_MS)) as Compared | undefined;
+    const request: Compare = { f: 'compare', view: this.#replica.view, part, digest, isSmall };
+    const answer = (await this.#peers.ask(peer, request, REPAIR_MS)) as Compared | undefined;
     if (answer === undefined) return false;
     const { keys, parts = [] } = answer;
     if (keys !== undefined) return this.#exchange(peer, part, new Map(keys));
@@ -59,21 +88,39 @@ export class AntiEntropy {
     const { digests } = this.#replica.treeWith(peer).at(part);
     const all = new Set([...digests.keys(), ...theirs.keys()]);
     const different = [...all].filter((key) => digests.get(key) !== theirs.get(key));
-    const answers = await Promise.all(
-      different.map(async (key) => {
-        // The other node must not learn of a version that a crash here could undo.
-        const versions = this.#replica.copy(key);
-        await this.#replica.durable();
-        const request: Exchange = { f: 'exchange', key, versions };
-        const answer = (await this.#calls.ask(peer, request, ANSWER_MS)) as Exchanged | undefined;
-        if (answer !== undefined) this.#replica.merge(key, answer.versions);
-        return answer;
-      }),
-    );
-    return !answers.includes(undefined);
+    return !(await Promise.all(different.map((key) => this.#fetch(peer, key)))).includes(false);
   }
 
-  answer(from: NodeId, { part, digest, isSmall }: Compare): Compared {
+  /** Fetches the other node's versions of a key. A small copy goes along; the other node fetches a large one itself. */
+  async #fetch(peer: NodeId, key: string): Promise<boolean> {
+    const replica = this.#replica;
+    const [{ view }, own] = [replica, replica.copy(key)];
+    // The other node must not learn of a version that a crash here could undo.
+    await replica.durable();
+    let request: Exchange = {
+      f: 'exchange',
+      view,
+      kind: 'repair',
+      key,
+      versions: isSmallCopy(own) ? own : [],
+    };
+    for (;;) {
+      const answer = await this.#peers.exchange(peer, request, REPAIR_MS);
+      if (answer === undefined || !isSameRound(view, replica.view)) return false;
+      if (!replica.ownersOf(key).includes(this.#context.id)) return false;
+      const copy = replica.merge(key, answer.versions);
+      if (!answer.more) return true;
+      const { seen } = seenAfter({ ...NOTHING_SEEN, seen: request.except ?? {} }, [
+        ...copy,
+        ...answer.versions,
+      ]);
+      request = { ...request, versions: [], except: seen };
+    }
+  }
+
+  /** Undefined rejects the request: trees of different views have different keys. */
+  answer(from: NodeId, { view, part, digest, isSmall }: Compare): Compared | undefined {
+    if (!isSameRound(view, this.#replica.view)) return undefined;
     const own = this.#replica.treeWith(from).at(part);
     if (own.digest === digest) return {};
     if (own.isSmall && isSmall) return { keys: [...own.digests] };
@@ -81,4 +128,4 @@ export class AntiEntropy {
   }
 }
 
-export type AntiEntropyClass = new (context: NodeContext, replica: Replica, calls: Calls) => AntiEntropy;
+export type AntiEntropyClass = new (context: NodeContext, replica: Replica, peers: Peers) => AntiEntropy;

@@ -1,6 +1,6 @@
 /**
  * The client. It keeps what it has last seen of each key: the values, and the context that came with them. A write
- * sends the context along, and so replaces exactly these values. Its result is the list of the values that it replaced.
+ * or a delete sends the context along, and so replaces exactly these values. Its result is the list of them.
  *
  * Any node can answer. The client changes its node every second, and after a failure. If clients stayed where they had
  * an answer, all would gather at the node that was never down, and wait there when it fails. A request skips nodes that
@@ -14,7 +14,9 @@ import {
 } from '../../harness/client/client.ts';
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { withLargeValues } from '../lib/large-values.ts';
 import { waryCalls } from '../lib/wary-calls.ts';
+import { isBlindWrite, isStrictKey } from '../workloads/siblings.ts';
 
 /** For how long the client asks the same node. */
 const STAY_MS = 1000;
@@ -22,15 +24,17 @@ const STAY_MS = 1000;
 const POLL_MS = 100;
 /** Time that a node has to return its copy. */
 const COPY_MS = 500;
+/** A comparison of copies shows only the beginning of a long text. */
+const TEXT_LENGTH_MAX = 100;
 
 interface Seen {
-  readonly values: Json;
+  readonly values: readonly Json[];
   readonly context: Json;
 }
 
 const NOTHING: Seen = { values: [], context: null };
 
-export const client: ClientFactory = (context) => {
+export const client: ClientFactory = withLargeValues((context) => {
   const seen = new Map<string, Seen>();
   const call = waryCalls(context);
   let { node } = context;
@@ -54,19 +58,40 @@ export const client: ClientFactory = (context) => {
     async invoke({ f, key = null, value }, timeoutMs): Promise<Completion> {
       if (f === 'copies') return copies(context, key, timeoutMs);
       const name = canonical(key);
-      const before = seen.get(name) ?? NOTHING;
-      const body = f === 'write' ? { key, value, context: before.context } : { key };
-      const reply = await request(f, body, timeoutMs);
-      if (reply.kind !== 'answer') {
-        leaving = 0;
-        return completionOf(reply, node);
+      const before = isBlindWrite(value) ? NOTHING : (seen.get(name) ?? NOTHING);
+      if (f === 'delete' && before.context === null) return { type: 'fail', error: 'the key was not read' };
+      const deadline = context.now() + timeoutMs;
+      const access = { key, ...(isStrictKey(key) && { strict: true }) };
+      const values: Json[] = f === 'write' ? [value] : [];
+      let body: JsonObject = f === 'read' ? access : { ...access, value, context: before.context };
+      // A read takes several requests if the siblings do not fit into one answer.
+      for (let leftMs = timeoutMs; ; leftMs = Math.max(1, deadline - context.now())) {
+        const reply = await request(f, body, leftMs);
+        if (reply.kind !== 'answer') {
+          leaving = 0;
+          return completionOf(reply, node);
+        }
+        const { values: piece = [], context: after = null, more } = reply.body as JsonObject;
+        for (const sibling of piece as readonly Json[]) values.push(sibling);
+        body = { ...access, after };
+        if (more === true) continue;
+        seen.set(name, { values, context: after });
+        return { type: 'ok', value: f === 'read' ? values : before.values, node };
       }
-      const { values = [value], context: after = null } = reply.body as JsonObject;
-      seen.set(name, { values, context: after });
-      return { type: 'ok', value: f === 'write' ? before.values : values, node };
     },
   };
-};
+});
+
+/** The versions in an answer to `copy`, without long texts. The digest of versions that were left out comes last. */
+function shortCopy({ versions, rest = null }: JsonObject): Json {
+  const short = (versions as readonly JsonObject[]).map(({ dot, past, value, isTombstone = false }) => ({
+    dot,
+    past,
+    value: typeof value === 'string' ? value.slice(0, TEXT_LENGTH_MAX) : value,
+    ...(isTombstone === true && { isTombstone }),
+  }));
+  return rest === null ? short : [...short, { rest }];
+}
 
 /** Waits until all nodes that have versions of the key have the same ones, and returns them by node. */
 async function copies(context: ClientContext, key: Json, timeoutMs: number): Promise<Completion> {
@@ -80,8 +105,8 @@ async function copies(context: ClientContext, key: Json, timeoutMs: number): Pro
     );
     const silent = replies.filter(({ reply }) => reply.kind !== 'answer').map(({ node }) => node);
     const found = replies.flatMap(({ node, reply }): [string, Json][] => {
-      const { versions = null } = reply.kind === 'answer' ? (reply.body as JsonObject) : {};
-      return versions === null ? [] : [[node, versions]];
+      const copy = reply.kind === 'answer' ? (reply.body as JsonObject) : { versions: null };
+      return copy['versions'] === null ? [] : [[node, shortCopy(copy)]];
     });
     const value = Object.fromEntries(found);
     const isEqual = found.every(([, versions]) => equal(versions, found[0][1]));

@@ -4,57 +4,79 @@
  *
  * Strict quorums only count owners. With sloppy quorums, another node can answer in an owner's place, in the order of
  * the ring. So writes succeed although most owners are out of reach, but reads may miss them until the owners are back.
+ * While keys move to new owners, two quorums of owners need not overlap, so strict requests are refused.
  */
-import type { Json } from '../../harness/base/json.ts';
+import { textBytes } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
-import type { HashRing } from '../lib/rings/ring.ts';
 import { askUntil } from '../lib/quorum.ts';
-import type { Dots } from './dots.ts';
+import { malformed } from '../lib/requests.ts';
+import { pastIn, rangesIn, type Seen } from './contexts.ts';
+import { eraOf, nameIn, type Dot, type Dots } from './dots.ts';
 import type { Exchange, Exchanged } from './messages.ts';
 import type { DynamoOptions } from './options.ts';
-import { isSame, type Join, type Version, type Versions } from './versions.ts';
+import type { Peers } from './peers.ts';
+import type { Replica } from './replica.ts';
+import { joinOf, pieceOf, without, type Version, type Versions } from './versions.ts';
+import { isSettled } from './view.ts';
 
 /** Time that an owner has to answer. */
 const ANSWER_MS = 1500;
 /** Time that an owner or its fallback node has to answer, with sloppy quorums. */
 const SLOPPY_MS = 300;
+/** A context that gains more ranges in one era starts rounds, after which it shrinks. */
+const RANGES_MAX = 64;
 
 export interface Dependencies {
   readonly context: NodeContext;
   readonly options: DynamoOptions;
-  readonly ring: HashRing;
-  readonly join: Join;
-  readonly incarnation: number;
-  /** Asks a node, which can be this one. */
-  readonly exchange: (node: NodeId, request: Exchange, timeoutMs: number) => Promise<Exchanged | undefined>;
+  readonly replica: Replica;
+  readonly peers: Peers;
+}
+
+/** The key of a client's request, and its kind of quorum. */
+export interface Access {
+  readonly key: string;
+  readonly isStrict: boolean;
 }
 
 export class Coordinator {
   protected readonly deps: Dependencies;
-  /** Number of versions of each key that this incarnation has made. */
-  readonly #counts = new Map<string, number>();
+  /** Number of versions of each key that this incarnation has made in this era. */
+  #made = { era: 0, counts: new Map<string, number>() };
+  readonly #open = new Set<Promise<unknown>>();
 
   constructor(deps: Dependencies) {
     this.deps = deps;
   }
 
-  /** Writes the value in place of everything that the client has seen, and returns the new version. */
-  async write(key: string, value: Json, past: Dots): Promise<Version> {
-    const count = (this.#counts.get(key) ?? 0) + 1;
-    this.#counts.set(key, count);
-    const version: Version = { dot: [this.name, count], past, value, time: this.deps.context.clock.wall() };
-    const { w } = this.deps.options;
-    const copies = await this.#askOwners(key, [version], w);
-    if (copies === undefined) throw new Error(`fewer than ${w} nodes have confirmed the write so far`);
+  /** Writes a value or a tombstone in place of everything that the client has seen, and returns the new version. */
+  async write(access: Access, content: Pick<Version, 'value' | 'isTombstone'>, seen: Seen): Promise<Version> {
+    const { context, options, replica } = this.deps;
+    const request = this.#request(access);
+    const { era } = request.view;
+    const dot = this.#nextDot(access.key, era, seen.seen);
+    const unmeasured = { dot, ...pastIn(era, seen), ...content, time: context.clock.wall() };
+    const version: Version = { ...unmeasured, bytes: textBytes(unmeasured) };
+    if (rangesIn(era, version.past) > RANGES_MAX) replica.askForRounds();
+    const copies = await this.#askOwners({ ...request, versions: [version] }, options.w);
+    if (copies === undefined)
+      throw new Error(`fewer than ${options.w} nodes have confirmed the write so far`);
     return version;
   }
 
-  /** All siblings that `r` owners know. */
-  async read(key: string): Promise<Versions> {
+  /** The siblings that `r` owners know, as far as they fit into one answer. */
+  async read(access: Access, except?: Dots): Promise<Exchanged> {
     const { r } = this.deps.options;
-    const copies = await this.#askOwners(key, [], r);
+    const copies = await this.#askOwners({ ...this.#request(access), ...(except && { except }) }, r);
     if (copies === undefined) throw new Refusal(`fewer than ${r} nodes have answered`);
-    return this.#joined(copies);
+    const all = this.#joined(copies);
+    const versions = pieceOf(all);
+    return { versions, more: versions.length < all.length || copies.some(({ more }) => more) };
+  }
+
+  /** Resolves when the requests that are open now have ended. */
+  async drained(): Promise<void> {
+    await Promise.all(this.#open);
   }
 
   /**
@@ -62,52 +84,85 @@ export class Coordinator {
    * dot would stand for two versions, and one of them would be lost.
    */
   protected get name(): string {
-    return `${this.deps.context.id}.${this.deps.incarnation}`;
+    return `${this.deps.context.id}.${this.deps.replica.incarnation}`;
   }
 
-  /** Offers versions to the owners. Resolves with the copies of the first `enough` to answer, or with undefined. */
-  async #askOwners(key: string, versions: Versions, enough: number): Promise<Versions[] | undefined> {
-    const { options, ring } = this.deps;
-    const nodes = ring.ownersOf(key, ring.nodes.length);
+  #nextDot(key: string, era: number, seen: Dots): Dot {
+    if (this.#made.era !== era) this.#made = { era, counts: new Map() };
+    const { counts } = this.#made;
+    const dot: Dot = [nameIn(era, this.name), (counts.get(key) ?? 0) + 1];
+    // A member is at most one era behind. A tombstone must not be much older than the versions that it deletes.
+    if (Object.keys(seen).some((name) => eraOf(name) > era + 1))
+      throw malformed('context', 'is from a later time than this node knows; ask a member');
+    counts.set(key, dot[1]);
+    return dot;
+  }
+
+  #request({ key, isStrict }: Access): Exchange {
+    const { view } = this.deps.replica;
+    if (isStrict && !isSettled(view))
+      throw new Refusal(
+        'keys are moving to new owners; repeat the strict request when "members" is not pending',
+      );
+    return { f: 'exchange', view, kind: isStrict ? 'strict' : 'sloppy', key, versions: [] };
+  }
+
+  /** Sends a request to the owners. Resolves with the copies of the first `enough` to answer, or with undefined. */
+  async #askOwners(request: Exchange, enough: number): Promise<Exchanged[] | undefined> {
+    const { options, replica } = this.deps;
+    const nodes = replica.ring.ownersOf(request.key, Infinity);
     const [owners, others] = [nodes.slice(0, options.n), nodes.slice(options.n)];
-    const asked = new Map(
-      owners.map((owner) => [owner, this.#ask(owner, { f: 'exchange', key, versions }, others)]),
-    );
-    void this.#repair(key, asked);
-    const answers = await askUntil(
+    const asked = new Map(owners.map((owner) => [owner, this.#ask(owner, request, others)]));
+    if (request.except === undefined) void this.#repair(request, asked);
+    const quorum = askUntil(
       owners,
       (owner) => asked.get(owner) ?? Promise.resolve(undefined),
       ({ size }) => size >= enough,
     );
-    return answers && [...answers.values()].map((answer) => (answer as Exchanged).versions);
+    this.#open.add(quorum);
+    const answers = await quorum;
+    this.#open.delete(quorum);
+    return answers && ([...answers.values()] as Exchanged[]);
   }
 
   /** Asks an owner. With sloppy quorums, falls back on one of `others`; each of them stands in for one owner only. */
   async #ask(owner: NodeId, request: Exchange, others: NodeId[]): Promise<Exchanged | undefined> {
-    const { options, exchange } = this.deps;
-    const answer = await exchange(owner, request, options.sloppy ? SLOPPY_MS : ANSWER_MS);
-    if (answer !== undefined || !options.sloppy) return answer;
+    const answer = await this.#exchange(owner, request);
+    if (answer !== undefined || request.kind === 'strict') return answer;
     for (let other = others.shift(); other !== undefined; other = others.shift()) {
-      const inPlace = await exchange(other, { ...request, for: owner }, SLOPPY_MS);
+      const inPlace = await this.#exchange(other, { ...request, for: owner });
       if (inPlace !== undefined) return inPlace;
     }
     return undefined;
   }
 
-  /** Read repair: once all owners have answered or timed out, sends the joined versions to owners that lack some. */
-  async #repair(key: string, asked: ReadonlyMap<NodeId, Promise<Exchanged | undefined>>): Promise<void> {
-    const copies = await Promise.all(
-      [...asked].map(async ([owner, answer]) => ({ owner, versions: (await answer)?.versions })),
+  /** A read asks a second time if the node's copy is large. A write can do without the copy. */
+  async #exchange(node: NodeId, request: Exchange): Promise<Exchanged | undefined> {
+    const answer = await this.deps.peers.exchange(
+      node,
+      request,
+      request.kind === 'strict' ? ANSWER_MS : SLOPPY_MS,
     );
-    const versions = this.#joined(copies.map((copy) => copy.versions ?? []));
-    for (const copy of copies) {
-      if (copy.versions === undefined || isSame(copy.versions, versions)) continue;
-      void this.deps.exchange(copy.owner, { f: 'exchange', key, versions }, ANSWER_MS);
+    const isFirstOfRead = request.versions.length === 0 && request.except === undefined;
+    return isFirstOfRead && answer?.more === true ? this.#exchange(node, { ...request, except: {} }) : answer;
+  }
+
+  /** Read repair: once all owners have answered or timed out, sends the joined versions to owners that lack some. */
+  async #repair(
+    request: Exchange,
+    asked: ReadonlyMap<NodeId, Promise<Exchanged | undefined>>,
+  ): Promise<void> {
+    const copies = await Promise.all(asked.values());
+    const versions = pieceOf(this.#joined(copies.filter((copy) => copy !== undefined)));
+    for (const [at, owner] of [...asked.keys()].entries()) {
+      const copy = copies[at];
+      if (copy === undefined || copy.more || without(versions, copy.versions).length === 0) continue;
+      void this.deps.peers.exchange(owner, { ...request, kind: 'repair', versions }, ANSWER_MS);
     }
   }
 
-  #joined(copies: readonly Versions[]): Versions {
-    return copies.reduce(this.deps.join, []);
+  #joined(copies: readonly Exchanged[]): Versions {
+    return copies.map(({ versions }) => versions).reduce(joinOf(this.deps.options), []);
   }
 }
 

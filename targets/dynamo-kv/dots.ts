@@ -8,6 +8,10 @@
  * and its next write would silently delete the fourth. A set of dots says exactly what was seen. It is kept as ranges:
  * without gaps it is as short as a version vector, and gaps close as soon as the missing versions are seen.
  */
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
+
+/** The name of a coordinator: its node, its incarnation, and the era unless that is 0. For example `n1.2.7`. */
+const COORDINATOR = /^[^.]+\.\d+(\.\d+)?$/;
 
 export type Dot = readonly [coordinator: string, count: number];
 
@@ -16,6 +20,15 @@ export type Range = readonly [first: number, last: number];
 
 /** The ranges of each coordinator, in ascending order and with gaps between them. */
 export type Dots = Readonly<Record<string, readonly Range[]>>;
+
+/** The name under which an incarnation, such as `n1.2`, makes versions in this era (rounds.ts). */
+export function nameIn(era: number, incarnation: string): string {
+  return era === 0 ? incarnation : `${incarnation}.${era}`;
+}
+
+export function eraOf(coordinator: string): number {
+  return Number(coordinator.split('.').at(2) ?? 0);
+}
 
 export function has(dots: Dots, [coordinator, count]: Dot): boolean {
   const ranges = Object.hasOwn(dots, coordinator) ? dots[coordinator] : [];
@@ -26,10 +39,13 @@ export function dotsOf([coordinator, count]: Dot): Dots {
   return { [coordinator]: [[count, count]] };
 }
 
-export function union(...sets: readonly Dots[]): Dots {
-  const coordinators = new Set(sets.flatMap((dots) => Object.keys(dots)));
+export function union(sets: readonly Dots[]): Dots {
+  const byName = Map.groupBy(
+    sets.flatMap((dots) => Object.entries(dots)),
+    ([name]) => name,
+  );
   return Object.fromEntries(
-    [...coordinators].map((name) => [name, joined(sets.flatMap(({ [name]: ranges = [] }) => ranges))]),
+    [...byName].map(([name, parts]) => [name, joined(parts.flatMap(([, own]) => own))]),
   );
 }
 
@@ -42,4 +58,20 @@ function joined(ranges: readonly Range[]): readonly Range[] {
     else result[result.length - 1] = [before[0], Math.max(before[1], last)];
   }
   return result;
+}
+
+export function isDots(value: Json): value is Dots {
+  return (
+    isJsonObject(value) &&
+    Object.entries(value).every(
+      ([coordinator, ranges]) =>
+        COORDINATOR.test(coordinator) && Array.isArray(ranges) && ranges.every(isRange),
+    )
+  );
+}
+
+function isRange(value: unknown): value is Range {
+  if (!Array.isArray(value) || value.length !== 2) return false;
+  const [first, last] = value as unknown[];
+  return Number.isSafeInteger(first) && Number.isSafeInteger(last) && Number(first) <= Number(last);
 }

@@ -4,18 +4,22 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import type { Calls } from '../lib/calls.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
-import type { Exchange } from './messages.ts';
-import type { Join, Versions } from './versions.ts';
+import { eraOf } from './dots.ts';
+import { hasSpread, nameOf, piecesOf, type Join, type Versions } from './versions.ts';
 
 const FILE = 'hints.journal';
-/** Time between two rounds of handoffs, and the timeout of one handoff. */
-const ROUND_MS = 300;
-const ANSWER_MS = 500;
+/** Time between two attempts to deliver the hints. */
+const PAUSE_MS = 300;
 
-/** Versions of a key for one of its owners. A hint without versions records that the owner has received them. */
+/** Versions of a key for one of its owners. */
 export type Hint = { readonly owner: NodeId; readonly key: string; readonly versions: Versions };
+
+/** Adds versions to a hint, and removes those with the names in `gone`. */
+type Change = Hint & { readonly gone?: readonly string[] };
+
+/** Sends a hint, and returns whether it was confirmed. */
+type Send = (hint: Hint) => Promise<boolean>;
 
 export class Hints {
   readonly #context: NodeContext;
@@ -26,11 +30,11 @@ export class Hints {
   constructor(context: NodeContext, join: Join) {
     this.#context = context;
     this.#join = join;
-    this.#state = new DurableState(context.disk, FILE, () => this.#hints.values() as Iterable<Json>);
+    this.#state = new DurableState(context.disk, FILE, () => this.#image());
   }
 
   recover(): Promise<void> {
-    return this.#state.recover((record) => this.#apply(record as Hint));
+    return this.#state.recover((record) => this.#apply(record as Change));
   }
 
   get size(): number {
@@ -45,9 +49,13 @@ export class Hints {
   }
 
   hold(owner: NodeId, key: string, versions: Versions): void {
-    if (versions.length === 0) return;
-    const before = this.#hints.get(nameOf(owner, key))?.versions ?? [];
-    this.#record({ owner, key, versions: this.#join(before, versions) });
+    if (versions.length > 0) this.#record({ owner, key, versions });
+  }
+
+  /** Drops the versions that are too old for this era. Only a node that has missed rounds has any (rounds.ts). */
+  dropOld(era: number): void {
+    for (const hint of [...this.#hints.values()])
+      this.forget({ ...hint, versions: hint.versions.filter(({ dot }) => hasSpread(eraOf(dot[0]), era)) });
   }
 
   durable(): Promise<void> {
@@ -55,49 +63,58 @@ export class Hints {
   }
 
   /** Offers the hints to their owners again and again. */
-  async handOver(calls: Calls): Promise<void> {
+  async run(send: Send): Promise<void> {
+    await this.handOver(send);
+    this.#context.timers.after(PAUSE_MS, () => void this.run(send));
+  }
+
+  /** Offers each hint once. True if all were confirmed. */
+  async handOver(send: Send): Promise<boolean> {
     const owners = new Set([...this.#hints.values()].map(({ owner }) => owner));
-    await Promise.all([...owners].map((owner) => this.#offer(owner, calls)));
-    this.#context.timers.after(ROUND_MS, () => void this.handOver(calls));
+    return !(await Promise.all([...owners].map((owner) => this.#offer(owner, send)))).includes(false);
   }
 
   /** Offers one hint after another, as long as the owner answers. */
-  async #offer(to: NodeId, calls: Calls): Promise<void> {
-    for (const hint of [...this.#hints.values()].filter(({ owner }) => owner === to)) {
-      const { key, versions } = hint;
-      const exchange: Exchange = { f: 'exchange', key, versions };
-      if (!(await this.deliver(hint, () => calls.ask(to, exchange, ANSWER_MS)))) return;
+  async #offer(to: NodeId, send: Send): Promise<boolean> {
+    for (const [place] of [...this.#hints].filter(([, { owner }]) => owner === to)) {
+      // The hint may have changed during the wait for an earlier one.
+      const hint = this.#hints.get(place);
+      if (hint === undefined) continue;
+      if (!(await this.deliver(hint, () => send(hint)))) return false;
       this.#context.failPoint('hint-delivered');
     }
+    return true;
   }
 
   /** Sends the hint, and forgets it once the owner has confirmed it. Returns whether the owner confirmed. */
-  protected async deliver(hint: Hint, send: () => Promise<unknown>): Promise<boolean> {
-    const isConfirmed = (await send()) !== undefined;
+  protected async deliver(hint: Hint, send: () => Promise<boolean>): Promise<boolean> {
+    const isConfirmed = await send();
     if (isConfirmed) this.forget(hint);
     return isConfirmed;
   }
 
-  /** Forgets a hint, unless there is a newer one for the same key by now. */
-  protected forget(hint: Hint): void {
-    const { owner, key } = hint;
-    if (this.#hints.get(nameOf(owner, key)) === hint) this.#record({ owner, key, versions: [] });
+  /** Forgets the versions of a hint. Versions that have arrived since then stay. */
+  protected forget({ owner, key, versions }: Hint): void {
+    if (versions.length > 0) this.#record({ owner, key, versions: [], gone: versions.map(nameOf) });
   }
 
-  #record(hint: Hint): void {
-    this.#apply(hint);
-    this.#state.record(hint);
+  #record(change: Change): void {
+    this.#apply(change);
+    this.#state.record(change);
   }
 
-  #apply(hint: Hint): void {
-    const name = nameOf(hint.owner, hint.key);
-    if (hint.versions.length > 0) this.#hints.set(name, hint);
-    else this.#hints.delete(name);
+  #apply({ owner, key, versions: added, gone }: Change): void {
+    const [place, names] = [`${owner} ${key}`, new Set(gone)];
+    const all = this.#join(this.#hints.get(place)?.versions ?? [], added);
+    const versions = all.filter((version) => !names.has(nameOf(version)));
+    if (versions.length > 0) this.#hints.set(place, { owner, key, versions });
+    else this.#hints.delete(place);
   }
-}
 
-function nameOf(owner: NodeId, key: string): string {
-  return `${owner} ${key}`;
+  *#image(): Iterable<Json> {
+    for (const hint of this.#hints.values())
+      for (const versions of piecesOf(hint.versions)) yield { ...hint, versions };
+  }
 }
 
 export type HintsClass = new (context: NodeContext, join: Join) => Hints;

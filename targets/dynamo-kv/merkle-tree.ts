@@ -3,8 +3,8 @@
  * Function", CRYPTO 1987). Equal trees have equal digests, and where two trees differ, the digests of their parts say
  * in which part. So two replicas find the keys that differ without a list of all keys.
  *
- * Each hexadecimal digit of a key's hash chooses one of 16 parts. A tree with few keys has no parts. Keys are never
- * removed, so the form of a tree depends only on its keys, and not on the order in which they came.
+ * Each hexadecimal digit of a key's hash chooses one of 16 parts. A tree with few keys has no parts. So the form of a
+ * tree depends only on its keys, and not on the order in which they came and went.
  */
 import { hash32 } from '../lib/rings/ring.ts';
 
@@ -52,6 +52,18 @@ export class MerkleTree {
     }
     this.#digests.set(key, digest);
     if (this.#digests.size > FEW_KEYS && this.#depth < DIGITS) this.#split();
+  }
+
+  delete(key: string): void {
+    this.#digest = undefined;
+    if (this.isSmall) {
+      this.#digests.delete(key);
+      return;
+    }
+    this.#partOf(key).delete(key);
+    if (!this.#parts.every(({ isSmall }) => isSmall)) return;
+    const all = this.#parts.flatMap(({ digests }) => [...digests]);
+    if (all.length <= FEW_KEYS) [this.#digests, this.#parts] = [new Map(all), []];
   }
 
   /** The subtree for this hash prefix. A small tree has no parts, so it builds a temporary one. */

@@ -13,13 +13,22 @@ export interface DynamoOptions {
   readonly r: number;
   /** Number of owners that must confirm a write. */
   readonly w: number;
-  /** Whether another node can answer in place of an owner that does not. */
+  /** Whether another node can answer in place of an owner that does not, unless a request is `strict`. */
   readonly sloppy: boolean;
   /** Whether only the latest version by the coordinators' wall clocks is kept, in place of siblings. */
   readonly lastWriterWins: boolean;
+  /** A node that holds tombstones of this many keys starts the rounds after which they are forgotten. */
+  readonly forgetAt: number;
 }
 
-const DEFAULTS: DynamoOptions = { n: 3, r: 2, w: 2, sloppy: false, lastWriterWins: false };
+export const DEFAULTS: DynamoOptions = {
+  n: 3,
+  r: 2,
+  w: 2,
+  sloppy: false,
+  lastWriterWins: false,
+  forgetAt: 1000,
+};
 
 const SETTINGS: Readonly<Record<keyof DynamoOptions, Setting>> = {
   n: count,
@@ -27,6 +36,7 @@ const SETTINGS: Readonly<Record<keyof DynamoOptions, Setting>> = {
   w: count,
   sloppy: flag,
   lastWriterWins: flag,
+  forgetAt: count,
 };
 
 /** Throws a UsageError that names the option that is unknown or impossible. */

@@ -2,28 +2,32 @@
  * The node program. All nodes are equal: each owns a part of the keys, coordinates requests for all keys, and keeps
  * hints for others. Broken variants replace a part, or an option.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
-import type { NodeContext, NodeProgram, RequestHandler, RunningNode } from '../../harness/node/program.ts';
-import { Calls } from '../lib/calls.ts';
-import { HashRing } from '../lib/rings/ring.ts';
+import { equal, type JsonObject } from '../../harness/base/json.ts';
+import type { NodeContext, NodeProgram, RunningNode } from '../../harness/node/program.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { AntiEntropy, type AntiEntropyClass } from './anti-entropy.ts';
 import { Coordinator, type CoordinatorClass } from './coordinator.ts';
-import { Hints, type HintsClass } from './hints.ts';
-import type { Exchange, Exchanged, Message } from './messages.ts';
+import { has } from './dots.ts';
+import { Hints, type Hint, type HintsClass } from './hints.ts';
+import type { Exchange, Exchanged } from './messages.ts';
 import { dynamoOptions } from './options.ts';
-import { Replica } from './replica.ts';
-import { contextOf, keyOf, pastOf, valueOf } from './requests.ts';
-import { joinLatest, joinSiblings } from './versions.ts';
+import { Peers } from './peers.ts';
+import { Replica, type ReplicaClass } from './replica.ts';
+import { membersOf, requestsTo } from './requests.ts';
+import { Rounds } from './rounds.ts';
+import { isSmall, joinOf, pieceOf } from './versions.ts';
+import { isSameRound } from './view.ts';
 
 export interface Parts {
   readonly Coordinator: CoordinatorClass;
+  readonly Replica: ReplicaClass;
   readonly Hints: HintsClass;
   readonly AntiEntropy: AntiEntropyClass;
   /** Options that override the target's. */
   readonly options: JsonObject;
 }
 
-const CORRECT: Parts = { Coordinator, Hints, AntiEntropy, options: {} };
+const CORRECT: Parts = { Coordinator, Replica, Hints, AntiEntropy, options: {} };
 
 export function dynamoProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };
@@ -31,67 +35,71 @@ export function dynamoProgram(replaced: Partial<Parts> = {}): NodeProgram {
 }
 
 async function start(context: NodeContext, parts: Parts): Promise<RunningNode> {
-  const { id, peers, clients, failPoint } = context;
-  const ring = new HashRing([id, ...peers]);
-  const options = dynamoOptions({ ...context.options, ...parts.options }, ring.nodes.length);
-  const join = options.lastWriterWins ? joinLatest : joinSiblings;
-  const ownersOf = (key: string): string[] => ring.ownersOf(key, options.n);
-  const replica = new Replica(context, { join, ownersOf });
-  const hints = new parts.Hints(context, join);
+  const firstMembers = 1 + context.peers.length - context.spares.length;
+  const options = dynamoOptions({ ...context.options, ...parts.options }, firstMembers);
+  const replica = new parts.Replica(context, options);
+  const hints = new parts.Hints(context, joinOf(options));
   await Promise.all([replica.recover(), hints.recover()]);
 
-  const exchange = async ({ key, versions, for: owner }: Exchange): Promise<Exchanged> => {
-    if (owner !== undefined) hints.hold(owner, key, versions);
-    const copy = owner === undefined ? replica.merge(key, versions) : hints.held(key);
-    failPoint('merged');
-    await (owner === undefined ? replica : hints).durable();
-    failPoint('durable');
-    return { versions: copy };
+  const peers: Peers = new Peers(context, replica, (from, message) => {
+    if (message.f === 'exchange') return exchange({ context, replica, hints }, message);
+    if (message.f === 'compare') return antiEntropy.answer(from, message);
+    rounds.hear(from, message);
+    return {};
+  });
+  const antiEntropy: AntiEntropy = new parts.AntiEntropy(context, replica, peers);
+  const coordinator = new parts.Coordinator({ context, options, replica, peers });
+  // If the hint's owner has lost the key in a change of members, all present owners get the hint.
+  const send = ({ owner, key, versions }: Hint): Promise<boolean> => {
+    const owners = replica.ownersOf(key);
+    return peers.push(owners.includes(owner) ? [owner] : owners, key, versions);
   };
-  const calls: Calls = new Calls(context, (from, request) => {
-    const message = request as Message;
-    return message.f === 'exchange' ? exchange(message) : antiEntropy.answer(from, message);
-  });
-  const antiEntropy: AntiEntropy = new parts.AntiEntropy(context, replica, calls);
-  const coordinator = new parts.Coordinator({
-    context,
-    options,
-    ring,
-    join,
-    incarnation: replica.incarnation,
-    exchange: (node, request, timeoutMs) =>
-      node === id
-        ? exchange(request)
-        : (calls.ask(node, request, timeoutMs) as Promise<Exchanged | undefined>),
-  });
+  const transfer = async (): Promise<boolean> => {
+    await coordinator.drained();
+    const results = await Promise.all([hints.handOver(send), antiEntropy.handOver(), antiEntropy.fetchAll()]);
+    await hints.durable();
+    return !results.includes(false);
+  };
+  const rounds: Rounds = new Rounds({ context, replica, peers, w: options.w, transfer });
+  replica.onView = () => {
+    hints.dropOld(replica.view.era);
+    void rounds.run();
+  };
+  replica.onView();
   void antiEntropy.run();
-  void hints.handOver(calls);
+  void hints.run(send);
 
-  clients.serve({
-    ...requestsTo(coordinator),
-    // This node's own versions of the key, as an owner or as hints. Null if it is no owner and has no hints.
-    copy: async (body) => {
-      const key = keyOf(body);
-      const isOwner = ownersOf(key).includes(id);
-      const versions = isOwner ? replica.copy(key) : hints.held(key);
-      await Promise.all([replica.durable(), hints.durable()]);
-      return { versions: isOwner || versions.length > 0 ? versions : null };
-    },
-  });
-  return { status: () => ({ role: 'replica', keys: replica.size, hints: hints.size }) };
+  context.clients.serve(withinLimits(requestsTo({ context, options, replica, hints, coordinator })));
+  return { status: () => ({ role: 'replica', ...replica.counts, hints: hints.size, ...membersOf(replica) }) };
 }
 
-function requestsTo(coordinator: Coordinator): Readonly<Record<string, RequestHandler>> {
-  return {
-    read: async (body) => {
-      const key = keyOf(body);
-      const versions = await coordinator.read(key);
-      return { values: versions.map(({ value }) => value), context: contextOf(key, versions) };
-    },
-    write: async (body) => {
-      const key = keyOf(body);
-      const version = await coordinator.write(key, valueOf(body), pastOf(body, key));
-      return { context: contextOf(key, [version]) };
-    },
-  };
+interface Stores {
+  readonly context: NodeContext;
+  readonly replica: Replica;
+  readonly hints: Hints;
+}
+
+/** Stores the offered versions, as an owner or as hints, and returns the copy. Undefined rejects the request. */
+async function exchange(stores: Stores, request: Exchange): Promise<Exchanged | undefined> {
+  if (!accepts(stores, request)) return undefined;
+  const { context, replica, hints } = stores;
+  const { key, versions, for: owner, except } = request;
+  if (owner !== undefined) hints.hold(owner, key, versions);
+  const copy = owner === undefined ? replica.merge(key, versions) : hints.held(key);
+  context.failPoint('merged');
+  await (owner === undefined ? replica : hints).durable();
+  context.failPoint('durable');
+  if (except === undefined)
+    return isSmall(copy) ? { versions: copy, more: false } : { versions: [], more: true };
+  const wanted = copy.filter(({ dot }) => !has(except, dot));
+  const piece = pieceOf(wanted);
+  return { versions: piece, more: piece.length < wanted.length };
+}
+
+/** Whether this node is responsible for the request, and the sender's view was recent enough for its kind. */
+function accepts({ context, replica }: Stores, { view, kind, key, for: owner }: Exchange): boolean {
+  const responsible = owner === undefined ? replica.ownersOf(key) : replica.ring.nodes;
+  if (!responsible.includes(context.id)) return false;
+  if (kind === 'repair') return isSameRound(view, replica.view);
+  return view.era >= replica.view.era - 1 && (kind === 'sloppy' || equal(view.changes, replica.view.changes));
 }

@@ -4,12 +4,24 @@
  * command that shows it.
  */
 import { progress } from '../../checkers/index.ts';
+import { isJsonObject } from '../../harness/base/json.ts';
+import type { Membership } from '../../harness/cluster/membership.ts';
+import type { NodeId } from '../../harness/node/program.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
-import { siblings } from '../workloads/index.ts';
+import {
+  CHANGE_MEMBERS,
+  logged,
+  noNodeFails,
+  progressOf,
+  safe,
+  succeeded,
+  variantsBeside,
+} from '../lib/claims.ts';
+import { deletes, largeSiblings, siblings, strictQuorums } from '../workloads/siblings.ts';
 import { client } from './client.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -25,20 +37,60 @@ const writtenDuringFault: Need = {
   },
 };
 
+const keysHandedOver: Need = {
+  unmet: 'no node handed keys to new owners',
+  remedy: CHANGE_MEMBERS,
+  isMet: (run) => logged(run, 'handed-over').length > 0,
+};
+
+const valueDeleted: Need = {
+  unmet: 'no value was deleted',
+  remedy: 'use --workload deletes',
+  isMet: (run) => succeeded(run, 'delete').some(({ value }) => Array.isArray(value) && value.length > 0),
+};
+
+const tombstoneForgotten: Need = {
+  unmet: 'no tombstone was forgotten',
+  remedy: 'use --workload deletes, or run longer',
+  isMet: (run) => logged(run, 'forgot-tombstones').length > 0,
+};
+
+const ANSWER_MS = 500;
+
+/** A node is a member as soon as it is added. A removal is pending until the node may be shut down. */
+const membership: Membership = {
+  // No leader decides about the members, so the nemesis cannot set two leaders against each other.
+  permanent: [],
+  async view(cluster, node) {
+    const reply = await cluster.call(node, 'members', {}, ANSWER_MS);
+    if (reply.kind !== 'answer' || !isJsonObject(reply.body)) return undefined;
+    const { members, leaving, epoch } = reply.body;
+    const pending = (leaving as readonly NodeId[]).length > 0;
+    return { members: members as readonly NodeId[], pending, epoch: Number(epoch) };
+  },
+  request: (cluster, at, { change, node }) => cluster.call(at, 'members', { [change]: node }, ANSWER_MS),
+};
+
 export default defineTarget({
   name: 'dynamo-kv',
   summary: 'A key-value store without a leader, which keeps concurrent values as siblings, as in Dynamo.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   nodesMin: 3,
-  options: { sloppy: true },
+  options: { sloppy: true, forgetAt: 1 },
+  upOptions: { ...DEFAULTS, sloppy: true },
   // Two nodes can still take a write, whichever they are.
   mayMiss: (nodes) => Math.min(2, nodes - 2),
   client,
-  workloads: [siblings],
+  membership,
+  workloads: [siblings, deletes, strictQuorums, largeSiblings],
   checkers: [progress],
   claims: [
     safe('no acknowledged write is lost', 'durability'),
+    safe('no acknowledged write is lost when members change', 'durability', keysHandedOver),
+    safe('a deleted value never comes back', 'durability', valueDeleted),
+    safe('a value stays deleted when its tombstone is forgotten', 'durability', tombstoneForgotten),
+    safe('a strict read sees every strict write that ended before it', 'fresh-reads'),
     safe('replicas become equal after a fault', 'convergence', writtenDuringFault),
     safe('replicas become equal', 'convergence'),
     noNodeFails,
@@ -62,5 +114,7 @@ export default defineTarget({
       'A hint is deleted when it is sent, and not when the owner has it.',
       'durability',
     ),
+    ...variant('no-tombstones', 'A delete removes the value, and leaves no tombstone.', 'durability'),
+    ...variant('weak-quorums', 'Quorums are strict, but R + W is not above N.', 'fresh-reads'),
   },
 });

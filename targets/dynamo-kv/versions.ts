@@ -2,18 +2,38 @@
  * The versions of one key, and how two copies become one. A copy holds the versions that no other one replaces, which
  * are called siblings. Joining copies gives the same result in whatever order and however often it happens. So replicas
  * that have heard of the same writes have the same siblings, and a message can be sent again at any time.
+ *
+ * Nothing limits the siblings of a key, because their writers may not know of each other. So copies travel in pieces.
  */
 import type { Json } from '../../harness/base/json.ts';
 import { hash32 } from '../lib/rings/ring.ts';
-import { dotsOf, has, union, type Dot, type Dots } from './dots.ts';
+import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
+import { has, union, type Dot, type Dots } from './dots.ts';
+import type { DynamoOptions } from './options.ts';
+
+/** Versions up to this size travel without waiting for their turn (peers.ts). */
+const SMALL_BYTES_MAX = 32 * 1024;
+/** After so many eras, every owner has a version or one that replaces it. rounds.ts counts them. */
+const ERAS_TO_SPREAD = 4;
+/**
+ * After so many eras, no node and no message has what a version replaced. A replaced version can be one era younger,
+ * and a node that has left can hand it to a new owner just before it would have dropped it. That takes two more rounds.
+ */
+export const ERAS_TO_FORGET = ERAS_TO_SPREAD + 3;
 
 export type Version = {
   readonly dot: Dot;
   /** The dots of this key that the writer had seen. This version replaces those versions. */
   readonly past: Dots;
+  /** For each coordinator in `past`, the last era in which one of these dots was first replaced (contexts.ts). */
+  readonly replacedIn: Readonly<Record<string, number>>;
   readonly value: Json;
+  /** A tombstone replaces versions like any other, but reads do not show it. */
+  readonly isTombstone?: boolean;
   /** The coordinator's wall clock when it made this version. Only `joinLatest` looks at it. */
   readonly time: number;
+  /** The size of the other fields as JSON. It is measured once, because a value can be large. */
+  readonly bytes: number;
 };
 
 export type Versions = readonly Version[];
@@ -23,7 +43,9 @@ export type Join = (a: Versions, b: Versions) => Versions;
 /** Keeps all versions that no other one replaces. */
 export const joinSiblings: Join = (a, b) => {
   const all = together(a, b);
-  return all.filter(({ dot }) => !all.some(({ past }) => has(past, dot)));
+  if (all.length < 2) return all;
+  const replaced = union(all.map(({ past }) => past));
+  return all.filter(({ dot }) => !has(replaced, dot));
 };
 
 /** Last writer wins: keeps the version with the latest time. Of equal times, the same one wins on every replica. */
@@ -31,6 +53,10 @@ export const joinLatest: Join = (a, b) =>
   together(a, b)
     .toSorted((one, other) => other.time - one.time)
     .slice(0, 1);
+
+export function joinOf({ lastWriterWins }: DynamoOptions): Join {
+  return lastWriterWins ? joinLatest : joinSiblings;
+}
 
 /** The versions of both copies, each once, in the order of their names. */
 function together(a: Versions, b: Versions): Versions {
@@ -42,14 +68,42 @@ export function nameOf({ dot: [coordinator, count] }: Version): string {
   return `${coordinator}/${count}`;
 }
 
-/** Whether two copies have the same versions. Both must be results of a join, which sorts the versions. */
-export function isSame(a: Versions, b: Versions): boolean {
-  return a.length === b.length && a.every((version, at) => nameOf(version) === nameOf(b[at]));
+/** The versions that are not among the others. */
+export function without(versions: Versions, others: Versions): Versions {
+  const names = new Set(others.map(nameOf));
+  return versions.filter((version) => !names.has(nameOf(version)));
 }
 
-/** The dots that a client has seen once it has read these versions. */
-export function seenIn(versions: Versions): Dots {
-  return union(...versions.flatMap(({ dot, past }) => [past, dotsOf(dot)]));
+export function isSmall(versions: Versions): boolean {
+  return versions.reduce((sum, { bytes }) => sum + bytes, 0) <= SMALL_BYTES_MAX;
+}
+
+/** Splits versions into pieces that each fit into a message. A piece has at least one version. */
+export function piecesOf(versions: Versions): Versions[] {
+  const pieces: Version[][] = [];
+  let room = 0;
+  for (const version of versions) {
+    if (pieces.length === 0 || version.bytes > room) {
+      pieces.push([]);
+      room = PIECE_BYTES_MAX;
+    }
+    pieces[pieces.length - 1].push(version);
+    room -= version.bytes;
+  }
+  return pieces;
+}
+
+/** The first versions, as far as they fit into a message. */
+export function pieceOf(versions: Versions): Versions {
+  return piecesOf(versions).at(0) ?? [];
+}
+
+export function hasSpread(madeIn: number, era: number): boolean {
+  return era >= madeIn + ERAS_TO_SPREAD;
+}
+
+export function isForgettable(madeIn: number, era: number): boolean {
+  return era >= madeIn + ERAS_TO_FORGET;
 }
 
 /** A number that is almost certainly different for different copies. 0 for no versions. */

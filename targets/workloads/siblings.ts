@@ -2,9 +2,24 @@
  * Reads and writes under many keys, for stores that keep concurrent values as siblings. After the last fault, all
  * replicas of a key must become equal without a client's help. Only then is the key read: a read could repair it.
  */
+import { freshReads } from '../../checkers/durability/fresh-reads.ts';
 import { convergence, durability } from '../../checkers/index.ts';
-import { concurrentKeys, op, repeat, sequence, untilOk } from '../../harness/generator/index.ts';
+import type { Json } from '../../harness/base/json.ts';
+import {
+  any,
+  concurrentKeys,
+  fromFunction,
+  limit,
+  onKey,
+  op,
+  repeat,
+  sequence,
+  sleep,
+  untilOk,
+} from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
+import { large } from '../lib/large-values.ts';
+import { onManyKeys } from './keys.ts';
 import { readsAndWrites } from './read-write.ts';
 
 export const siblings: Workload = {
@@ -21,4 +36,71 @@ export const siblings: Workload = {
   finalGenerator: ({ keys }) =>
     concurrentKeys(1, keys, () => sequence(untilOk(repeat(op('copies'))), untilOk(repeat(op('read'))))),
   checkers: [durability({ siblings: true }), convergence],
+};
+
+const SHARES = { read: 0.4, delete: 0.3 };
+/** Few, so that many keys end with a delete, and stay deleted while their tombstones are forgotten. */
+const OPERATIONS_PER_KEY = 30;
+
+const updates = fromFunction((index, { random }) => {
+  const draw = index === 0 ? 1 : random.next();
+  if (draw < SHARES.read) return { f: 'read', value: null };
+  return draw < SHARES.read + SHARES.delete ? { f: 'delete', value: null } : { f: 'write', value: index };
+});
+
+export const deletes: Workload = {
+  ...siblings,
+  name: 'deletes',
+  summary: 'read, write and delete keys with concurrent values; no deleted value may come back',
+  operations: {
+    ...siblings.operations,
+    delete: '{ key } removes the values that the client has seen, and returns the list of them',
+  },
+  generator: ({ concurrency }) =>
+    onManyKeys(concurrency, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
+};
+
+/** Whether the client must ask for strict quorums in all operations on this key. */
+export function isStrictKey(key: Json): boolean {
+  return Array.isArray(key) && key[0] === 'strict';
+}
+
+export const strictQuorums: Workload = {
+  ...deletes,
+  name: 'strict-quorums',
+  summary:
+    'read, write and delete keys ["strict", n] with strict quorums; no read may miss an earlier change',
+  generator: ({ concurrency }) =>
+    onManyKeys(concurrency, () => ({ updates }), {
+      operations: OPERATIONS_PER_KEY,
+      keyOf: (index) => ['strict', index],
+    }),
+  checkers: [...deletes.checkers, freshReads(isStrictKey)],
+};
+
+/** Together they exceed a message between nodes. */
+const BURST = { values: 9, bytes: 1_900_000 };
+/** Time before the burst, and time for which its siblings stay. */
+const PAUSE_MS = 1000;
+const LARGE_KEY = 'large';
+
+/** Whether the client must write this value without a context, so that it becomes one more sibling. */
+export function isBlindWrite(value: Json): boolean {
+  return typeof value === 'string';
+}
+
+const largeWrites = fromFunction((index) => ({ f: 'write', value: large(index, BURST.bytes) }));
+/** One client reads all siblings, and replaces them by a small value. */
+const merge = concurrentKeys(1, [LARGE_KEY], () => sequence(untilOk(repeat(op('read'))), op('write', 0)));
+
+export const largeSiblings: Workload = {
+  ...siblings,
+  name: 'large-siblings',
+  summary:
+    'like siblings, and one key gets more siblings than fit into a message, until a client merges them',
+  generator: (options) =>
+    any(
+      sequence(sleep(PAUSE_MS), onKey(LARGE_KEY, limit(BURST.values, largeWrites)), sleep(PAUSE_MS), merge),
+      siblings.generator(options),
+    ),
 };

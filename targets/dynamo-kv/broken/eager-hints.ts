@@ -7,7 +7,7 @@ import { Hints, type Hint } from '../hints.ts';
 import { dynamoProgram } from '../program.ts';
 
 class EagerHints extends Hints {
-  protected override deliver(hint: Hint, send: () => Promise<unknown>): Promise<boolean> {
+  protected override deliver(hint: Hint, send: () => Promise<boolean>): Promise<boolean> {
     this.forget(hint);
     return super.deliver(hint, send);
   }

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { countOutcomes } from '../../../../harness/history/operation.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import strict from '../../../../targets/dynamo-kv/strict.ts';
+import sloppy from '../../../../targets/dynamo-kv/target.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
 import { simulate } from '../../../support/simulate.ts';
 
@@ -14,14 +15,14 @@ const target = 'dynamo-kv';
 describe('dynamo-kv in the simulator', () => {
   it('should give the same history for the same seed, byte for byte', () => assertRepeatable(target));
 
-  for (const [quorums, module] of [
-    ['sloppy', target],
-    ['strict', moduleBeside(import.meta.url, '../../../../targets/dynamo-kv/strict')],
-  ]) {
+  for (const [quorums, module, { workloads }] of [
+    ['sloppy', target, sloppy],
+    ['strict', moduleBeside(import.meta.url, '../../../../targets/dynamo-kv/strict'), strict],
+  ] as const) {
     it(`should lose no write under partitions, kills and pauses, and become equal: ${quorums} quorums`, async () => {
       const run = await simulate({ target: module, seed: 1, rate: 100, timeLimitMs: 10_000 });
       assert.deepEqual(run.problems, []);
-      for (const { name, check } of strict.workloads[0].checkers) {
+      for (const { name, check } of workloads[0].checkers) {
         const { valid, summary } = await check(run.history, { logs: run.logs, timeoutMs: 10_000 });
         assert.equal(valid, true, `${name}: ${summary}`);
       }

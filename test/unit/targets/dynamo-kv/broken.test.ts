@@ -77,12 +77,34 @@ const missed: Story = async (world) => {
   await world.cluster.restart('n3');
 };
 
+/** An owner is down during a delete, and still has the value. */
+const missedDelete: Story = async (world) => {
+  const client = world.actor();
+  assert.equal(endOf(await client('write', 1, OWNED)), 'ok');
+  await world.sleep(100);
+  await world.cluster.kill('n3');
+  assert.equal(endOf(await client('delete', null, OWNED)), 'ok');
+  await world.sleep(2000);
+  await world.cluster.restart('n3');
+};
+
+/** The clients' node is an owner. It misses a write, and is back just before a read. */
+const readAtLaggard: Story = async (world) => {
+  await world.cluster.kill('n1');
+  await write(world, 1);
+  await world.sleep(2000);
+  await world.cluster.restart('n1');
+  assert.equal(endOf(await world.actor()('read', null, OWNED)), 'ok');
+};
+
 const STORIES = [
   ['early-ack', killed, strict, 'durability'],
   ['last-writer-wins', concurrent, strict, 'durability'],
   ['reused-versions', restarted, strict, 'durability'],
   ['read-repair-only', missed, strict, 'convergence'],
   ['eager-hints', cutOff, sloppy, 'durability'],
+  ['no-tombstones', missedDelete, strict, 'durability'],
+  ['weak-quorums', readAtLaggard, strict, 'fresh-reads'],
 ] as const;
 
 /** The violations when the nodes have had time to become equal, and each key has been read. */
@@ -95,7 +117,10 @@ async function brokenBy(story: Story, target: typeof strict, variant?: string): 
     assert.equal(endOf(await reader('read', null, key)), 'ok');
   }
   await world.stop();
-  return world.broken();
+  // A last read that lacks a write is a stale read too.
+  return (await world.broken()).filter(
+    (name, _, all) => name !== 'fresh-reads' || !all.includes('durability'),
+  );
 }
 
 describe('broken variants of dynamo-kv', () => {

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import sloppy from '../../../../targets/dynamo-kv/target.ts';
 import strict from '../../../../targets/dynamo-kv/strict.ts';
 import { dynamoOptions } from '../../../../targets/dynamo-kv/options.ts';
+import { large } from '../../../../targets/lib/large-values.ts';
+import { VALUE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
 import { endOf, StoryWorld } from '../../../support/targets/story-world.ts';
 import { keyOf } from './keys.ts';
 
@@ -116,6 +118,22 @@ describe('dynamo-kv', () => {
     assert.deepEqual([await valuesAt('n4'), await valuesAt('n5')], [undefined, undefined]);
   });
 
+  it('should keep siblings that exceed a message, hand them over, and let a client merge them', async () => {
+    await open(sloppy);
+    await world.cluster.kill('n3');
+    const values = Array.from({ length: 9 }, (_, index) => large(index, 1_900_000));
+    for (const value of values) assert.equal(endOf(await world.actor()('write', value, KEY)), 'ok');
+    await world.sleep(3000);
+    await world.cluster.restart('n3');
+    const a = world.actor();
+    assert.equal(endOf(await a('copies', null, KEY)), 'ok');
+    const first = await request('n3', 'read', { key: KEY });
+    assert.deepEqual([first.values.length, first.more], [2, true]);
+    assert.deepEqual(await read(a), values);
+    await a('write', 1, KEY);
+    assert.deepEqual(await read(), [1]);
+  });
+
   it('should refuse malformed requests by the name of the field, and change nothing', async () => {
     await open();
     const { context } = await request('n1', 'write', { key: KEY, value: 1 });
@@ -125,6 +143,12 @@ describe('dynamo-kv', () => {
       [{ key: KEY, value: 2, context: 7 }, '"context" must be the context of an earlier answer, unchanged'],
       [{ key: KEY, value: 2, context: { ...context, seen: { n1: [[1, 2]] } } }, '"context" must be'],
       [{ key: KEY, value: 2, context: { ...context, seen: { 'n1.1': [[2, 1]] } } }, '"context" must be'],
+      [
+        { key: KEY, value: 2, context: { ...context, seen: { 'n1.1.9': [[1, 1]] } } },
+        '"context" is from a later',
+      ],
+      [{ key: KEY, value: 2, strict: 1 }, '"strict" must be true or false'],
+      [{ key: KEY, value: 'x'.repeat(VALUE_BYTES_MAX) }, '"value" must have at most'],
       [{ key: 'other', value: 2, context }, '"context" belongs to another key'],
     ] as const;
     for (const [body, why] of refusals) {
@@ -146,6 +170,7 @@ describe('options of dynamo-kv', () => {
       r: 1,
       sloppy: false,
       lastWriterWins: false,
+      forgetAt: 1000,
     });
   });
 

@@ -47,6 +47,16 @@ describe('Merkle tree', () => {
     fc.assert(property, { seed: 1, numRuns: 150 });
   });
 
+  it('should be the same after deletions as if the keys had never been there', () => {
+    const all: Digests = Array.from({ length: 400 }, (_, index) => [`key ${index}`, index]);
+    const tree = treeOf(all);
+    let left = all.length;
+    for (const size of [399, 60, FEW_KEYS + 1, FEW_KEYS, 0]) {
+      while (left > size) tree.delete(all[--left][0]);
+      assert.equal(tree.digest, treeOf(all.slice(0, size)).digest, `${size} keys`);
+    }
+  });
+
   it('should have another digest after each change, and the first one again after its reversal', () => {
     const tree = treeOf(Array.from({ length: 100 }, (_, index) => [`key ${index}`, index]));
     const { digest } = tree;

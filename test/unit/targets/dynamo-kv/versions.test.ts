@@ -1,14 +1,9 @@
 /** Sets of dots, and joins of versions: compared with plain sets, and in any order. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { NOTHING_SEEN, seenAfter } from '../../../../targets/dynamo-kv/contexts.ts';
 import { dotsOf, has, union, type Dot } from '../../../../targets/dynamo-kv/dots.ts';
-import {
-  joinLatest,
-  joinSiblings,
-  nameOf,
-  seenIn,
-  type Version,
-} from '../../../../targets/dynamo-kv/versions.ts';
+import { joinLatest, joinSiblings, nameOf, type Version } from '../../../../targets/dynamo-kv/versions.ts';
 
 const SEED = { seed: 1 };
 const dot = fc.tuple(fc.constantFrom('n1.1', 'n1.2', 'n2.1'), fc.integer({ min: 1, max: 9 }));
@@ -16,7 +11,7 @@ const dot = fc.tuple(fc.constantFrom('n1.1', 'n1.2', 'n2.1'), fc.integer({ min: 
 describe('dots', () => {
   it('should contain exactly the dots that were joined', () => {
     const property = fc.property(fc.array(dot), dot, (dots: Dot[], other: Dot) => {
-      const set = union(...dots.map(dotsOf));
+      const set = union(dots.map(dotsOf));
       assert.equal(
         has(set, other),
         dots.some((each) => each.join() === other.join()),
@@ -29,13 +24,13 @@ describe('dots', () => {
 
   it('should be as short as a version vector once there is no gap', () => {
     const parts = [5, 1, 2, 4].map((count) => dotsOf(['n1.1', count]));
-    assert.deepEqual(union(...parts), {
+    assert.deepEqual(union(parts), {
       'n1.1': [
         [1, 2],
         [4, 5],
       ],
     });
-    assert.deepEqual(union(...parts, dotsOf(['n1.1', 3])), { 'n1.1': [[1, 5]] });
+    assert.deepEqual(union([...parts, dotsOf(['n1.1', 3])]), { 'n1.1': [[1, 5]] });
   });
 });
 
@@ -59,8 +54,11 @@ const written = fc
     const versions: Version[] = [];
     for (const [value, { sees, at, time }] of writes.entries()) {
       const count = versions.filter(({ dot: [name] }) => name === at).length + 1;
-      const past = seenIn(sees.flatMap((index) => versions.slice(index, index + 1)));
-      versions.push({ dot: [at, count], past, value, time });
+      const { seen: past } = seenAfter(
+        NOTHING_SEEN,
+        sees.flatMap((index) => versions.slice(index, index + 1)),
+      );
+      versions.push({ dot: [at, count], past, replacedIn: {}, value, time, bytes: 0 });
     }
     return versions;
   });
