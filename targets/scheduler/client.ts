@@ -1,150 +1,165 @@
-/**
- * The client for the workload `jobs`: a producer, a worker and an auditor. The queue recognises repeated requests, so
- * the client repeats each one until a leader answers or the operation's time is over.
- */
+/** The client for the workloads `jobs` and `job-control`: a producer, a worker, an operator and an auditor. */
 import type {
   Audit,
+  Decided,
+  Inspected,
   Job,
   Moment,
+  Schedule,
   Shift,
   Submission,
   Worked,
 } from '../../checkers/computation/scheduler/records.ts';
-import type { ClientContext, ClientFactory, Completion, Invocation } from '../../harness/client/client.ts';
+import type { ClientFactory, Invocation } from '../../harness/client/client.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { LeaderSearch } from '../lib/replicated-log/leader-search.ts';
-import type { Outcome } from '../lib/replicated-log/state-machine.ts';
+import { Exchange, Stuck, type Answer, type Memory } from './exchange.ts';
 import type { Summary } from './machine.ts';
 
 /** Pause before the client asks again whether jobs have ended. */
 const POLL_MS = 100;
-const READS = new Set(['job', 'jobs', 'summary']);
 
-/** Ends an operation that cannot go on. */
-class Stuck extends Error {}
-
-/** The requests of one operation. */
-class Exchange {
-  readonly #context: ClientContext;
-  readonly #search: LeaderSearch;
-  readonly #deadline: number;
-  #mayHaveEffect = false;
-  #node: string;
-
-  constructor(context: ClientContext, search: LeaderSearch, timeoutMs: number) {
-    this.#context = context;
-    this.#search = search;
-    this.#deadline = context.now() + timeoutMs;
-    this.#node = context.node;
-  }
-
-  async complete(invocation: Invocation): Promise<Completion> {
-    try {
-      return { type: 'ok', value: await this.#perform(invocation), node: this.#node };
-    } catch (error) {
-      if (!(error instanceof Stuck)) throw error;
-      return { type: this.#mayHaveEffect ? 'info' : 'fail', error: error.message };
-    }
-  }
-
-  #perform({ f, value }: Invocation): Promise<Json> {
-    switch (f) {
-      case 'submit':
-        return this.#submit(value as Submission);
-      case 'run':
-        return this.#run(value as Submission);
-      case 'work':
-        return this.#work(value as Shift);
-      case 'drain':
-        return this.#drain();
-      case 'audit':
-        return this.#audit();
-      default:
-        throw new Stuck(`the scheduler's client has no operation "${f}"`);
-    }
-  }
-
-  #submit({ returns: _, recurs, ...body }: Submission): Promise<Json> {
-    if (recurs === undefined) return this.#need('submit', body);
-    return this.#need('schedule', {
-      ...body,
-      cron: `*/${recurs.everySeconds} * * * * *`,
-      times: recurs.times,
-    });
-  }
-
-  async #run(submission: Submission): Promise<Json> {
-    const accepted = await this.#submit(submission);
-    for (;;) {
-      const { job } = (await this.#need('job', { id: submission.id })) as { job: Job };
-      if (job.error !== null) throw new Stuck(job.error);
-      if (job.state === 'done') return accepted;
-      await this.#sleep(POLL_MS);
-    }
-  }
-
-  async #work({ token, holdMs, extend = false, end }: Shift): Promise<Worked> {
-    const taken = (await this.#need('take', { token })) as Worked;
-    if (taken.job === null) return taken;
-    const job = { id: taken.job.id, attempt: taken.job.attempt };
-    let worked: Worked = { moment: taken.moment, job };
-    await this.#sleep(holdMs / 2);
-    const extension = extend ? await this.#ask('extend', job) : undefined;
-    if (extension?.ok === true)
-      worked = { ...worked, extended: (extension.value as { moment: Moment }).moment };
-    await this.#sleep(holdMs / 2);
-    if (end === 'vanish') return worked;
-    const { ok } = await this.#ask(end, end === 'ack' ? { ...job, effect: token } : job);
-    return { ...worked, accepted: ok };
-  }
-
-  /** Works until all jobs have ended. It stops after half of its time, so that its last request gets an answer. */
-  async #drain(): Promise<Worked> {
-    const context = this.#context;
-    const until = (context.now() + this.#deadline) / 2;
-    for (let count = 0; ; count++) {
-      const token = `drain ${context.session}/${Math.floor(until)}/${count}`;
-      const worked = await this.#work({ token, holdMs: 0, end: 'ack' });
-      if (context.now() >= until) return worked;
-      if (worked.job !== null) continue;
-      const { blocked, delayed, ready, running } = ((await this.#need('summary', {})) as Summary).counts;
-      if (blocked + delayed + ready + running === 0) return worked;
-      await this.#sleep(POLL_MS);
-    }
-  }
-
-  async #audit(): Promise<Audit> {
-    const pages: Audit[] = [];
-    for (let from: number | null = 0; from !== null;) {
-      const page = (await this.#need('jobs', { from })) as Audit & { next: number | null };
-      pages.push(page);
-      from = page.next;
-    }
-    return { moment: pages[0].moment, jobs: pages.flatMap(({ jobs }) => jobs) };
-  }
-
-  async #need(path: string, body: JsonObject): Promise<Json> {
-    const outcome = await this.#ask(path, body);
-    if (!outcome.ok) throw new Stuck(outcome.error);
-    return outcome.value;
-  }
-
-  async #ask(path: string, body: JsonObject): Promise<Outcome> {
-    const attempts = await this.#search.request(path, body, this.#deadline);
-    const isDone = attempts.kind === 'answer' && attempts.body.ok === true;
-    this.#mayHaveEffect ||= !READS.has(path) && (isDone || attempts.uncertain);
-    if (attempts.kind === 'none') throw new Stuck(attempts.error);
-    this.#node = attempts.node;
-    return attempts.body as Outcome;
-  }
-
-  async #sleep(ms: number): Promise<void> {
-    const allowedMs = Math.min(ms, this.#deadline - this.#context.now());
-    if (allowedMs > 0) await this.#context.sleep(allowedMs);
+function perform(exchange: Exchange, { f, value }: Invocation): Promise<Json> {
+  switch (f) {
+    case 'submit':
+      return exchange.need(...requestFor(value as Submission));
+    case 'run':
+      return run(exchange, value as Submission);
+    case 'work':
+      return work(exchange, value as Shift);
+    case 'schedule':
+    case 'unschedule':
+    case 'cancel':
+      return control(exchange, f, requestFor(value as Submission)[1]);
+    case 'retry':
+      return retry(exchange, value as number);
+    case 'resend':
+      return resend(exchange, value as number);
+    case 'inspect':
+      return inspect(exchange);
+    case 'drain':
+      return drain(exchange);
+    case 'audit':
+      return audit(exchange);
+    default:
+      throw new Stuck(`the scheduler's client has no operation "${f}"`);
   }
 }
 
+function requestFor({ returns: _, recurs, ...body }: Submission): [path: string, body: JsonObject] {
+  if (recurs === undefined) return ['submit', body];
+  return ['schedule', { ...body, cron: `*/${recurs.everySeconds} * * * * *`, times: recurs.times }];
+}
+
+async function run(exchange: Exchange, submission: Submission): Promise<Json> {
+  // Without a recent index, a new client whose own node is cut off would be refused each time.
+  if (exchange.memory.since === 0) await exchange.need('summary');
+  const accepted = await exchange.need(...requestFor(submission));
+  for (;;) {
+    const { job } = (await exchange.need('job', { id: submission.id })) as { job: Job };
+    if (job.error !== null) throw new Stuck(job.error);
+    if (job.state === 'done') return accepted;
+    await exchange.sleep(POLL_MS);
+  }
+}
+
+async function work(exchange: Exchange, { token, holdMs, extend = false, end }: Shift): Promise<Worked> {
+  const taken = (await exchange.need('take', { token })) as Worked;
+  if (taken.job === null) return taken;
+  const job = { id: taken.job.id, attempt: taken.job.attempt };
+  let worked: Worked = { moment: taken.moment, job };
+  await exchange.sleep(holdMs / 2);
+  const extension = extend ? await exchange.command('extend', job) : undefined;
+  if (extension !== undefined && extension.error === undefined)
+    worked = { ...worked, extended: extension.moment };
+  await exchange.sleep(holdMs / 2);
+  if (end === 'vanish') return worked;
+  const { error, uncertain } = await exchange.command(end, end === 'ack' ? { ...job, effect: token } : job);
+  // The queue may have accepted an earlier copy, and forgotten the job since.
+  if (uncertain && error?.startsWith('unknown-job') === true) return worked;
+  return { ...worked, accepted: error === undefined };
+}
+
+/** A refusal is a result too, unless an earlier copy of the request may be its reason. */
+async function control(exchange: Exchange, request: string, body: JsonObject): Promise<Decided> {
+  const answer = await exchange.command(request, body);
+  if (answer.error !== undefined && answer.uncertain) throw new Stuck(answer.error);
+  return decided(request, body, answer);
+}
+
+function decided(request: string, { id, token }: JsonObject, { moment, error }: Answer): Decided {
+  return { request, id: (request === 'take' ? token : id) as string, moment, accepted: error === undefined };
+}
+
+/** @param position which of the items, from 0 to below 1 */
+function picked<Item>(items: readonly Item[], position: number, what: string): Item {
+  if (items.length === 0) throw new Stuck(`there is no ${what}`);
+  return items[Math.floor(position * items.length)];
+}
+
+async function retry(exchange: Exchange, position: number): Promise<Decided> {
+  const { jobs } = (await exchange.need('dead-letters')) as Audit;
+  return control(exchange, 'retry', { id: picked(jobs, position, 'dead letter').id });
+}
+
+/** Plays a network that delivers a copy of an earlier command very late. */
+async function resend(exchange: Exchange, position: number): Promise<Decided> {
+  const [request, body] = picked(exchange.memory.sent, position, 'earlier command');
+  return decided(request, body, await exchange.send(request, body));
+}
+
+async function inspect(exchange: Exchange): Promise<Inspected> {
+  const dead = await list<Job>(exchange, 'dead-letters', 'jobs');
+  const schedules = await list<Schedule>(exchange, 'schedules', 'schedules');
+  if (dead.pages + schedules.pages > 2)
+    throw new Stuck('a list has several pages, so it shows no single moment');
+  const { moment, counts } = (await exchange.need('summary')) as Summary;
+  return {
+    dead: { moment: dead.moment, ids: dead.items.map(({ id }) => id) },
+    schedules: { moment: schedules.moment, ids: schedules.items.map(({ id }) => id) },
+    summary: { moment, counts },
+  };
+}
+
+/** Works until all jobs have ended. It stops after half of its time, so that its last request gets an answer. */
+async function drain(exchange: Exchange): Promise<Worked> {
+  const { context, deadline } = exchange;
+  const until = (context.now() + deadline) / 2;
+  for (let count = 0; ; count++) {
+    const token = `drain ${context.session}/${Math.floor(until)}/${count}`;
+    const worked = await work(exchange, { token, holdMs: 0, end: 'ack' });
+    if (context.now() >= until) return worked;
+    if (worked.job !== null) continue;
+    const { blocked, delayed, ready, running } = ((await exchange.need('summary')) as Summary).counts;
+    if (blocked + delayed + ready + running === 0) return worked;
+    await exchange.sleep(POLL_MS);
+  }
+}
+
+async function audit(exchange: Exchange): Promise<Audit> {
+  const { moment, items: jobs } = await list<Job>(exchange, 'jobs', 'jobs');
+  return { moment, jobs, schedules: (await list<Schedule>(exchange, 'schedules', 'schedules')).items };
+}
+
+/** Reads all pages of a list. The moment is that of the first. */
+async function list<Item extends Json>(
+  exchange: Exchange,
+  path: string,
+  field: string,
+): Promise<{ readonly moment: Moment; readonly items: Item[]; readonly pages: number }> {
+  const pages: JsonObject[] = [];
+  for (let from: Json = 0; from !== null; from = pages[pages.length - 1].next)
+    pages.push(await exchange.need(path, { from }));
+  const items = pages.flatMap((page) => page[field] as Item[]);
+  return { moment: pages[0].moment as Moment, items, pages: pages.length };
+}
+
 export const client: ClientFactory = (context) => {
-  const search = new LeaderSearch(context);
-  return { invoke: (invocation, timeoutMs) => new Exchange(context, search, timeoutMs).complete(invocation) };
+  const memory: Memory = { search: new LeaderSearch(context), since: 0, sent: [] };
+  return {
+    invoke(invocation, timeoutMs) {
+      const exchange = new Exchange(context, memory, timeoutMs);
+      return exchange.complete(() => perform(exchange, invocation));
+    },
+  };
 };

@@ -13,6 +13,20 @@ const FIELDS = [
   { name: 'weekday', low: 0, high: 7 },
 ] as const;
 
+/** Names stand for their positions: months from 1, weekdays from 0. */
+const NAMES: Readonly<Partial<Record<string, readonly string[]>>> = {
+  month: ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'],
+  weekday: ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'],
+};
+
+const SHORTHANDS = new Map([
+  ['@hourly', '0 * * * *'],
+  ['@daily', '0 0 * * *'],
+  ['@weekly', '0 0 * * 0'],
+  ['@monthly', '0 0 1 * *'],
+  ['@yearly', '0 0 1 1 *'],
+]);
+
 const MS = { second: 1000, minute: 60_000, hour: 3_600_000, day: 86_400_000 };
 /** The rarest date, 29 February on a given weekday, returns within 40 years. */
 const SEARCH_MS = 41 * 365 * MS.day;
@@ -47,7 +61,7 @@ function startOfNext(unitMs: number, time: number): number {
 }
 
 function fieldsOf(expression: string): string[] {
-  const texts = expression.trim().split(/\s+/);
+  const texts = (SHORTHANDS.get(expression) ?? expression).trim().split(/\s+/);
   if (texts.length === FIELDS.length) return texts;
   if (texts.length === FIELDS.length - 1) return ['0', ...texts];
   throw new Refusal(
@@ -57,7 +71,10 @@ function fieldsOf(expression: string): string[] {
 
 /** The values of a star, a number or a range. A star and a range can have a step. */
 function valuesOf(part: string, { name, low, high }: (typeof FIELDS)[number]): number[] {
-  const range = part.replace(/^\*(?=\/|$)/, `${low}-${high}`);
+  const range = part.replace(/^\*(?=\/|$)/, `${low}-${high}`).replace(/\b[a-z]+\b/gi, (word) => {
+    const position = NAMES[name]?.indexOf(word.toLowerCase()) ?? -1;
+    return position === -1 ? word : String(low + position);
+  });
   const [from, to = from, step = 1] = range.split(/[-/]/).map(Number);
   if (!/^\d+(-\d+(\/\d+)?)?$/.test(range) || from < low || to > high || from > to || step < 1) {
     throw new Refusal(

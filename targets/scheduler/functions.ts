@@ -4,7 +4,7 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeFunction, NodeFunctions } from '../../harness/node/program.ts';
-import type { Assignment } from './machine.ts';
+import type { Assignment } from './commands.ts';
 import { shortened } from '../lib/user-values.ts';
 import { flawOf } from './values.ts';
 

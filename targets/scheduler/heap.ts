@@ -1,18 +1,32 @@
-/** A binary heap. With it, the cost of a command grows only with the logarithm of the number of waiting jobs. */
+/**
+ * A binary heap. With it, the cost of a command grows only with the logarithm of the number of waiting jobs. Items are
+ * not removed from its middle. They go stale, and are swept out whenever the heap has doubled.
+ */
+const SWEEP_MIN = 128;
+
 export class Heap<Item> {
-  readonly #items: Item[] = [];
+  #items: Item[] = [];
+  #sweepAt = SWEEP_MIN;
+  readonly #isLive: (item: Item) => boolean;
   readonly #compare: (a: Item, b: Item) => number;
 
   /** @param compare a total order, so that a heap rebuilt from a snapshot gives its items in the same order */
-  constructor(compare: (a: Item, b: Item) => number) {
+  constructor(compare: (a: Item, b: Item) => number, isLive: (item: Item) => boolean) {
     this.#compare = compare;
+    this.#isLive = isLive;
   }
 
+  /** It may be stale. */
   get first(): Item | undefined {
     return this.#items.at(0);
   }
 
   push(item: Item): void {
+    if (this.#items.length >= this.#sweepAt) {
+      // A sorted list is a heap.
+      this.#items = this.#items.filter(this.#isLive).sort(this.#compare);
+      this.#sweepAt = Math.max(SWEEP_MIN, 2 * this.#items.length);
+    }
     const items = this.#items;
     let hole = items.length;
     while (hole > 0) {
@@ -24,11 +38,19 @@ export class Heap<Item> {
     items[hole] = item;
   }
 
-  pop(): Item | undefined {
-    const { first } = this;
+  /** Removes the first live item, if it passes the test. */
+  pop(passes: (item: Item) => boolean = () => true): Item | undefined {
+    for (let item = this.first; item !== undefined && passes(item); item = this.first) {
+      this.#removeFirst();
+      if (this.#isLive(item)) return item;
+    }
+    return undefined;
+  }
+
+  #removeFirst(): void {
     const items = this.#items;
     const last = items.pop();
-    if (last === undefined || items.length === 0) return first;
+    if (last === undefined || items.length === 0) return;
     let hole = 0;
     for (let child = 1; child < items.length; child = 2 * hole + 1) {
       if (child + 1 < items.length && this.#compare(items[child + 1], items[child]) < 0) child++;
@@ -37,14 +59,5 @@ export class Heap<Item> {
       hole = child;
     }
     items[hole] = last;
-    return first;
-  }
-
-  /** Removes the first items, as long as they pass the test. The caller may push while it iterates. */
-  *popWhile(passes: (item: Item) => boolean): Generator<Item> {
-    for (let item = this.first; item !== undefined && passes(item); item = this.first) {
-      this.pop();
-      yield item;
-    }
   }
 }

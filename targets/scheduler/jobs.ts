@@ -2,30 +2,36 @@
  * The states of jobs. A job is `blocked` until its dependencies are done, `delayed` until its time, and then `ready`. A
  * worker's request makes it `running`, which only hides it: unless that attempt commits, the job is delayed again, or
  * `dead` after its last attempt. So a job can run several times, even in two workers at once. It has one effect,
- * because the command that stores the effect also ends the job, and only the running attempt can send it.
+ * because the command that stores the effect also ends the job, and only the running attempt can send it. A `cancelled`
+ * job has none, because cancelling ends the running attempt.
  *
- * The records are the whole state. Everything else here is an index, which `restore` rebuilds.
+ * The ledger is the whole state. Everything else here is an index, which `restore` rebuilds.
  */
 import type { Attempt, Job, Moment, Spec } from '../../checkers/computation/scheduler/records.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { Heap } from './heap.ts';
+import type { Ledger } from './ledger.ts';
 
-/** A job's timer. It is ignored if the job has changed since, which is cheaper than removing it from the heap. */
+/** A job's timer. It is stale if the job has changed since. */
 type Alarm = { readonly at: number; readonly job: Job };
 
 export type Taken = { readonly job: Job; readonly attempt: Attempt };
 
 export class Jobs {
-  /** In the order of submission. */
-  readonly all: Job[] = [];
-  readonly counts = { blocked: 0, delayed: 0, ready: 0, running: 0, done: 0, dead: 0 };
-  readonly #byId = new Map<string, Job>();
+  readonly ledger: Ledger;
   readonly #byToken = new Map<string, Taken>();
-  /** Maps a job's id to the jobs that depend on it. */
+  /** Maps a job's id to the jobs that have it as an unmet dependency. */
   readonly #dependents = new Map<string, Set<Job>>();
-  readonly #alarms = new Heap<Alarm>((a, b) => a.at - b.at || a.job.number - b.job.number);
+  readonly #alarms = new Heap<Alarm>(
+    (a, b) => a.at - b.at || a.job.number - b.job.number,
+    ({ at, job }) => at === job.dueAt && (job.state === 'delayed' || job.state === 'running'),
+  );
   readonly #forWorkers = this.#readyHeap();
   readonly #forNodes = this.#readyHeap();
+
+  constructor(ledger: Ledger) {
+    this.ledger = ledger;
+  }
 
   get nextAlarm(): number {
     return this.#alarms.first?.at ?? Infinity;
@@ -37,19 +43,26 @@ export class Jobs {
   }
 
   get(id: string): Job | undefined {
-    return this.#byId.get(id);
+    return this.ledger.byId.get(id);
+  }
+
+  /** The attempt that was started with this token, as long as its job is remembered. */
+  takenWith(token: string | null): Taken | undefined {
+    return token === null ? undefined : this.#byToken.get(token);
   }
 
   /** Adds a job with a new id. Its dependencies exist already, so they cannot form a cycle. */
   submit(id: string, spec: Spec, now: Moment): Job {
     const job: Job = {
       id,
-      number: this.all.length,
+      number: this.ledger.marks.nextNumber++,
       spec,
       submitted: now,
       state: 'blocked',
+      unmet: spec.after.filter((other) => this.get(other)?.state !== 'done'),
       dueAt: Math.max(spec.at, now.time + spec.delayMs),
       attempts: [],
+      revivals: [],
       committed: null,
       effect: null,
       error: null,
@@ -62,21 +75,31 @@ export class Jobs {
 
   /** Adds a record, and enters it into all indexes. */
   restore(job: Job): void {
-    this.all.push(job);
-    this.counts[job.state]++;
-    this.#byId.set(job.id, job);
+    this.ledger.enter(job);
     for (const attempt of job.attempts) this.#remember({ job, attempt });
-    for (const id of job.spec.after.filter((each) => this.get(each)?.ended === null))
+    for (const id of job.unmet.filter((each) => this.#dependency(job, each) !== undefined))
       this.#dependents.set(id, (this.#dependents.get(id) ?? new Set<Job>()).add(job));
     this.enqueue(job);
   }
 
+  /** Forgets the ended jobs that exceed the limits, with their tokens, and returns them. */
+  forget(): Job[] {
+    const dropped = this.ledger.trim();
+    for (const job of dropped) {
+      for (const { token } of job.attempts) if (token !== null) this.#byToken.delete(token);
+      for (const id of job.unmet) this.#dependents.get(id)?.delete(job);
+      this.#dependents.delete(job.id);
+    }
+    return dropped;
+  }
+
   /** Ends the delays and the attempts whose time is over. */
   advance(now: Moment): void {
-    for (const { at, job } of this.#alarms.popWhile((alarm) => alarm.at <= now.time)) {
-      if (at !== job.dueAt) continue;
+    for (;;) {
+      const job = this.#alarms.pop(({ at }) => at <= now.time)?.job;
+      if (job === undefined) return;
       if (job.state === 'delayed') this.#move(job, 'ready');
-      else if (job.state === 'running') {
+      else {
         const attempt = job.attempts[job.attempts.length - 1];
         const error = `the worker was silent for ${job.spec.visibilityMs} ms`;
         this.abandon({ job, attempt }, 'expired', error, now);
@@ -84,9 +107,8 @@ export class Jobs {
     }
   }
 
-  /** Starts an attempt of the most urgent job. A retry with the same token gets the same attempt again. */
+  /** Starts an attempt of the most urgent job. */
   take(functions: boolean, token: string | null, now: Moment): Taken | undefined {
-    if (token !== null && this.#byToken.has(token)) return this.#byToken.get(token);
     const job = (functions ? this.#forNodes : this.#forWorkers).pop();
     if (job === undefined) return undefined;
     const attempt: Attempt = {
@@ -122,8 +144,11 @@ export class Jobs {
     attempt.ended = now;
     job.committed = attempt.attempt;
     job.effect = effect;
-    this.#end(job, null, now);
+    this.#end(job, 'done', null, now);
+    for (const dependent of this.#dependents.get(job.id) ?? [])
+      dependent.unmet = dependent.unmet.filter((id) => id !== job.id);
     this.#reviewDependents(job, now);
+    this.#dependents.delete(job.id);
   }
 
   /** Ends a running attempt without an effect. */
@@ -131,26 +156,56 @@ export class Jobs {
     attempt.state = state;
     attempt.error = error;
     attempt.ended = now;
-    if (attempt.attempt < job.spec.attemptsMax) {
+    if (attemptsUsed(job) < job.spec.attemptsMax) {
       // The queue can notice an expiry late. The pause still counts from the time-out.
       job.dueAt = Math.min(job.dueAt, now.time) + this.backoffMs(job);
       this.#move(job, 'delayed');
       return;
     }
-    this.#end(job, `attempt ${attempt.attempt} of ${job.spec.attemptsMax} ${state}: ${error}`, now);
+    this.#end(job, 'dead', `attempt ${attempt.attempt} of ${job.attempts.length} ${state}: ${error}`, now);
     this.#reviewDependents(job, now);
   }
 
-  protected backoffMs({ spec, attempts }: Job): number {
-    return Math.min(spec.backoffMs * 2 ** (attempts.length - 1), spec.backoffMsMax);
+  /** Ends an open job, and its running attempt. */
+  cancel(job: Job, now: Moment): void {
+    const attempt = job.attempts.at(-1);
+    if (attempt?.state === 'running') {
+      attempt.state = 'cancelled';
+      attempt.ended = now;
+    }
+    this.#end(job, 'cancelled', null, now);
+    this.#reviewDependents(job, now);
+  }
+
+  /** Sends a dead letter back. The numbers of its attempts go on, so its earlier workers stay fenced. */
+  revive(job: Job, died: Moment, now: Moment): void {
+    job.revivals.push({ died, at: now, attempts: job.attempts.length });
+    if (job.attempts.length > 0) job.dueAt = now.time;
+    job.error = job.ended = null;
+    this.#move(job, 'blocked');
+    this.#review(job, now);
+  }
+
+  /** Why a job cannot run: one of its dependencies will not be done. */
+  obstacleOf(job: Job): string | undefined {
+    for (const id of job.unmet) {
+      const state = this.#dependency(job, id)?.state ?? 'forgotten';
+      if (['dead', 'cancelled', 'forgotten'].includes(state))
+        return `its dependency ${JSON.stringify(id)} is ${state}`;
+    }
+    return undefined;
+  }
+
+  protected backoffMs(job: Job): number {
+    return Math.min(job.spec.backoffMs * 2 ** (attemptsUsed(job) - 1), job.spec.backoffMsMax);
   }
 
   protected priorityOf(job: Job): number {
     return job.spec.priority;
   }
 
-  protected isUnblocked({ spec }: Job): boolean {
-    return spec.after.every((id) => this.get(id)?.state === 'done');
+  protected isUnblocked({ unmet }: Job): boolean {
+    return unmet.length === 0;
   }
 
   /** Puts a job into the index for its state. A running job stays in the queue, where it waits for its time-out. */
@@ -159,10 +214,16 @@ export class Jobs {
     if (job.state === 'delayed' || job.state === 'running') this.#alarms.push({ at: job.dueAt, job });
   }
 
-  /** Unblocks a job whose dependencies are done. If one of them is dead, the job dies too. */
+  /** A younger job with this id has only reused the id of a forgotten dependency. */
+  #dependency({ number }: Job, id: string): Job | undefined {
+    const job = this.get(id);
+    return job !== undefined && job.number < number ? job : undefined;
+  }
+
+  /** Unblocks a job whose dependencies are done. If one of them ended otherwise, the job dies. */
   #review(job: Job, now: Moment): void {
-    const dead = job.spec.after.find((id) => this.get(id)?.state === 'dead');
-    if (dead !== undefined) this.#end(job, `its dependency ${JSON.stringify(dead)} is dead`, now);
+    const obstacle = this.obstacleOf(job);
+    if (obstacle !== undefined) this.#end(job, 'dead', obstacle, now);
     else if (this.isUnblocked(job)) this.#move(job, 'delayed');
   }
 
@@ -175,20 +236,18 @@ export class Jobs {
         this.#review(job, now);
         if (job.ended !== null) ended.push(job);
       }
-      this.#dependents.delete(id);
     }
   }
 
-  #end(job: Job, error: string | null, now: Moment): void {
+  #end(job: Job, state: Job['state'], error: string | null, now: Moment): void {
     job.error = error;
     job.ended = now;
-    this.#move(job, error === null ? 'done' : 'dead');
+    this.#move(job, state);
   }
 
   #move(job: Job, state: Job['state']): void {
-    this.counts[job.state]--;
-    this.counts[state]++;
     job.state = state;
+    this.ledger.enter(job);
     this.enqueue(job);
   }
 
@@ -197,6 +256,14 @@ export class Jobs {
   }
 
   #readyHeap(): Heap<Job> {
-    return new Heap((a, b) => this.priorityOf(b) - this.priorityOf(a) || a.number - b.number);
+    return new Heap(
+      (a, b) => this.priorityOf(b) - this.priorityOf(a) || a.number - b.number,
+      ({ state }) => state === 'ready',
+    );
   }
+}
+
+/** The number of attempts since the job was submitted or sent back. */
+function attemptsUsed({ attempts, revivals }: Job): number {
+  return attempts.length - (revivals.at(-1)?.attempts ?? 0);
 }

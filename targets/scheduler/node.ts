@@ -5,10 +5,14 @@ import { ofVoters } from '../raft/members.ts';
 import { Storage } from '../raft/storage.ts';
 import type { StateMachine } from '../lib/replicated-log/state-machine.ts';
 import { Services } from '../lib/services.ts';
+import { withinLimits } from '../lib/sizes.ts';
+import { Execution } from './commands.ts';
 import { nodeFunctionOf, sum, type JobFunction } from './functions.ts';
 import { Jobs } from './jobs.ts';
-import { QueueMachine } from './machine.ts';
+import { QueueMachine, type Parts } from './machine.ts';
+import { schedulerOptions } from './options.ts';
 import { Runner } from './runner.ts';
+import { Schedules } from './schedules.ts';
 import { QueueServer } from './server.ts';
 
 /**
@@ -21,33 +25,36 @@ export function schedulerNode(functions: Readonly<Record<string, JobFunction>>):
     if (typeof run !== 'function')
       throw new UsageError(`schedulerNode: "${name}" is no function; leave it out`);
   }
-  return schedulerProgram(Jobs, functions);
+  return schedulerProgram({}, functions);
 }
 
-/** The node program with a given `Jobs` class, which broken variants replace. */
+/** The node program in which broken variants replace some parts. */
 export function schedulerProgram(
-  JobsClass: typeof Jobs,
+  parts: Partial<Parts>,
   more: Readonly<Record<string, JobFunction>> = {},
 ): NodeProgram {
   const functions = Object.entries<JobFunction>({ sum, ...more });
-  class Server extends QueueServer {
-    protected readonly functionNames = functions.map(([name]) => name);
-
-    protected override createMachine(): StateMachine {
-      return new QueueMachine(JobsClass);
-    }
-  }
   return {
     functions: Object.fromEntries(functions.map(([name, run]) => [name, nodeFunctionOf(run)])),
     async start(context) {
       if (context.functions === undefined) throw new Error('the scheduler needs a context with "functions"');
+      const { limits, raft } = schedulerOptions(context.options);
+      class Server extends QueueServer {
+        protected readonly functionNames = functions.map(([name]) => name);
+
+        protected override createMachine(): StateMachine {
+          return new QueueMachine({ Jobs, Schedules, Execution, ...parts }, limits, (record) => {
+            if (limits.logForgotten) context.log.info('forgotten', record);
+          });
+        }
+      }
       const services = new Services(context);
-      const own = services.contextOf('queue');
+      const own = { ...services.contextOf('queue'), options: raft };
       const members = ofVoters([context.id, ...context.peers].toSorted());
       const replica = new Server(own, await Storage.open(own.disk, members));
       replica.start();
       const requests = services.requestsOf('queue');
-      context.clients.serve(requests);
+      context.clients.serve(withinLimits(requests));
       void new Runner(services.contextOf('runner'), replica, requests).work(context.functions);
       return replica;
     },

@@ -6,8 +6,9 @@ import type { Spec } from '../../checkers/computation/scheduler/records.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal } from '../../harness/node/program.ts';
 import { count, flag, natural, type Setting } from '../lib/replicated-log/options.ts';
+import type { QueueCommand } from './commands.ts';
 import { nextOccurrence } from './cron.ts';
-import type { QueueCommand, QueueQuery } from './machine.ts';
+import type { QueueQuery } from './machine.ts';
 import { shortened } from '../lib/user-values.ts';
 import { flawOf } from './values.ts';
 
@@ -55,7 +56,9 @@ export function parsed<Request>(body: JsonObject, parse: (field: Field) => Reque
   const stray = Object.keys(body).find((name) => !known.includes(name));
   if (stray === undefined) return request;
   const fields = known.join(', ') || 'none';
-  throw new Refusal(`bad-request: there is no field ${JSON.stringify(stray)}; this request has ${fields}`);
+  throw new Refusal(
+    `bad-request: there is no field ${JSON.stringify(shortened(stray, NAME_LENGTH_MAX))}; this request has ${fields}`,
+  );
 }
 
 /** The fields that single jobs and schedules share. */
@@ -108,6 +111,8 @@ export const COMMANDS: Readonly<
     rule: { cron: cronOf(field), times: field('times', count, null), spec: specOf(field, functions) },
   }),
   unschedule: (field) => ({ f: 'unschedule', id: field('id', text) }),
+  cancel: (field) => ({ f: 'cancel', id: field('id', text) }),
+  retry: (field) => ({ f: 'retry', id: field('id', text) }),
   take: (field) => ({
     f: 'take',
     token: field('token', shortText, null),
@@ -126,6 +131,6 @@ export const QUERIES: Readonly<Record<string, (field: Field) => QueueQuery>> = {
   job: (field) => ({ f: 'job', id: field('id', text) }),
   jobs: (field) => ({ f: 'jobs', from: field('from', natural, 0) }),
   'dead-letters': (field) => ({ f: 'dead-letters', from: field('from', natural, 0) }),
-  schedules: () => ({ f: 'schedules' }),
+  schedules: (field) => ({ f: 'schedules', from: field('from', natural, 0) }),
   summary: () => ({ f: 'summary' }),
 };

@@ -3,11 +3,12 @@
  * worker outside, and is fenced in the same way. It asks only when its own replica shows a ready job, so an idle
  * cluster writes nothing to its log.
  */
+import type { Moment } from '../../checkers/computation/scheduler/records.ts';
 import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeFunctions, RequestHandler } from '../../harness/node/program.ts';
 import { Calls, pause } from '../lib/calls.ts';
 import { perform } from './functions.ts';
-import type { Assignment } from './machine.ts';
+import type { Assignment } from './commands.ts';
 import type { QueueServer } from './server.ts';
 
 /** Time between two polls of the local replica. */
@@ -42,32 +43,33 @@ export class Runner {
   async work(functions: NodeFunctions): Promise<never> {
     const { timers, failPoint } = this.#context;
     for (;;) {
-      const job = await this.#take();
+      const { job, since } = await this.#take();
       const { id, attempt, visibilityMs } = job;
       const keepHidden = (): (() => void) =>
         timers.after(visibilityMs / EXTENSIONS, () => {
-          void this.#ask('extend', { id, attempt });
+          void this.#ask('extend', { id, attempt, since });
           cancel = keepHidden();
         });
       let cancel = keepHidden();
       failPoint('before-function');
-      const report = await perform(functions, job);
+      const [f, report] = await perform(functions, job);
       failPoint('after-function');
       cancel();
-      await this.#insist(...report);
+      await this.#insist(f, { ...report, since });
     }
   }
 
-  /** Waits for a job. All its requests have the same token, because a late copy of one can still take a job. */
-  async #take(): Promise<Assignment> {
+  /** Waits for a job. Its requests keep a token until it is refused, because a late copy of one can still take a job. */
+  async #take(): Promise<{ readonly job: Assignment; readonly since: number }> {
     const { id, clock, random, timers } = this.#context;
-    const token = `${id}/${Math.floor(clock.wall())}/${random.int(2 ** 30)}`;
-    for (;;) {
-      if (this.#replica.hasFunctionFor(token)) {
-        const { value } = await this.#insist('take', { token, functions: true });
-        if (isJsonObject(value) && value.job !== null) return value.job as Assignment;
-      }
-      await pause(timers, LOOK_MS);
+    const newToken = (): string => `${id}/${Math.floor(clock.wall())}/${random.int(2 ** 30)}`;
+    for (let token = newToken(); ; await pause(timers, LOOK_MS)) {
+      if (!this.#replica.hasFunctionFor(token)) continue;
+      const since = this.#replica.summary().moment.index;
+      const { value } = await this.#insist('take', { token, functions: true, since });
+      if (!isJsonObject(value)) token = newToken();
+      else if (value.job !== null)
+        return { job: value.job as Assignment, since: (value.moment as Moment).index };
     }
   }
 

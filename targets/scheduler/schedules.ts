@@ -2,60 +2,89 @@
  * Recurring jobs. The time of each schedule's next occurrence is replicated state, and the command that moves it on
  * also submits the job. So a change of leader can neither repeat nor skip an occurrence.
  */
-import type { Moment, Spec } from '../../checkers/computation/scheduler/records.ts';
+import type { Moment, Rule, Schedule, Spec } from '../../checkers/computation/scheduler/records.ts';
 import { nextOccurrence } from './cron.ts';
 import { Heap } from './heap.ts';
 
-/** The most occurrences of a schedule that one command submits. After a long outage, later commands do the rest. */
-const CATCH_UP_MAX = 100;
+/** The most occurrences that one command submits. After a long outage, later commands do the rest. */
+const CATCH_UP_MAX = 1000;
 
-/** `times` limits the number of occurrences. */
-export type Rule = { readonly cron: string; readonly times: number | null; readonly spec: Spec };
-
-export type Schedule = {
-  readonly id: string;
-  readonly rule: Rule;
-  readonly submitted: Moment;
-  occurred: number;
-  /** Null if the schedule is over. Its record stays, so that a late copy of its request does not start it again. */
-  next: number | null;
-};
+type Occurrence = { readonly id: string; readonly spec: Spec };
 
 export class Schedules {
+  /** In the order of submission. */
   readonly byId = new Map<string, Schedule>();
+  /** A low-water mark, as in ledger.ts. */
+  forgottenUpTo = 0;
+  /** The schedules that are over, by id. */
+  readonly #over = new Map<string, { readonly schedule: Schedule; readonly index: number }>();
+  readonly #replaced: Schedule[] = [];
   readonly #alarms = new Heap<{ readonly at: number; readonly schedule: Schedule }>(
     (a, b) => a.at - b.at || a.schedule.submitted.index - b.schedule.submitted.index,
+    ({ schedule }) => schedule.next !== null,
   );
 
   get nextAlarm(): number {
     return this.#alarms.first?.at ?? Infinity;
   }
 
+  get activeCount(): number {
+    return this.byId.size - this.#over.size;
+  }
+
+  /** Adds a schedule, in place of one with this id that is over. */
   submit(id: string, rule: Rule, now: Moment): Schedule {
-    const schedule = { id, rule, submitted: now, occurred: 0, next: nextOccurrence(rule.cron, now.time) };
+    const old = this.byId.get(id);
+    if (old !== undefined) this.#replaced.push(this.#drop(old));
+    const next = nextOccurrence(rule.cron, now.time);
+    const schedule = { id, rule, submitted: now, occurred: 0, next, ended: null };
     this.restore(schedule);
     return schedule;
   }
 
   restore(schedule: Schedule): void {
     this.byId.set(schedule.id, schedule);
-    this.#setAlarm(schedule);
+    if (schedule.ended !== null) this.end(schedule, schedule.ended);
+    if (schedule.next !== null) this.#alarms.push({ at: schedule.next, schedule });
   }
 
-  /** The jobs for the occurrences up to this time. */
-  *advance(time: number): Generator<{ readonly id: string; readonly spec: Spec }> {
-    for (const { schedule } of [...this.#alarms.popWhile(({ at }) => at <= time)]) {
+  end(schedule: Schedule, now: Moment): void {
+    schedule.next = null;
+    schedule.ended = now;
+    this.#over.set(schedule.id, { schedule, index: now.index });
+  }
+
+  /** The jobs for the occurrences up to now, oldest first. Occurrences wait while the queue has no room. */
+  *advance(now: Moment, hasRoom: () => boolean): Generator<Occurrence> {
+    for (let count = 0; count < CATCH_UP_MAX && hasRoom(); count++) {
+      const alarm = this.#alarms.pop(({ at }) => at <= now.time);
+      if (alarm === undefined) return;
+      const { at, schedule } = alarm;
       const { cron, times, spec } = schedule.rule;
-      for (let count = 0; count < CATCH_UP_MAX && schedule.next !== null && schedule.next <= time; count++) {
-        const at = schedule.next;
-        schedule.next = ++schedule.occurred === times ? null : nextOccurrence(cron, at);
-        yield { id: `${schedule.id}@${new Date(at).toISOString()}`, spec: { ...spec, at } };
-      }
-      this.#setAlarm(schedule);
+      schedule.next = ++schedule.occurred === times ? null : nextOccurrence(cron, at);
+      if (schedule.next === null) this.end(schedule, now);
+      else this.#alarms.push({ at: schedule.next, schedule });
+      yield { id: `${schedule.id}@${new Date(at).toISOString()}`, spec: { ...spec, at } };
     }
   }
 
-  #setAlarm(schedule: Schedule): void {
-    if (schedule.next !== null) this.#alarms.push({ at: schedule.next, schedule });
+  /** Forgets all but the last schedules that are over. Returns them, and those that were replaced. */
+  forget(keep: number): Schedule[] {
+    const dropped = this.#replaced.splice(0);
+    if (this.#over.size <= keep) return dropped;
+    const oldestFirst = [...this.#over.values()].sort(
+      (a, b) => a.index - b.index || a.schedule.submitted.index - b.schedule.submitted.index,
+    );
+    for (const { schedule, index } of oldestFirst.slice(0, -keep)) {
+      this.forgottenUpTo = Math.max(this.forgottenUpTo, index);
+      dropped.push(this.#drop(schedule));
+    }
+    return dropped;
+  }
+
+  #drop(schedule: Schedule): Schedule {
+    this.byId.delete(schedule.id);
+    this.#over.delete(schedule.id);
+    return schedule;
   }
 }

@@ -5,9 +5,11 @@
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeStatus, RequestHandler } from '../../harness/node/program.ts';
 import { RaftNode } from '../raft/raft.ts';
+import { natural } from '../lib/replicated-log/options.ts';
 import type { Outcome } from '../lib/replicated-log/state-machine.ts';
 import { QueueClock } from './clock.ts';
-import type { QueueCommand, QueueQuery, Summary } from './machine.ts';
+import type { QueueCommand } from './commands.ts';
+import type { QueueQuery, Summary } from './machine.ts';
 import { COMMANDS, parsed, QUERIES } from './requests.ts';
 
 export abstract class QueueServer extends RaftNode {
@@ -18,7 +20,13 @@ export abstract class QueueServer extends RaftNode {
   protected override clientHandlers(): Readonly<Record<string, RequestHandler>> {
     const handlers: Record<string, RequestHandler> = {};
     for (const [name, parse] of Object.entries(COMMANDS))
-      handlers[name] = (body) => this.execute(parsed(body, (field) => parse(field, this.functionNames)));
+      handlers[name] = (body) =>
+        this.execute(
+          parsed(body, (field) => ({
+            ...parse(field, this.functionNames),
+            since: field('since', natural, null),
+          })),
+        );
     for (const [name, parse] of Object.entries(QUERIES))
       handlers[name] = (body) => this.read(parsed(body, parse));
     return handlers;
@@ -47,7 +55,7 @@ export abstract class QueueServer extends RaftNode {
     return this.peek({ f: 'has-function', token }) === true;
   }
 
-  private summary(): Summary {
+  summary(): Summary {
     return this.peek({ f: 'summary' }) as Summary;
   }
 

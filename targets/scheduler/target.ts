@@ -1,22 +1,44 @@
 /** The scheduler as a target: a task queue on three Raft nodes, its claims, and its broken variants. */
 import { agreement, electionSafety, progress } from '../../checkers/index.ts';
-import type { Audit } from '../../checkers/computation/scheduler/records.ts';
+import type { Audit, Decided, Forgotten } from '../../checkers/computation/scheduler/records.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget, type Need } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
-import { jobs } from '../workloads/jobs.ts';
+import { defineTarget, type Happenings, type Need } from '../../harness/run/target.ts';
+import { logged, noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
+import { jobControl, jobs } from '../workloads/jobs.ts';
 import { client } from './client.ts';
+import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
-const retriedJobDone: Need = {
-  unmet: 'no job was done after several attempts',
-  remedy: 'run longer',
-  isMet: (run) =>
-    succeeded(run, 'audit').some(({ value }) =>
-      (value as Audit).jobs.some(({ state, attempts }) => state === 'done' && attempts.length > 1),
-    ),
-};
+function accepted(run: Happenings, f: string): Decided[] {
+  return succeeded(run, f)
+    .map(({ value }) => value as Decided)
+    .filter((decision) => decision.accepted);
+}
+
+function need(unmet: string, isMet: Need['isMet']): Need {
+  return { unmet, remedy: 'run longer', isMet };
+}
+
+const retriedJobDone = need('no job was done after several attempts', (run) =>
+  succeeded(run, 'audit').some(({ value }) =>
+    (value as Audit).jobs.some(({ state, attempts }) => state === 'done' && attempts.length > 1),
+  ),
+);
+const cancelled = need('no job was cancelled', (run) => accepted(run, 'cancel').length > 0);
+const sentBack = need('no dead letter was sent back', (run) => accepted(run, 'retry').length > 0);
+const addedAgain = need('no schedule was removed and added again', (run) => {
+  const added = accepted(run, 'schedule');
+  return accepted(run, 'unschedule').some(({ id, moment }) =>
+    added.some((later) => later.id === id && later.moment.index > moment.index),
+  );
+});
+const copyOfForgotten = need('no copy of a request arrived after its job was forgotten', (run) => {
+  const forgotten = logged(run, 'forgotten') as unknown as Forgotten[];
+  const forgottenAt = new Map(forgotten.map(({ job, moment }) => [job?.id, moment.index]));
+  const copies = succeeded(run, 'resend').map(({ value }) => value as Decided);
+  return copies.some(({ id, moment }) => moment.index > (forgottenAt.get(id) ?? Infinity));
+});
 
 export default defineTarget({
   name: 'scheduler',
@@ -24,10 +46,19 @@ export default defineTarget({
     'A durable task queue on Raft: time-outs, retries, priorities, schedules, dependencies, dead letters.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 3,
-  // Small enough that a test of half a minute takes snapshots, and that any batch fits into one message.
-  options: { snapshotThreshold: 2000, snapshotTrailing: 200, maxBatch: 128 },
+  // Small enough that a test of half a minute takes snapshots, and forgets jobs and schedules.
+  options: {
+    snapshotThreshold: 2000,
+    snapshotTrailing: 200,
+    maxBatch: 128,
+    keepJobs: 100,
+    keepDeadLetters: 20,
+    keepSchedules: 2,
+    logForgotten: true,
+  },
+  upOptions: DEFAULTS,
   client,
-  workloads: [jobs],
+  workloads: [jobs, jobControl],
   checkers: [electionSafety, agreement, progress],
   claims: [
     safe('no accepted job is lost', 'jobs-kept'),
@@ -40,6 +71,12 @@ export default defineTarget({
       checker: 'queue-clock',
       under: { except: ['clock', 'files'] },
     },
+    safe('a cancelled job has no effect', 'job-cancel', cancelled),
+    safe('a dead letter that is sent back runs again', 'job-retry', sentBack),
+    safe('a schedule runs exactly while it is added', 'job-schedules', addedAgain),
+    safe('a late copy of a request changes nothing', 'job-copies'),
+    safe('a forgotten job is not run again', 'job-copies', copyOfForgotten),
+    safe('lists and counts match the records', 'job-lists'),
     safe('one leader a term', 'election-safety'),
     safe('one command an index', 'agreement'),
     noNodeFails,
@@ -51,5 +88,9 @@ export default defineTarget({
     ...variant('any-dependency', 'A job starts when one of its dependencies is done.', 'job-dependencies'),
     ...variant('demoted-retry', 'A job loses its priority when it is retried.', 'job-priority'),
     ...variant('flat-backoff', 'The pause between attempts does not grow.', 'job-timing'),
+    ...variant('waiting-only-cancel', 'A cancelled job goes on if it is running.', 'job-cancel'),
+    ...variant('stuck-schedule', 'A schedule that is removed and added again never runs.', 'job-schedules'),
+    ...variant('reused-token', 'A token gets its job again after the attempt has ended.', 'job-copies'),
+    ...variant('ignored-since', 'A late copy of a forgotten request counts as a new one.', 'job-copies'),
   },
 });

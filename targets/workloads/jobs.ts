@@ -2,7 +2,16 @@
  * Producers and unreliable workers at a task queue. Workers fail, vanish, and acknowledge after their time-out, so
  * retries and fencing are at work even without faults. Producers and workers take turns at being faster: priorities
  * show only in a long queue, and a job that is early or late shows best in an empty one.
+ *
+ * `job-control` adds an operator, and a network that delivers copies of requests long after they were answered.
  */
+import {
+  jobCancel,
+  jobCopies,
+  jobRetry,
+  jobSchedules,
+} from '../../checkers/computation/scheduler/controls.ts';
+import { jobLists } from '../../checkers/computation/scheduler/lists.ts';
 import { jobDependencies, jobPriority } from '../../checkers/computation/scheduler/order.ts';
 import { jobEffects, jobsKept } from '../../checkers/computation/scheduler/outcomes.ts';
 import type { Shift, Spec, Submission } from '../../checkers/computation/scheduler/records.ts';
@@ -74,7 +83,7 @@ export const jobs: Workload = {
       'returns { moment, job, extended, accepted }',
     drain:
       'acknowledges jobs until all have ended, or for a limited time; returns the result of its last work',
-    audit: 'returns the records of all jobs: { moment, jobs }',
+    audit: 'returns the records that the queue remembers: { moment, jobs, schedules }',
   },
   generator: () => fromFunction((index, { random }) => operation(index, random)),
   // `run` proves progress, because its job must be submitted, dispatched, run and acknowledged.
@@ -91,4 +100,68 @@ export const jobs: Workload = {
       retried(repeat(op('audit'))),
     ),
   checkers: [jobsKept, jobEffects, jobDependencies, jobPriority, jobTiming, queueClock],
+};
+
+/** What follows the submissions of a round. Fixed places, so that even a short run has every operation. */
+const CONTROLS: Readonly<Partial<Record<number, string>>> = {
+  12: 'schedule',
+  15: 'cancel',
+  18: 'resend',
+  21: 'cancel',
+  24: 'retry',
+  27: 'resend',
+  30: 'inspect',
+  33: 'retry',
+  36: 'unschedule',
+  39: 'resend',
+};
+/** Few ids, so that each is removed and added again. An id always has the same fields. */
+const SCHEDULES = [5, 5, 1, 3].map((times, number) => ({
+  id: `tick ${number}`,
+  recurs: { everySeconds: 1, times },
+  visibilityMs: VISIBILITY_MS,
+}));
+/** Near the limit on inputs. */
+const LARGE_INPUT = 'x'.repeat(16_000);
+
+function controlled(index: number, random: Random): { readonly f: string; readonly value: Json } {
+  const [round, place] = [Math.floor(index / ROUND.operations), index % ROUND.operations];
+  const f = CONTROLS[place] ?? (place < ROUND.submissions ? 'submit' : 'work');
+  switch (f) {
+    case 'submit': {
+      const job = { ...submission(index, random), attemptsMax: 1 + random.int(3) };
+      // The first job of a round always fails, so there are dead letters, and jobs that die with them.
+      if (place === 0) return { f, value: { id: job.id, function: 'sum', input: 'no list', attemptsMax: 1 } };
+      return { f, value: random.chance(0.01) ? { input: LARGE_INPUT, ...job } : job };
+    }
+    case 'work':
+      return { f, value: shift(index, random) };
+    case 'cancel':
+      return { f, value: { id: `job ${index - place + random.int(ROUND.submissions)}` } };
+    case 'schedule':
+      return { f, value: SCHEDULES[round % SCHEDULES.length] };
+    case 'unschedule':
+      return { f, value: { id: SCHEDULES[Math.max(0, round - random.int(3)) % SCHEDULES.length].id } };
+    default:
+      return { f, value: f === 'inspect' ? null : random.next() };
+  }
+}
+
+export const jobControl: Workload = {
+  ...jobs,
+  name: 'job-control',
+  summary:
+    'like jobs, while clients cancel jobs, send dead letters back, change schedules and repeat old requests',
+  operations: {
+    ...jobs.operations,
+    cancel: '{ value: { id } } cancels a job; returns { request, id, moment, accepted }, as the next four do',
+    retry: '{ value: 0 to 1 } sends back the dead letter at this place of their list',
+    schedule: '{ value: { id, recurs } } adds a schedule, or adds it again',
+    unschedule: '{ value: { id } } removes a schedule',
+    resend: "{ value: 0 to 1 } sends a copy of the command at this place of the client's earlier ones",
+    inspect: 'returns the ids of dead letters and schedules, and the counts: { dead, schedules, summary }',
+  },
+  generator: () => fromFunction((index, { random }) => controlled(index, random)),
+  mayFail: ['retry', 'resend'],
+  checkers: [...jobs.checkers, jobCancel, jobRetry, jobSchedules, jobCopies, jobLists],
 };

@@ -9,7 +9,7 @@ import type { Call } from '../../../harness/history/operation.ts';
 import type { Evidence } from './evidence.ts';
 import type { Job, Moment } from './records.ts';
 
-/** A job waits from the command with index `from` and the time `dueAt` on, until the command `until` takes it. */
+/** A job waits from the command with index `from` and the time `dueAt` on, until the command `until` ends that. */
 interface Wait {
   readonly job: Job;
   readonly from: number;
@@ -31,35 +31,37 @@ export function byUrgency(a: Job, b: Job): number {
 }
 
 /** The earliest time for a job's next attempt, after this number of attempts. */
-export function dueAfter(count: number, { id, spec, submitted, attempts }: Job): number {
+export function dueAfter(count: number, { id, spec, submitted, attempts, revivals }: Job): number {
   if (count === 0)
     return id.includes('@') ? Date.parse(id.split('@')[1]) : Math.max(spec.at, submitted.time + spec.delayMs);
+  const revival = revivals.findLast((each) => each.attempts <= count);
+  if (revival?.attempts === count) return revival.at.time;
   const { state, ended, renewedAt } = attempts[count - 1];
   const endedAt = state === 'failed' && ended !== null ? ended.time : renewedAt + spec.visibilityMs;
-  return endedAt + Math.min(spec.backoffMsMax, spec.backoffMs * 2 ** (count - 1));
+  return endedAt + Math.min(spec.backoffMsMax, spec.backoffMs * 2 ** (count - (revival?.attempts ?? 0) - 1));
 }
 
-/** The index of the command that ended a job in this state, or Infinity. */
-export function indexOfEnd(state: 'done' | 'dead', job: Job | undefined): number {
-  return job?.state === state && job.ended !== null ? job.ended.index : Infinity;
+/** The index of the command that made a job done, or Infinity. */
+export function indexOfDone(job: Job | undefined): number {
+  return job?.state === 'done' && job.ended !== null ? job.ended.index : Infinity;
 }
 
 function waitsOf(job: Job, { byId }: Evidence, acceptedAt: ReadonlyMap<string, number>): Wait[] {
-  const { id, spec, submitted, attempts } = job;
+  const { id, spec, submitted, attempts, revivals } = job;
   // A scheduled job waits from the submission of its schedule on. So it counts as late if the queue creates it late.
   const accepted = acceptedAt.get(id.split('@')[0]) ?? submitted.index;
-  const released = Math.max(accepted, ...spec.after.map((other) => indexOfEnd('done', byId.get(other))));
+  const released = Math.max(accepted, ...spec.after.map((other) => indexOfDone(byId.get(other))));
   // Likewise, the clock alone decides when an attempt expires, however late the queue records the expiry.
   const returns = attempts.map(({ state, started, ended }) => {
     if (state === 'expired') return started.index + 1;
     return state === 'failed' && ended !== null ? ended.index : Infinity;
   });
-  return [released, ...returns].slice(0, spec.attemptsMax).map((from, count) => ({
-    job,
-    from,
-    dueAt: dueAfter(count, job),
-    until: attempts.at(count)?.started.index ?? Infinity,
-  }));
+  return [released, ...returns].flatMap((from, count) => {
+    const revival = revivals.findLast((each) => each.attempts <= count);
+    if (count - (revival?.attempts ?? 0) >= spec.attemptsMax) return [];
+    const until = (attempts.at(count)?.started ?? job.ended)?.index ?? Infinity;
+    return { job, from: Math.max(from, revival?.at.index ?? 0), dueAt: dueAfter(count, job), until };
+  });
 }
 
 /** The position of the first dispatch that could have taken the job. */

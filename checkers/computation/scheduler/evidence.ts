@@ -1,20 +1,34 @@
 /**
  * What a history shows about a task queue, for all its checkers. Clients alone see too little: after a lost answer,
  * any job may be hidden. So the history ends with an audit of the queue's records. outcomes.ts checks that the records
- * agree with what clients were told; order.ts and timing.ts can then judge the records exactly.
+ * agree with what clients were told; order.ts and timing.ts can then judge the records exactly. The records that
+ * the queue has forgotten by then come from the nodes' logs.
  */
 import { formatCount } from '../../../harness/base/words.ts';
-import type { Checker, Problem } from '../../../harness/history/checker.ts';
+import type { CheckContext, Checker, Problem } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../../harness/history/operation.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { finding, undecided, verdictOn } from '../../common/findings.ts';
 import { jobLanes, type Focus } from './picture.ts';
-import type { Audit, Job, Moment, Shift, Submission, Worked } from './records.ts';
+import type {
+  Audit,
+  Decided,
+  Forgotten,
+  Inspected,
+  Job,
+  Moment,
+  Schedule,
+  Shift,
+  Submission,
+  Worked,
+} from './records.ts';
 import { examinedBy, type Vocabulary } from '../../common/vocabulary.ts';
+
+const DECIDED = ['cancel', 'retry', 'schedule', 'unschedule', 'resend'];
 
 const FUNCTIONS: Omit<Vocabulary, 'what'> = {
   needed: [['submit'], ['work'], ['audit']],
-  others: ['run', 'drain'],
+  others: ['run', 'drain', 'inspect', ...DECIDED],
 };
 
 /** An operation that succeeded before the audit began. */
@@ -28,12 +42,19 @@ export interface Evidence {
   readonly horizon: Moment;
   readonly jobs: readonly Job[];
   readonly byId: ReadonlyMap<string, Job>;
+  readonly schedules: readonly Schedule[];
+  /** The index of the command after which the queue forgot a record. */
+  readonly forgottenAt: ReadonlyMap<Job | Schedule, number>;
   /** Requests for jobs and schedules that may have had an effect, by id. */
   readonly requests: ReadonlyMap<string, Call>;
   /** All `work` operations, by token. */
   readonly shifts: ReadonlyMap<string | null, Call>;
   readonly accepted: readonly Answered<{ readonly moment: Moment; readonly submitted: Moment }>[];
   readonly worked: readonly Answered<Worked>[];
+  readonly decided: readonly Answered<Decided>[];
+  /** The operations of the same kinds whose result is unknown. */
+  readonly doubtful: readonly Call[];
+  readonly inspected: readonly Answered<Inspected>[];
 }
 
 export interface Flaw extends Omit<Focus, 'job'> {
@@ -57,26 +78,65 @@ export function quoted(id: string | null): string {
   return JSON.stringify(id);
 }
 
-function evidenceOf(history: History): Evidence | undefined {
+/** The audit's records and the forgotten ones. Each node logs those, so they are told apart by their submission. */
+function withForgotten<Kept extends Job | Schedule>(
+  audited: readonly Kept[],
+  forgotten: readonly (readonly [Kept | undefined, Moment])[],
+  forgottenAt: Map<Job | Schedule, number>,
+): Kept[] {
+  const keyOf = ({ id, submitted }: Kept): string => `${submitted.index} ${id}`;
+  const all = [...audited];
+  const byKey = new Map(all.map((record) => [keyOf(record), record]));
+  for (const [record, { index }] of forgotten) {
+    if (record === undefined) continue;
+    const known = byKey.get(keyOf(record));
+    if (known === undefined) all.push(record);
+    byKey.set(keyOf(record), known ?? record);
+    forgottenAt.set(known ?? record, index);
+  }
+  return all;
+}
+
+function evidenceOf(history: History, logs: CheckContext['logs']): Evidence | undefined {
   const calls = pairCalls(history);
   const named = (...names: string[]): Call[] => calls.filter(({ invoke }) => names.includes(invoke.f));
   const audit = named('audit').findLast(({ completion }) => completion?.type === 'ok');
   const found = audit?.completion?.value;
   if (audit === undefined || !isJsonObject(found) || !Array.isArray(found.jobs)) return undefined;
-  const { moment: horizon, jobs } = found as Audit;
+  const { moment: horizon, jobs: audited, schedules = [] } = found as Audit;
+  const entries = Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'forgotten'));
+  const forgotten = entries as unknown as Forgotten[];
+  const forgottenAt = new Map<Job | Schedule, number>();
+  const jobs = withForgotten(
+    audited,
+    forgotten.map(({ job, moment }) => [job, moment]),
+    forgottenAt,
+  );
+  const isAnswered = ({ completion }: Call): boolean =>
+    completion?.type === 'ok' && completion.index < audit.invoke.index;
+  const possible = (...names: string[]): Call[] =>
+    named(...names).filter(({ completion }) => completion?.type !== 'fail');
   const answered = <Result>(some: readonly Call[]): Answered<Result>[] =>
-    some
-      .filter(({ completion }) => completion?.type === 'ok' && completion.index < audit.invoke.index)
-      .map((call) => ({ call, result: call.completion?.value as Result }));
-  const requests = named('submit', 'run').filter(({ completion }) => completion?.type !== 'fail');
+    some.filter(isAnswered).map((call) => ({ call, result: call.completion?.value as Result }));
   return {
     horizon,
     jobs,
     byId: new Map(jobs.map((job) => [job.id, job])),
-    requests: new Map(requests.map((call) => [(call.invoke.value as Submission).id, call])),
+    schedules: withForgotten(
+      schedules,
+      forgotten.map(({ schedule, moment }) => [schedule, moment]),
+      forgottenAt,
+    ),
+    forgottenAt,
+    requests: new Map(
+      possible('submit', 'run', 'schedule').map((call) => [(call.invoke.value as Submission).id, call]),
+    ),
     shifts: new Map(named('work').map((call) => [(call.invoke.value as Shift).token, call])),
-    accepted: answered(requests),
+    accepted: answered(named('submit', 'run')),
     worked: answered(named('work', 'drain')),
+    decided: answered(named(...DECIDED)),
+    doubtful: possible(...DECIDED).filter((call) => !isAnswered(call)),
+    inspected: answered(named('inspect')),
   };
 }
 
@@ -115,20 +175,20 @@ interface Rule {
   /** What the rule is about, in the plural, and how many of these the history has. */
   readonly subjects: string;
   readonly count: (evidence: Evidence) => number;
-  /** If true, the checker does not apply to a run without such subjects, so the other checkers decide the verdict. */
-  readonly isOptional?: boolean;
+  /** If this is false for the history without the logs, the other checkers decide the verdict. */
+  readonly appliesTo?: (evidence: Evidence) => boolean;
   readonly flaws: (evidence: Evidence) => Iterable<Flaw>;
 }
 
-export function queueChecker({ name, subjects, count, isOptional = false, flaws }: Rule): Checker {
+export function queueChecker({ name, subjects, count, appliesTo, flaws }: Rule): Checker {
   return {
     name,
     applies(history) {
-      const evidence = isOptional ? evidenceOf(history) : undefined;
-      return evidence === undefined || count(evidence) > 0;
+      const evidence = appliesTo && evidenceOf(history, {});
+      return evidence === undefined || appliesTo?.(evidence) === true;
     },
-    check(history) {
-      const evidence = evidenceOf(history);
+    check(history, { logs }) {
+      const evidence = evidenceOf(history, logs);
       if (evidence === undefined)
         return undecided(
           'No audit succeeded',

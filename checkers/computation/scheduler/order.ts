@@ -3,33 +3,43 @@
  * any of them. `job-priority`: a worker gets the due job with the highest priority, and the oldest among equals. Both
  * compare places in the order of commands, so concurrent operations leave no doubt.
  */
-import { byUrgency, dispatchesOf, indexOfEnd } from './dispatches.ts';
+import { byUrgency, dispatchesOf, indexOfDone } from './dispatches.ts';
 import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence.ts';
+import { failuresOf, phaseAt } from './lives.ts';
 import { wrongAt } from './picture.ts';
+import type { Submission } from './records.ts';
 
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
   subjects: 'dependencies',
-  isOptional: true,
+  // The audit may show no dependency, because the queue has forgotten those jobs.
+  appliesTo: ({ jobs, accepted }) =>
+    jobs.some(({ spec }) => spec.after.length > 0) ||
+    accepted.some(({ call }) => ((call.invoke.value as Submission).after ?? []).length > 0),
   count: ({ jobs }) => jobs.reduce((total, { spec }) => total + spec.after.length, 0),
   *flaws(evidence) {
     const { jobs, byId, horizon } = evidence;
-    for (const { id, spec, state, attempts } of jobs) {
+    for (const job of jobs) {
+      const { id, spec, submitted, attempts } = job;
       const start = attempts.at(0)?.started.index ?? Infinity;
       for (const other of spec.after) {
         const [dependency, request] = [byId.get(other), requestOf(other, evidence)];
-        const done = indexOfEnd('done', dependency);
+        const done = indexOfDone(dependency);
         const both = { calls: [request], other: dependency && { job: dependency } };
+        const isStranded = failuresOf(dependency).some(({ from, until }) => {
+          const index = Math.max(from, submitted.index);
+          return index < until && index <= horizon.index && phaseAt(index, job) === 'open';
+        });
         if (start <= horizon.index && start <= done) {
           const when = done === Infinity ? 'is not done' : `was done only at command ${done}`;
           const explanation = `The job started at command ${start}, but its dependency ${quoted(other)} ${when}.`;
           const sentence = `${quoted(id)} started although ${quoted(other)}, which it depends on, was not done.`;
           yield flaw('started too soon', id, explanation, { ...both, sentence, wrong: [1] });
-        } else if (state !== 'dead' && indexOfEnd('dead', dependency) <= horizon.index) {
+        } else if (isStranded) {
           yield flaw(
             'stranded',
             id,
-            `Its dependency ${quoted(other)} is dead, but the job is ${state}.`,
+            `Its dependency ${quoted(other)} died or was cancelled, but the job went on waiting.`,
             both,
           );
         }

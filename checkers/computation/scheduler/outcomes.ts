@@ -1,21 +1,13 @@
 /**
  * The outcomes of jobs. `jobs-kept`: each accepted job and each occurrence of a schedule is in the queue once, and
- * stays there until it is done or dead for a valid reason. `job-effects`: a job that is done has the effect of one
- * attempt, and only the worker of that attempt was told so.
+ * stays there until it has ended for a valid reason. `job-effects`: a job that is done has the effect of one attempt,
+ * and only the worker of that attempt was told so.
  */
 import { canonical, equal, type JsonObject } from '../../../harness/base/json.ts';
 import { flaw, queueChecker, quoted, requestOf, type Evidence, type Flaw } from './evidence.ts';
+import { endOf, failuresOf, idsOf, livesOf } from './lives.ts';
 import { period } from './picture.ts';
-import type { Job, Moment, Shift, Submission } from './records.ts';
-
-/** The ids of the jobs that a submission creates up to a given time. */
-function idsOf({ id, recurs }: Submission, submitted: Moment, until: number): string[] {
-  if (recurs === undefined) return [id];
-  const everyMs = recurs.everySeconds * 1000;
-  const first = Math.floor(submitted.time / everyMs) + 1;
-  const length = Math.min(recurs.times, Math.floor(until / everyMs) - first + 1);
-  return Array.from({ length }, (_, count) => `${id}@${new Date((first + count) * everyMs).toISOString()}`);
-}
+import type { Job, Shift, Submission } from './records.ts';
 
 /** Compares the accepted requests with the records. */
 function* unkept(evidence: Evidence): Generator<Flaw> {
@@ -49,10 +41,12 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
 }
 
 /** Finds jobs that the queue abandoned, according to their records. */
-function* dropped({ jobs, byId, horizon }: Evidence): Generator<Flaw> {
+function* dropped({ jobs, byId, horizon, forgottenAt }: Evidence): Generator<Flaw> {
   for (const job of jobs) {
     const { id, spec, attempts, ended } = job;
     if (byId.get(id) !== job) yield flaw('duplicated', id, 'The audit has two jobs with this id.');
+    if (endOf(job) === 'open' && (forgottenAt.get(job) ?? Infinity) <= horizon.index)
+      yield flaw('lost', id, `The queue forgot the job while it was ${job.state}.`);
     const last = attempts.at(-1);
     if (last?.state === 'running' && last.renewedAt + spec.visibilityMs <= horizon.time) {
       const silence = `Attempt ${last.attempt} was silent for ${horizon.time - last.renewedAt} ms`;
@@ -66,13 +60,22 @@ function* dropped({ jobs, byId, horizon }: Evidence): Generator<Flaw> {
         },
       );
     }
-    if (ended !== null && ended.index > horizon.index) continue;
+    if (ended === null || ended.index <= horizon.index) yield* wrongDeaths(job, byId);
+  }
+}
+
+/** Each life of a job ends when its attempts are spent or a dependency fails, and only then. */
+function* wrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
+  const { id, spec } = job;
+  const failures = spec.after.flatMap((other) => failuresOf(byId.get(other)));
+  for (const { attempts, died } of livesOf(job)) {
     const spent = attempts.filter(({ state }) => state === 'failed' || state === 'expired').length;
     const usage = `${spent} of its ${spec.attemptsMax} attempts failed or expired`;
-    const isOrphan = spec.after.some((other) => byId.get(other)?.state === 'dead');
-    if (job.state === 'dead' && spent < spec.attemptsMax && !isOrphan)
-      yield flaw('lost', id, `The job is dead, but only ${usage}, and no dependency is dead.`);
-    if (attempts.length > spec.attemptsMax || (job.state !== 'dead' && spent === spec.attemptsMax))
+    if (died !== null && spent < spec.attemptsMax) {
+      if (!failures.some(({ from, until }) => from <= died.index && died.index <= until))
+        yield flaw('lost', id, `The job died, but only ${usage}, and no dependency was dead or cancelled.`);
+    }
+    if (attempts.length > spec.attemptsMax || (died === null && spent === spec.attemptsMax))
       yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`);
   }
 }

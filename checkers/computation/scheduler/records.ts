@@ -1,5 +1,5 @@
 /**
- * What a task queue records about its jobs, and what the operations of the workload `jobs` carry. The queue writes
+ * What a task queue records about its jobs, and what the operations of its workloads carry. The queue writes
  * these records and the checkers read them. All times are milliseconds since the epoch on the queue's clock.
  */
 import type { Json } from '../../../harness/base/json.ts';
@@ -36,9 +36,17 @@ export type Attempt = {
   readonly started: Moment;
   /** The time of the start or of the last extension. */
   renewedAt: number;
-  state: 'running' | 'committed' | 'failed' | 'expired';
+  state: 'running' | 'committed' | 'failed' | 'expired' | 'cancelled';
   ended: Moment | null;
   error: string | null;
+};
+
+/** A dead letter was sent back. */
+export type Revival = {
+  readonly died: Moment;
+  readonly at: Moment;
+  /** The number of attempts before it. */
+  readonly attempts: number;
 };
 
 export type Job = {
@@ -47,10 +55,13 @@ export type Job = {
   readonly number: number;
   readonly spec: Spec;
   readonly submitted: Moment;
-  state: 'blocked' | 'delayed' | 'ready' | 'running' | 'done' | 'dead';
+  state: 'blocked' | 'delayed' | 'ready' | 'running' | 'done' | 'dead' | 'cancelled';
+  /** The dependencies that are not done. The queue may have forgotten the others. */
+  unmet: readonly string[];
   /** When a delayed job gets ready, or a running one expires. */
   dueAt: number;
   readonly attempts: Attempt[];
+  readonly revivals: Revival[];
   /** The attempt whose effect counts. */
   committed: number | null;
   effect: Json;
@@ -59,7 +70,24 @@ export type Job = {
   ended: Moment | null;
 };
 
-/** The argument of `submit` and `run`. */
+/** `times` limits the number of occurrences. */
+export type Rule = { readonly cron: string; readonly times: number | null; readonly spec: Spec };
+
+export type Schedule = {
+  readonly id: string;
+  readonly rule: Rule;
+  readonly submitted: Moment;
+  occurred: number;
+  /** Null if the schedule is over. */
+  next: number | null;
+  /** When it was removed, or had its last occurrence. */
+  ended: Moment | null;
+};
+
+/** The fields of the log entry `forgotten`, by which a queue under test hands the checkers a record that it drops. */
+export type Forgotten = { readonly moment: Moment; readonly job?: Job; readonly schedule?: Schedule };
+
+/** The argument of `submit`, `run` and `schedule`. */
 export type Submission = Partial<Spec> & {
   readonly id: string;
   /** The right result of the job's function, unless the function must fail. */
@@ -88,5 +116,25 @@ export type Worked = {
   readonly accepted?: boolean;
 };
 
+/** The result of `cancel`, `retry`, `schedule`, `unschedule` and `resend`: a request, and the queue's decision. */
+export type Decided = {
+  readonly request: string;
+  /** The id of the job or schedule, or the token of a `take`. */
+  readonly id: string;
+  readonly moment: Moment;
+  readonly accepted: boolean;
+};
+
+/** The result of `inspect`: the ids in two lists, and the number of jobs in each state. */
+export type Inspected = Readonly<
+  Record<'dead' | 'schedules', { readonly moment: Moment; readonly ids: readonly string[] }>
+> & {
+  readonly summary: { readonly moment: Moment; readonly counts: Readonly<Record<Job['state'], number>> };
+};
+
 /** The result of `audit`. It is complete up to `moment`. It is read in pages, so it can show some later events. */
-export type Audit = { readonly moment: Moment; readonly jobs: readonly Job[] };
+export type Audit = {
+  readonly moment: Moment;
+  readonly jobs: readonly Job[];
+  readonly schedules?: readonly Schedule[];
+};

@@ -8,9 +8,9 @@ import { Jobs } from '../jobs.ts';
 import { schedulerProgram } from '../node.ts';
 
 class AnyDependency extends Jobs {
-  protected override isUnblocked({ spec: { after } }: Job): boolean {
-    return after.length === 0 || after.some((id) => this.get(id)?.state === 'done');
+  protected override isUnblocked({ spec: { after }, unmet }: Job): boolean {
+    return after.length === 0 || unmet.length < after.length;
   }
 }
 
-export const node = schedulerProgram(AnyDependency);
+export const node = schedulerProgram({ Jobs: AnyDependency });

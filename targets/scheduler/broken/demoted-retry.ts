@@ -13,4 +13,4 @@ class DemotedRetry extends Jobs {
   }
 }
 
-export const node = schedulerProgram(DemotedRetry);
+export const node = schedulerProgram({ Jobs: DemotedRetry });

@@ -13,4 +13,4 @@ class EarlyRemoval extends Jobs {
   }
 }
 
-export const node = schedulerProgram(EarlyRemoval);
+export const node = schedulerProgram({ Jobs: EarlyRemoval });

@@ -13,4 +13,4 @@ class FlatBackoff extends Jobs {
   }
 }
 
-export const node = schedulerProgram(FlatBackoff);
+export const node = schedulerProgram({ Jobs: FlatBackoff });

@@ -14,4 +14,4 @@ class UnnumberedAck extends Jobs {
   }
 }
 
-export const node = schedulerProgram(UnnumberedAck);
+export const node = schedulerProgram({ Jobs: UnnumberedAck });

@@ -24,6 +24,15 @@ describe('the scheduler in the simulator', () => {
     });
   }
 
+  it('should keep and test every claim under job-control, while it forgets jobs', async () => {
+    const run = await simulate({ target, workload: 'job-control', seed: 1, nemesis: 'kill', rate: 80 });
+    const { claims } = await judge(run, await testbedOf(target), 20_000);
+    assert.deepEqual(
+      claims.filter(({ valid }) => valid !== true),
+      [],
+    );
+  });
+
   it('should lose only real time under wrong clocks', async () => {
     const run = await simulate({ target, seed: 1, nemesis: 'clock,kill', rate: 60 });
     const { claims } = await judge(run, await testbedOf(target), 20_000);

@@ -4,6 +4,7 @@ import type { JsonObject } from '../../../../harness/base/json.ts';
 import { schedulerNode } from '../../../../targets/scheduler/node.ts';
 import target from '../../../../targets/scheduler/target.ts';
 import { StoryWorld } from '../../../support/targets/story-world.ts';
+import { askLeader } from './leader.ts';
 import { node } from './user-node.ts';
 
 const nodeModule = new URL('./user-node.ts', import.meta.url).href;
@@ -19,18 +20,7 @@ describe('scheduler', () => {
   });
   afterEach(() => world.stop());
 
-  /** The value of the leader's answer, or its error. */
-  async function ask(path: string, body: JsonObject = {}) {
-    for (let round = 0; round < 100; round++) {
-      for (const id of world.cluster.nodes) {
-        const reply = await world.cluster.call(id, path, body, 500);
-        if (reply.kind === 'answer') return reply.body.value ?? reply.body.error;
-        if (reply.kind === 'refused' && reply.error.startsWith('bad-request')) return reply.error;
-      }
-      await world.sleep(50);
-    }
-    assert.fail(`no node answered ${path}`);
-  }
+  const ask = (path: string, body?: JsonObject) => askLeader(world, path, body);
   const jobOf = async (id: string) => (await ask('job', { id })).job;
   const take = async (token: string | null = null) => (await ask('take', { token })).job;
 
@@ -90,14 +80,14 @@ describe('scheduler', () => {
 
   it('should make each occurrence once through an outage, until the schedule is ended', async () => {
     const request = { id: 'tick', cron: '* * * * * *' };
-    const { next } = await ask('schedule', request);
+    const { next, submitted } = await ask('schedule', request);
     await world.sleep(2500);
     for (const id of world.cluster.nodes) await world.cluster.kill(id);
     await world.sleep(600_000);
     for (const id of world.cluster.nodes) await world.cluster.restart(id);
     await world.sleep(3000);
     const { moment } = await ask('unschedule', { id: 'tick' });
-    assert.equal((await ask('schedule', request)).next, null);
+    assert.match(await ask('schedule', { ...request, since: submitted.index - 1 }), /^outdated/);
     await world.sleep(2000);
     const { value } = await world.actor()('audit');
     assert.deepEqual(
@@ -144,7 +134,7 @@ describe('scheduler', () => {
       ['submit', { id: 'a', after: ['a'] }, /unknown-dependency: "a"/],
       ['submit', { id: 'a', attemptsMax: 0 }, /"attemptsMax" must be a whole number from 1/],
       ['submit', { id: 'a', function: 'toString' }, /one of sum, shout/],
-      ['submit', { id: 'a', input: deep }, /"input" must not have more than 64 levels/],
+      ['submit', { id: 'a', input: deep }, /"input" must not hold more than 64 levels/],
       ['submit', { id: 'a', input: 'x'.repeat(20_000) }, /"input" must not have more than 16384/],
       ['schedule', { id: 'a', cron: '0 0 30 2 *' }, /a date that exists/],
       ['unschedule', { id: 'a' }, /unknown-schedule/],

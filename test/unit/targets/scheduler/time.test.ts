@@ -14,14 +14,30 @@ describe('cron expressions', () => {
     ['0 0 13 * 5', '2025-01-03T00:00:00'],
     ['0 0 */2 * 4', '2025-01-09T00:00:00'],
     ['0 0 29 2 *', '2028-02-29T00:00:00'],
+    ['0 9 * feb-DEC MON', '2025-02-03T09:00:00'],
+    ['@weekly', '2025-01-05T00:00:00'],
+    [`0 */${'9'.repeat(150)} * * *`, '2025-01-02T00:00:00'],
   ]) {
-    it(`should find the next occurrence of ${expression}`, () => {
+    it(`should find the next occurrence of ${expression.slice(0, 30)}`, () => {
       assert.equal(nextOccurrence(expression, wednesday), Date.parse(`${next}Z`));
     });
   }
 
   it('should name a malformed field', () => {
-    for (const hour of ['24', '5-1', '*/0', '1/2', 'noon', '1,', '-1', '*5'])
+    for (const hour of [
+      '24',
+      '5-1',
+      '*/0',
+      '1/2',
+      'noon',
+      '1,',
+      '-1',
+      '*5',
+      'mon',
+      'constructor',
+      '1e1',
+      '0-1e300',
+    ])
       assert.throws(() => nextOccurrence(`0 ${hour} * * *`, 0), /the hour in "cron".*from 0 to 23/, hour);
     assert.throws(() => nextOccurrence('* * *', 0), /minute hour day month weekday/);
   });

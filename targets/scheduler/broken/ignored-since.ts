@@ -1,0 +1,15 @@
+/**
+ * Wrong on purpose: the queue forgets jobs and schedules, and takes every request that it does not know for a new one.
+ *
+ * A late copy of a submission runs its job again, and a late copy of a removal stops the schedule's successor.
+ */
+import { Execution } from '../commands.ts';
+import { schedulerProgram } from '../node.ts';
+
+class IgnoredSince extends Execution {
+  protected override isOlderThan(): boolean {
+    return false;
+  }
+}
+
+export const node = schedulerProgram({ Execution: IgnoredSince });

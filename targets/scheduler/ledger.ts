@@ -1,0 +1,84 @@
+/**
+ * The records of jobs, and the rule by which ended ones are forgotten: the oldest go first, beyond a count or a size.
+ * Dead letters have a count of their own, so that a stream of successes does not push them out.
+ *
+ * `forgottenUpTo` is a low-water mark. A request that was first sent after it cannot belong to a forgotten job.
+ */
+import type { Job, Moment } from '../../checkers/computation/scheduler/records.ts';
+import { textBytes } from '../../harness/base/json.ts';
+import { Heap } from './heap.ts';
+import type { Limits } from './options.ts';
+
+/** Covers the fields of a record that are not measured. */
+const FIXED_BYTES = 250;
+
+type End = { readonly ended: Moment; readonly job: Job };
+
+export class Ledger {
+  /** In the order of submission. */
+  readonly byId = new Map<string, Job>();
+  readonly counts = { blocked: 0, delayed: 0, ready: 0, running: 0, done: 0, dead: 0, cancelled: 0 };
+  /** Unlike the indexes, these cannot be rebuilt from the records. */
+  marks = { nextNumber: 0, forgottenUpTo: 0 };
+  readonly #limits: Limits;
+  readonly #bytes = { open: 0, ended: 0 };
+  /** How each job was last counted. */
+  readonly #entries = new Map<Job, { state: Job['state']; part: 'open' | 'ended'; bytes: number }>();
+  readonly #finished = endHeap();
+  readonly #dead = endHeap();
+
+  constructor(limits: Limits) {
+    this.#limits = limits;
+  }
+
+  get hasRoom(): boolean {
+    return this.#bytes.open < this.#limits.queueBytes;
+  }
+
+  /** Enters a new record, or one whose state has changed. */
+  enter(job: Job): void {
+    const { id, spec, state, attempts, revivals, effect, error, ended } = job;
+    this.#uncount(job);
+    const part = ended === null ? 'open' : 'ended';
+    const bytes = FIXED_BYTES + textBytes([id, spec, spec.after, attempts, revivals, effect, error]);
+    this.byId.set(id, job);
+    this.#entries.set(job, { state, part, bytes });
+    this.counts[state]++;
+    this.#bytes[part] += bytes;
+    if (ended !== null) (state === 'dead' ? this.#dead : this.#finished).push({ ended, job });
+  }
+
+  /** Drops the records that exceed the limits, and returns them. */
+  trim(): Job[] {
+    const dropped: Job[] = [];
+    for (let end = this.#surplus(); end !== undefined; end = this.#surplus()) {
+      this.#uncount(end.job);
+      this.byId.delete(end.job.id);
+      this.marks.forgottenUpTo = Math.max(this.marks.forgottenUpTo, end.ended.index);
+      dropped.push(end.job);
+    }
+    return dropped;
+  }
+
+  #surplus(): End | undefined {
+    const { keepJobs, keepDeadLetters, queueBytes } = this.#limits;
+    if (this.counts.done + this.counts.cancelled > keepJobs) return this.#finished.pop();
+    if (this.counts.dead > keepDeadLetters) return this.#dead.pop();
+    return this.#bytes.ended > queueBytes ? (this.#finished.pop() ?? this.#dead.pop()) : undefined;
+  }
+
+  #uncount(job: Job): void {
+    const entry = this.#entries.get(job);
+    if (entry === undefined) return;
+    this.counts[entry.state]--;
+    this.#bytes[entry.part] -= entry.bytes;
+    this.#entries.delete(job);
+  }
+}
+
+function endHeap(): Heap<End> {
+  return new Heap(
+    (a, b) => a.ended.index - b.ended.index || a.job.number - b.job.number,
+    ({ ended, job }) => job.ended === ended,
+  );
+}
