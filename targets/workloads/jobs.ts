@@ -105,6 +105,7 @@ export const jobs: Workload = {
 /** What follows the submissions of a round. Fixed places, so that even a short run has every operation. */
 const CONTROLS: Readonly<Partial<Record<number, string>>> = {
   12: 'schedule',
+  13: 'run',
   15: 'cancel',
   18: 'resend',
   21: 'cancel',
@@ -134,6 +135,8 @@ function controlled(index: number, random: Random): { readonly f: string; readon
       if (place === 0) return { f, value: { id: job.id, function: 'sum', input: 'no list', attemptsMax: 1 } };
       return { f, value: random.chance(0.01) ? { input: LARGE_INPUT, ...job } : job };
     }
+    case 'run':
+      return { f, value: { id: `sum ${index}`, priority: 100, visibilityMs: 500, ...addition(index) } };
     case 'work':
       return { f, value: shift(index, random) };
     case 'cancel':

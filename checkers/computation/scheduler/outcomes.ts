@@ -24,7 +24,9 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
     const ids = new Set(idsOf(value as Submission, result.submitted, horizon.time));
     for (const id of ids)
       if (!byId.has(id)) yield flaw('lost', id, 'The job was accepted, but the audit lacks it.');
-    for (const { id, spec, submitted } of byRequest.get(call) ?? []) {
+    for (const { id, spec, submitted, state } of byRequest.get(call) ?? []) {
+      if (call.invoke.f === 'run' && state !== 'done')
+        yield flaw('changed', id, `A client saw the job done, but the audit has it as ${state}.`);
       if (!ids.has(id) && submitted.index <= horizon.index)
         yield flaw('invented', id, 'The schedule has no such occurrence up to the time of the audit.');
       for (const [field, kept] of Object.entries(spec)) {

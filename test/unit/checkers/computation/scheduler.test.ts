@@ -41,6 +41,7 @@ const FORGERIES = [
   ['jobs-kept', 'invented', 'an unknown job', ({ a }, all) => all.push({ ...a, id: 'z' })],
   ['jobs-kept', 'invented', 'an extra occurrence', (_, all) => all.push({ ...all.at(-1), id: 'cron@2000' })],
   ['jobs-kept', 'changed', 'a dropped dependency', ({ b }) => (b.spec.after = [])],
+  ['jobs-kept', 'changed', 'a job that was only seen done', ({ sum }) => (sum.state = 'ready')],
   ['jobs-kept', 'past the last attempt', 'endless retries', ({ doomed }) => (doomed.state = 'ready')],
   ['job-effects', 'not committed once', 'two commits', ({ a }) => (a.attempts[0].state = 'committed')],
   ['job-effects', 'not fenced', 'a run after the commit', ({ a }) => a.attempts.push(a.attempts[0])],
