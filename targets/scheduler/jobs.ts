@@ -162,7 +162,7 @@ export class Jobs {
       this.#move(job, 'delayed');
       return;
     }
-    this.#end(job, 'dead', `attempt ${attempt.attempt} of ${job.attempts.length} ${state}: ${error}`, now);
+    this.#end(job, 'dead', `attempt ${attemptsUsed(job)} of ${job.spec.attemptsMax} ${state}: ${error}`, now);
     this.#reviewDependents(job, now);
   }
 

@@ -28,7 +28,7 @@ export function schedulerNode(functions: Readonly<Record<string, JobFunction>>):
   return schedulerProgram({}, functions);
 }
 
-/** The node program in which broken variants replace some parts. */
+/** The node program. Broken variants replace some of its parts. */
 export function schedulerProgram(
   parts: Partial<Parts>,
   more: Readonly<Record<string, JobFunction>> = {},

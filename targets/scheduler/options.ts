@@ -1,4 +1,4 @@
-/** The options of a scheduler besides Raft's. All nodes need the same, because the limits decide what a command does. */
+/** The options of a scheduler besides Raft's. All nodes need the same, because they decide what a command does. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { count, flag, LOG_SETTINGS, optionsOf } from '../lib/replicated-log/options.ts';
 

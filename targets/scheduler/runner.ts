@@ -59,7 +59,7 @@ export class Runner {
     }
   }
 
-  /** Waits for a job. Its requests keep a token until it is refused, because a late copy of one can still take a job. */
+  /** Waits for a job. The token stays until it is refused, because a late copy of a request can still take a job. */
   async #take(): Promise<{ readonly job: Assignment; readonly since: number }> {
     const { id, clock, random, timers } = this.#context;
     const newToken = (): string => `${id}/${Math.floor(clock.wall())}/${random.int(2 ** 30)}`;

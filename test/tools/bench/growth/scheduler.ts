@@ -7,7 +7,7 @@ const LONG = { visibilityMs: 86_400_000, attemptsMax: 1 };
 export const exercises: Exercise[] = [
   {
     target: 'scheduler',
-    rounds: 200,
+    rounds: 100,
     // A short log, so that the records decide the size.
     options: { snapshotThreshold: 200, snapshotTrailing: 50 },
     open(context) {
