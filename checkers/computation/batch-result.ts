@@ -3,10 +3,13 @@
  * is committed once. The key of an operation names the job.
  *
  * - `submit` takes `{ name, lines, parameters }`.
- * - `result` returns `{ state: 'succeeded', parts, counters }`, `{ state: 'failed', error }`, or `{ state: 'unknown' }`
- *   if the system has no such job. Each part is `{ partition, file, lines }`. It fails while the job runs.
+ * - `result` returns `{ state: 'succeeded', parts, counters }`, `{ state: 'failed', error }`, `{ state: 'cancelled' }`,
+ *   or `{ state: 'unknown' }` if the system has no such job. Each part is `{ partition, file, lines }`. It fails while
+ *   the job runs. A job that the system has forgotten is `unknown`, and still has its `parts`.
+ * - `cancel` allows the job to end as `cancelled`. batch-ends.ts judges its answer.
  */
 import { UsageError } from '../../harness/base/errors.ts';
+import { firstIndexWhere } from '../../harness/base/searching.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
 import { jobsIn, type Job } from './jobs.ts';
@@ -54,12 +57,15 @@ type Submission = {
   readonly parameters?: JsonObject;
 };
 type Part = { readonly partition: number; readonly file: string; readonly lines: readonly string[] };
-type Success = {
-  readonly state: 'succeeded';
-  readonly parts: readonly Part[];
+type Result = {
+  readonly state: 'succeeded' | 'failed' | 'cancelled' | 'unknown';
+  readonly parts?: readonly Part[];
   readonly counters?: JsonObject;
+  readonly error?: string;
 };
-type Result = Success | { readonly state: 'failed'; readonly error: string } | { readonly state: 'unknown' };
+
+/** Whether the system may have forgotten a job by the end of a read. */
+type MayForget = (submit: Call, read: Answered) => boolean;
 
 interface Flaw {
   readonly kind: keyof typeof TITLES;
@@ -71,19 +77,21 @@ interface Flaw {
 
 type Found = Flaw & { readonly value: Json; readonly calls: readonly Call[] };
 
-/** False if the result of a batch job differs from that of its sequential reference. */
-export function batchResult(jobs: Readonly<Record<string, SequentialJob>>): Checker {
+/**
+ * False if the result of a batch job differs from that of its sequential reference. The system may forget a job once
+ * `jobsKept` others have ended after it.
+ */
+export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsKept = Infinity): Checker {
   return {
     name: 'batch-result',
     check(history, { logs = {} }: Partial<CheckContext> = {}) {
       const all = [
         ...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values(),
       ];
-      const found = all.flatMap((calls) => judge(calls, jobs) ?? []);
+      const mayForget = forgetting(all, jobsKept);
+      const found = all.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
       const ended = all.filter((calls) => endsIn(calls).length > 0).length;
-      const open = all.filter(
-        (calls) => acceptanceIn(calls) !== undefined && endsIn(calls).length === 0,
-      ).length;
+      const open = all.filter(isOpen).length;
       const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
       const findings = Object.keys(TITLES).map((kind) =>
         finding(
@@ -110,7 +118,34 @@ function resultOf({ completion }: Answered): Result {
 }
 
 function endsIn(calls: readonly Call[]): Answered[] {
-  return answered(calls, 'result').filter((read) => resultOf(read).state !== 'unknown');
+  return answered(calls, 'result').filter((read) => resultOf(read).state !== 'unknown' || hasOutput(read));
+}
+
+/** Whether the job was accepted, and no later read has told anything of it. */
+function isOpen(calls: readonly Call[]): boolean {
+  const acceptedAt = acceptanceIn(calls)?.completion?.index;
+  if (acceptedAt === undefined || endsIn(calls).length > 0) return false;
+  return answered(calls, 'result').every(({ invoke }) => invoke.index < acceptedAt);
+}
+
+function hasOutput(read: Answered): boolean {
+  return (resultOf(read).parts ?? []).length > 0;
+}
+
+/** Counts the jobs that can have ended after a submission and before the end of a read. */
+function forgetting(all: readonly (readonly Call[])[], jobsKept: number): MayForget {
+  const [submitted, ended] = [
+    all.flatMap((calls) => submissionIn(calls)?.invoke.index ?? []),
+    all.flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? []),
+  ].map((indexes) => {
+    indexes.sort((a, b) => a - b);
+    return (before: number) => firstIndexWhere(0, indexes.length, (at) => indexes[at] >= before);
+  });
+  return (submit, read) => submitted(read.completion.index) - ended(submit.invoke.index) > jobsKept;
+}
+
+function submissionIn(calls: readonly Call[]): Call | undefined {
+  return callsOf(calls, 'submit').find(({ completion }) => completion?.type !== 'fail');
 }
 
 function acceptanceIn(calls: readonly Call[]): Call | undefined {
@@ -118,58 +153,80 @@ function acceptanceIn(calls: readonly Call[]): Call | undefined {
 }
 
 /** Finds the first flaw of one job. */
-function judge(calls: readonly Call[], jobs: Readonly<Record<string, SequentialJob>>): Found | undefined {
+function judge(
+  calls: readonly Call[],
+  jobs: Readonly<Record<string, SequentialJob>>,
+  mayForget: MayForget,
+): Found | undefined {
   const value = calls[0].invoke.key ?? null;
-  const ends = endsIn(calls);
+  const [ends, submit] = [endsIn(calls), submissionIn(calls)];
   const proof = acceptanceIn(calls) ?? ends.at(0);
-  const denial = answered(calls, 'result').findLast((read) => resultOf(read).state === 'unknown');
-  if (proof?.completion !== undefined && denial !== undefined && denial.invoke.index > proof.completion.index)
-    return {
-      kind: 'lost',
-      explanation: 'The system accepted the job, and did not know it later.',
-      value,
-      calls: [proof, denial],
-    };
-  if (ends.length === 0) return undefined;
-  const submit = callsOf(calls, 'submit').find(({ completion }) => completion?.type !== 'fail');
-  if (submit === undefined)
-    return {
-      kind: 'unexpected',
-      explanation: 'The job has a result, although no submission can have succeeded.',
-      value,
-      calls,
-    };
+  if (proof?.completion === undefined) return undefined;
+  if (submit === undefined) {
+    const explanation = 'The job has a result, although no submission can have succeeded.';
+    return { kind: 'unexpected', explanation, value, calls };
+  }
   const submission = submit.invoke.value as Submission;
   if (!Object.hasOwn(jobs, submission.name))
     throw new UsageError(
       `operation ${submit.invoke.index}: no sequential program for the job '${submission.name}'`,
     );
-  const flaw = flawOf(resultOf(ends[0]), submission, jobs[submission.name]);
+  const job = jobs[submission.name];
+  const mayBeCancelled = callsOf(calls, 'cancel').some(({ completion }) => completion?.type !== 'fail');
+  const mustHaveOutput = (): boolean =>
+    ends.length > 0 ? hasOutput(ends[0]) : !mayBeCancelled && expectedOf(submission, job) !== undefined;
+  const provenAt = proof.completion.index;
+  const denial = answered(calls, 'result').findLast(
+    (read) =>
+      resultOf(read).state === 'unknown' &&
+      read.invoke.index > provenAt &&
+      (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput())),
+  );
+  if (denial !== undefined) {
+    const explanation = 'The system accepted the job, and did not know it later.';
+    return { kind: 'lost', explanation, value, calls: [proof, denial] };
+  }
+  if (ends.length === 0) return undefined;
+  const first = resultOf(ends[0]);
+  const flaw = first.state === 'cancelled' && mayBeCancelled ? undefined : flawOf(first, submission, job);
   if (flaw !== undefined) return { ...flaw, value, calls: [submit, ends[0]] };
-  const changed = ends.find((read) => !equal(resultOf(read), resultOf(ends[0])));
+  const changed = ends.find((read) => !isSame(resultOf(read), first));
   const explanation = 'The result changed after the job had ended.';
   return changed && { kind: 'committed twice', explanation, value, calls: [ends[0], changed] };
 }
 
-function flawOf(
-  result: Result,
-  { name, lines, parameters = {} }: Submission,
+/** Only the parts are left of a forgotten job. */
+function isSame(a: Result, b: Result): boolean {
+  return a.state === 'unknown' || b.state === 'unknown' ? equal(a.parts ?? [], b.parts ?? []) : equal(a, b);
+}
+
+/** Undefined if the job must fail. */
+function expectedOf(
+  { lines, parameters = {} }: Submission,
   job: SequentialJob,
-): Flaw | undefined {
-  let expected: ReturnType<SequentialJob['sequential']>;
+): ReturnType<SequentialJob['sequential']> | undefined {
   try {
-    expected = job.sequential(lines, parameters);
+    return job.sequential(lines, parameters);
   } catch {
+    return undefined;
+  }
+}
+
+function flawOf(result: Result, submission: Submission, job: SequentialJob): Flaw | undefined {
+  const { name } = submission;
+  if (result.state === 'cancelled')
+    return { kind: 'failed', explanation: 'The job was cancelled, but no client had asked for that.' };
+  const expected = expectedOf(submission, job);
+  if (expected === undefined)
     return result.state === 'failed'
       ? undefined
       : { kind: 'wrong', explanation: `A sequential ${name} fails, but the job did not.` };
-  }
   if (result.state === 'failed')
     return {
       kind: 'failed',
       explanation: `A sequential ${name} succeeds, but the job failed: ${result.error}.`,
     };
-  const { parts, counters = {} } = result as Success;
+  const { parts = [], counters = {} } = result;
   for (const [partition, own] of Map.groupBy(parts, (part) => part.partition)) {
     if (own.length === 1) continue;
     const files = own.map(({ file }) => file).join(' and ');
@@ -192,7 +249,7 @@ function flawOf(
       explanation: `Compared with a sequential ${name}, the output ${difference}.`,
       mismatch: { expected: `the output of a sequential ${name}`, got: `one that ${difference}` },
     };
-  if (equal(counters, expected.counters)) return undefined;
+  if (result.state === 'unknown' || equal(counters, expected.counters)) return undefined;
   const [right, wrong] = [expected.counters, counters].map(canonical);
   const explanation = `A sequential ${name} counts ${right}, but the job counted ${wrong}.`;
   return { kind: 'miscounted', explanation, mismatch: { expected: right, got: wrong } };

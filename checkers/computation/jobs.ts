@@ -13,7 +13,7 @@
 import type { LogEntry } from '../../harness/history/checker.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 
-const JOB_STATES = ['running', 'succeeded', 'failed'] as const;
+const JOB_STATES = ['running', 'succeeded', 'failed', 'cancelled'] as const;
 const ATTEMPT_STATES = ['running', 'committed', 'discarded', 'failed', 'lost'] as const;
 
 /** An interval in milliseconds since the epoch, by the master's wall clock. */

@@ -3,6 +3,7 @@
  * name. Nothing reads that output unless the master commits the attempt. A task with much data pauses in between
  * (task/io.ts), and the attempt reads or writes for it.
  */
+import { formatDuration } from '../../harness/base/time.ts';
 import type { NodeContext, NodeFunctions } from '../../harness/node/program.ts';
 import type { DataFile } from '../lib/batch-jobs/api.ts';
 import { pausedName } from './functions.ts';
@@ -23,10 +24,15 @@ import { linesBefore } from './splits.ts';
 import { Inputs, spillsOf, type InputParts } from './task/inputs.ts';
 import type { Given } from './task/io.ts';
 
+/** After an interruption, the deadline of a task is this many times as long on that worker. */
+const PATIENCE = 4;
+
 export interface WorkerParts extends InputParts, Pick<NodeContext, 'log'> {
   readonly functions: NodeFunctions;
   /** The data for a replay of the driver. Undefined if the master does not send it. */
   replay(): Promise<Replay | undefined>;
+  /** The job's tasks that were interrupted on this worker. */
+  readonly interrupted: Set<string>;
   /** Whether the master has said that the job is over. */
   hasEnded(): boolean;
 }
@@ -70,12 +76,13 @@ export class Attempt {
       const [step, blocks] = [outcome.value as TaskStep | TaskFailure, outcome.blocks ?? []];
       if ('failed' in step) return { failed: (await this.#placeOf(step)) + step.failed };
       if ('made' in step) return this.#finish(step, blocks);
+      if ('interrupted' in step) return { stopped: this.#interrupted(step.interrupted) };
       if ('steps' in step) {
         [this.#pause, given, replay] = [step, [], undefined];
         if (this.#worker.hasEnded()) throw new Lost('the job has ended');
         if ('read' in step) given.push(await this.#inputs.read(step.read));
         else await this.#write(step.write, blocks);
-      } else if (step.missing === 'state') throw new Lost('the task was interrupted');
+      } else if (step.missing === 'state') throw new Lost('the thread of the paused task has ended');
       else if (step.missing === 'replay') replay = await this.#replay();
       else for (const input of step.missing) given.push(await this.#inputs.read(input));
     }
@@ -89,12 +96,28 @@ export class Attempt {
       ...(replay && { replay }),
       ...(this.#stopped && { stopped: this.#stopped }),
     };
-    const limitMs = (deadlineMs ?? Infinity) * (this.#stopped === undefined ? 1 : 2);
+    const patience = this.#worker.interrupted.has(`${stage}/${task}`) ? PATIENCE : 1;
+    const limitMs = (deadlineMs ?? Infinity) * patience * (this.#stopped === undefined ? 1 : 2);
     return this.#worker.functions.run(
       'task',
       { value, blocks: given.flatMap(({ blocks }) => blocks) },
       limitMs,
     );
+  }
+
+  /**
+   * A call is interrupted if it takes much real time, but less processor time than its deadline. The first time, a busy
+   * or paused machine is the likely cause. The second time counts as a missed deadline, so that an endless loop ends.
+   */
+  #interrupted(steps: number): NonNullable<TaskCall['stopped']> {
+    const { stage, task, deadlineMs } = this.#assignment;
+    const { interrupted } = this.#worker;
+    if (!interrupted.has(`${stage}/${task}`)) {
+      interrupted.add(`${stage}/${task}`);
+      throw new Lost('the task was interrupted');
+    }
+    const error = `did not end within ${formatDuration(deadlineMs ?? Infinity)}`;
+    return this.#blamed({ kind: 'timed-out', steps: steps - (this.#pause?.steps ?? 0), error });
   }
 
   /** Where a function of the job was stopped. Throws a JobError if the cause is another one. */

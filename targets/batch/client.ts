@@ -1,12 +1,14 @@
 /**
  * The client of both engines, MapReduce and dataflow. It puts a job's input into the file system, and reads the output
- * from there, as a user would. It does not rely on what the master says was committed.
+ * from there, as a user would. It does not rely on what the master says was committed. The nodes
+ * also serve the file system, whose own client performs all other operations.
  */
 import { completionOf, type ClientFactory, type Completion } from '../../harness/client/client.ts';
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import { messageOf } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { callWhenUp } from '../lib/call-when-up.ts';
+import { client as filesClient } from '../dfs/client.ts';
 import { RemoteFiles } from '../dfs/remote.ts';
 import { inOrder } from '../lib/node-order.ts';
 import type { JobStatus } from './protocol.ts';
@@ -14,14 +16,19 @@ import type { JobStatus } from './protocol.ts';
 /** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one ends. */
 const BACKLOG_MS = 5000;
 
+const OWN = ['submit', 'result', 'drain', 'cancel', 'events'];
+
 type Call = (path: string, body: JsonObject) => Promise<Reply>;
 
 export const client: ClientFactory = (context) => {
   const [master] = context.nodes.toSorted(inOrder);
+  const files = filesClient(context);
   let inputs = 0;
   let drainingSince: number | undefined;
   return {
-    async invoke({ f, key, value }, timeoutMs): Promise<Completion> {
+    async invoke(invocation, timeoutMs): Promise<Completion> {
+      const { f, key, value } = invocation;
+      if (!OWN.includes(f)) return (await files).invoke(invocation, timeoutMs);
       const deadline = context.now() + timeoutMs;
       const call: Call = (path, body) => callWhenUp(context, master, path, body, deadline - context.now());
       const id = key as string;
@@ -33,13 +40,20 @@ export const client: ClientFactory = (context) => {
         }
         if (f === 'result')
           return { type: 'ok', value: await resultOf(call, id, timeoutMs / 2), node: master };
+        if (f === 'events') return { type: 'ok', value: await statesOf(call, id), node: master };
+        if (f === 'cancel') {
+          await context.sleep((value as { afterMs: number }).afterMs);
+          const reply = await call('cancel', { id });
+          if (reply.kind !== 'answer') return completionOf(reply, master);
+          return { type: 'ok', value: { state: (reply.body as JobStatus).state }, node: master };
+        }
         const { lines, ...settings } = value as JsonObject;
         const input = `/input/${context.session}-${++inputs}`;
         const text = (lines as string[]).map((line) => `${line}\n`).join('');
         await new RemoteFiles(call).put(input, [Buffer.from(text)]);
         return completionOf(await call('submit', { ...settings, id, input, output: outputOf(id) }), master);
       } catch (error) {
-        // No job was started: only `submit` starts one, and `call` never throws, so the error came before it.
+        // Only `submit` and `cancel` have an effect, and `call` never throws, so the error came before them.
         return { type: 'fail', error: messageOf(error), node: master };
       }
     },
@@ -66,9 +80,20 @@ async function drain(call: Call, waitMs: number): Promise<JsonObject | null> {
   throw new Error(`${id} is running`);
 }
 
+async function statesOf(call: Call, id: string): Promise<string[]> {
+  const reply = await call('events', {});
+  if (reply.kind !== 'answer') throw new Error(reply.error);
+  const { events } = reply.body as { events: { event: string; job: string; state: string }[] };
+  return events.filter(({ event, job }) => event === 'job' && job === id).map(({ state }) => state);
+}
+
 async function resultOf(call: Call, id: string, waitMs: number): Promise<JsonObject> {
   const reply = await call('job', { id, waitMs });
-  if (reply.kind === 'refused' && reply.details.unknown === true) return { state: 'unknown' };
+  if (reply.kind === 'refused' && reply.details.unknown === true)
+    return {
+      state: 'unknown',
+      ...(reply.details.mayBeForgotten === true && { parts: await partsOf(call, id) }),
+    };
   if (reply.kind !== 'answer') throw new Error(reply.error);
   const status = reply.body as JobStatus;
   if (status.state === 'running') throw new Error('the job is running');

@@ -1,10 +1,13 @@
-/** The part of the target that MapReduce and dataflow share: cluster, workload and claims. */
+/** The part of the target that MapReduce and dataflow share: cluster, workloads and claims. */
 import { progress } from '../../checkers/index.ts';
-import { canonical } from '../../harness/base/json.ts';
-import type { Need, Target } from '../../harness/run/target.ts';
-import { logged, noNodeFails, progressOf, safe } from '../lib/claims.ts';
-import { batch } from '../workloads/batch.ts';
+import { canonical, equal } from '../../harness/base/json.ts';
+import type { Need, Target, Workload } from '../../harness/run/target.ts';
+import { logged, noNodeFails, progressOf, safe, succeeded } from '../lib/claims.ts';
+import { batch, JOBS_KEPT } from '../workloads/batch.ts';
+import { files } from '../workloads/files.ts';
+import { records } from '../workloads/records.ts';
 import { client } from './client.ts';
+import { KEPT } from './submission.ts';
 
 const taskRepeated: Need = {
   unmet: 'no task had a second attempt',
@@ -16,18 +19,43 @@ const taskRepeated: Need = {
   },
 };
 
-export const engineTarget: Omit<Target, 'name' | 'summary' | 'nodeModule'> = {
-  nodes: 5,
-  nodesMin: 2,
-  // No other node can take the master's place.
-  mayMiss: () => 0,
-  client,
-  workloads: [batch],
-  checkers: [progress],
-  claims: [
-    safe('a result equals that of a sequential run, and is committed once', 'batch-result', taskRepeated),
-    safe('a result equals that of a sequential run', 'batch-result'),
-    noNodeFails,
-    progressOf('cluster'),
-  ],
+const taskSpilled: Need = {
+  unmet: 'no task spilled to its disk',
+  remedy: 'run longer',
+  isMet: (run) => logged(run, 'spilled').length > 0,
 };
+
+const jobCancelled: Need = {
+  unmet: 'no job was cancelled before its end',
+  remedy: 'run longer',
+  isMet: (run) => succeeded(run, 'cancel').some(({ value }) => equal(value, { state: 'cancelled' })),
+};
+
+/** @param spilling the engine's workload with spills and cancellations */
+export function engineTarget(spilling: Workload): Omit<Target, 'name' | 'summary' | 'nodeModule'> {
+  return {
+    nodes: 5,
+    nodesMin: 2,
+    // No other node can take the master's place.
+    mayMiss: () => 0,
+    options: { jobsKept: JOBS_KEPT, eventsKept: 500 },
+    upOptions: KEPT,
+    client,
+    // The nodes also serve the requests of the file system.
+    workloads: [batch, spilling, records, files],
+    checkers: [progress],
+    claims: [
+      safe('a result equals that of a sequential run, and is committed once', 'batch-result', taskRepeated),
+      safe('a result equals that of a sequential run', 'batch-result'),
+      safe('a result equals that of a sequential run, although tasks spill', 'spilled-result', taskSpilled),
+      safe('a job that is not cancelled gives the result of a sequential run', 'spilled-result'),
+      safe('a cancelled job has no output', 'batch-ends', jobCancelled),
+      safe('all answers agree on how a job ended', 'batch-ends'),
+      safe('a read has only whole records that were appended', 'record-integrity'),
+      safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
+      safe('the operations on whole files are linearizable', 'linearizable'),
+      noNodeFails,
+      progressOf('cluster'),
+    ],
+  };
+}

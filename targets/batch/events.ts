@@ -4,16 +4,17 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
-
-/** At least this many events are kept. */
-const KEPT = 5000;
+import { countFitting } from '../lib/sizes.ts';
 
 export class Events {
   readonly #context: NodeContext;
   readonly #latest: JsonObject[] = [];
+  readonly #kept: number;
   #dropped = 0;
 
-  constructor(context: NodeContext) {
+  /** @param kept at least this many events are kept, and fewer than twice as many */
+  constructor(context: NodeContext, kept: number) {
+    this.#kept = kept;
     this.#context = context;
   }
 
@@ -21,13 +22,20 @@ export class Events {
     const { log, clock } = this.#context;
     log.info(event, fields);
     this.#latest.push({ time: clock.wall(), level: 'info', event, ...fields });
-    if (this.#latest.length === 2 * KEPT) this.#dropped += this.#latest.splice(0, KEPT).length;
+    if (this.#latest.length === 2 * this.#kept) this.#dropped += this.#latest.splice(0, this.#kept).length;
   }
 
-  /** The events after a cursor. An epoch is one incarnation of the master; another epoch's cursor gets them all. */
+  /**
+   * The events after a cursor, as many as fit into an answer. An epoch is one incarnation of the master, and another
+   * epoch's cursor starts at the oldest event.
+   */
   after(cursor: Json | undefined, epoch: number): JsonObject {
-    const [from, count] = typeof cursor === 'string' ? cursor.split('/').map(Number) : [];
-    const events = this.#latest.slice(from === epoch ? Math.max(0, count - this.#dropped) : 0);
-    return { events, cursor: `${epoch}/${this.#dropped + this.#latest.length}` };
+    const [, from, count] = (typeof cursor === 'string' ? /^(\d+)\/(\d+)$/.exec(cursor) : null) ?? [];
+    const rest = this.#latest.slice(Number(from) === epoch ? Math.max(0, Number(count) - this.#dropped) : 0);
+    const events = rest.slice(0, countFitting(rest));
+    return {
+      events,
+      cursor: `${epoch}/${this.#dropped + this.#latest.length - rest.length + events.length}`,
+    };
   }
 }

@@ -15,6 +15,7 @@ interface RunningTask {
   readonly driver: Driver;
   readonly task: Task;
   readonly work: Work<TaskAnswer>;
+  isPaused?: boolean;
 }
 
 /** The name of a paused task in the memory. */
@@ -37,9 +38,9 @@ export function functionsOf(
     const given = call.given.map((each): Given => ({ ...each, blocks: rest.splice(0, each.blocks) }));
     if (call.isPaused) {
       const paused = scope.memory.get(pausedName(call)) as RunningTask | undefined;
-      // A call can be stopped and started again. It must not find the task that it has left half done.
-      scope.memory.delete(pausedName(call));
-      return paused === undefined ? { value: { missing: 'state' } } : advance(paused, call, given[0]);
+      if (paused === undefined) return { value: { missing: 'state' } };
+      if (paused.isPaused !== true) return { value: { interrupted: paused.task.user.steps } };
+      return advance(paused, call, given[0]);
     }
     let driver = scope.memory.get(`${call.job}/driver`) as Driver | undefined;
     if (driver?.action !== call.action) {
@@ -101,8 +102,10 @@ function begin(driver: Driver, call: TaskCall, given: readonly Given[], scope: F
 function advance(running: RunningTask, call: TaskCall, given: Given): TaskAnswer {
   const { driver, task, work } = running;
   driver.enter(task);
+  running.isPaused = false;
   const { done, value: next } = work.next(given);
   if (done === true) return next;
+  running.isPaused = true;
   task.memory.set(pausedName(call), running);
   const { strain } = task.io;
   const state = { steps: task.user.steps, ...(strain !== undefined && { strain }) };

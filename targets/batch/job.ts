@@ -2,8 +2,11 @@
  * A job on the master, from its acceptance to its output. It asks the driver for the next action, runs the stages, and
  * logs the result. At the end, one atomic rename turns the files of the committed attempts into the output. After a
  * crash, the same loop goes on from the journal.
+ *
+ * A cancellation counts only until the result of the last action is logged. After that the rename may be under way,
+ * even from before a crash, so the job succeeds. A cancelled job therefore never has output.
  */
-import { equal, type JsonObject } from '../../harness/base/json.ts';
+import { equal, textBytes, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeFunctions, type NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { FileSystem } from '../dfs/file-system.ts';
@@ -42,15 +45,18 @@ export interface JobHost {
 
 export class Job {
   readonly spec: JobSpec;
+  readonly specBytes: number;
   /** Everything that the journal has about this job. */
   readonly changes: JobChange[] = [];
   readonly #host: JobHost;
   readonly #commits: Commits;
   readonly #stages: Stages;
   readonly #results: ActionResult[] = [];
+  #isCancelled = false;
 
   constructor(spec: JobSpec, host: JobHost) {
     this.spec = spec;
+    this.specBytes = textBytes(spec);
     this.#host = host;
     this.#commits = new host.Commits((change) => this.#record(change));
     const now = (): number => host.context.clock.monotonic();
@@ -75,14 +81,20 @@ export class Job {
       const step = await this.#drive();
       if ('failed' in step) return { state: 'failed', error: step.failed };
       if ('output' in step) return this.#commit(step.output);
+      if (this.#isCancelled) return { state: 'cancelled' };
       const running = this.#stages.run(step.plan);
       this.#host.dispatch();
       const result = await running;
-      if ('failed' in result) return { state: 'failed', error: result.failed };
+      if ('failed' in result) return this.#failure(result);
       this.#results.push(result);
       this.#record({ result });
       this.#host.context.failPoint('after-action');
     }
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#stages.abort();
   }
 
   replay(action: number): Replay {
@@ -112,6 +124,10 @@ export class Job {
 
   workerChanged(worker: NodeId, life: string | undefined): void {
     this.#stages.workerChanged(worker, life);
+  }
+
+  #failure({ failed }: Failure): JobStatus {
+    return this.#isCancelled ? { state: 'cancelled' } : { state: 'failed', error: failed };
   }
 
   #record(change: JobChange): void {

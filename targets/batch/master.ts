@@ -1,26 +1,36 @@
 /**
  * The master accepts jobs and runs them, the oldest first. Its journal has every job, commit and result, so a master
  * that restarts repeats only the attempts that were running. Clients and workers learn only what is durable.
+ *
+ * It remembers the last `jobsKept` jobs that ended. Everything else of a job is removed when it ends.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
+import { textBytes, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeStatus } from '../../harness/node/program.ts';
 import { Calls, pause } from '../lib/calls.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { Events } from './events.ts';
 import { Job, type JobChange, type JobHost } from './job.ts';
-import { SCRATCH, type JobSpec, type JobStatus } from './protocol.ts';
+import { MIB, SCRATCH, type JobSpec, type JobStatus } from './protocol.ts';
 import type { Slot } from './stages.ts';
-import { idIn, overlap, specOf, type Capabilities } from './submission.ts';
+import { idIn, KEPT, overlap, requireRecent, specOf, type Capabilities } from './submission.ts';
 import { Workers, type Work } from './workers.ts';
 
 const WAIT_MS_MAX = 60_000;
+/** How long `cancel` waits for a job that is in its driver or its rename. */
+const CANCEL_MS = 2000;
 const SWEEP_MS = 2000;
+/** Limits for all running jobs together, and their descriptions. */
+const RUNNING_MAX = { jobs: 1000, bytes: 16 * MIB };
+
+type Ended = { readonly serial: number; readonly ended: JobStatus };
 
 type Entry =
   | { readonly epoch: number }
+  | { readonly newest: number; readonly newestForgotten: number }
   | { readonly accepted: JobSpec }
   | { readonly id: string; readonly change: JobChange }
-  | { readonly id: string; readonly ended: JobStatus };
+  | ({ readonly id: string } & Ended);
 
 type Parts = Pick<JobHost, 'functions' | 'files' | 'Commits'> & Pick<Capabilities, 'jobs'>;
 
@@ -29,84 +39,123 @@ export class Master {
   readonly #parts: Parts;
   readonly #journal: DurableState;
   readonly #events: Events;
-  /** Every job that was accepted. The size of the map is the serial number of the newest job. */
-  readonly #statuses = new Map<string, JobStatus>();
+  /** In the order of their ends. */
+  readonly #ended = new Map<string, Ended>();
+  readonly #jobsKept: number;
   /** A job stays here until its end is durable, because workers and the sweep remove the files of all others. */
   readonly #running = new Map<string, Job>();
   readonly #waiting = new Set<{ readonly id: string; wake(): void }>();
   #workers: Workers | undefined;
   #epoch = 0;
+  /** Serial numbers of jobs. A client may rely only on a durable one. */
+  #newest = 0;
+  #newestDurable = 0;
+  #newestForgotten = 0;
 
   constructor(context: NodeContext, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
     this.#journal = new DurableState(context.disk, 'jobs', () => this.#image());
-    this.#events = new Events(context);
+    const [jobsKept, eventsKept] = Object.entries(KEPT).map(([name, usual]) =>
+      Math.max(1, Math.ceil(Number(context.options[name] ?? usual))),
+    );
+    this.#jobsKept = jobsKept;
+    this.#events = new Events(context, eventsKept);
   }
 
   async start(): Promise<this> {
     await this.#journal.recover((entry) => this.#recover(entry as Entry));
     this.#journal.record({ epoch: ++this.#epoch });
     await this.#journal.durable();
+    this.#newestDurable = this.#newest;
     this.#workers = new Workers({
       context: this.#context,
       calls: new Calls(this.#context, (_, { job, action }) => this.#replay(Number(job), Number(action))),
       epoch: this.#epoch,
-      ping: () => ({ kind: 'ping', newest: this.#statuses.size, running: this.#serials() }),
+      ping: () => ({ kind: 'ping', newest: this.#newest, running: this.#serials() }),
       workFor: (slot) => this.#workFor(slot),
       changed: (worker, life) => this.#running.forEach((job) => job.workerChanged(worker, life)),
     });
     for (const job of this.#running.values()) void this.#run(job);
     void this.#sweepForEver();
-    this.#context.clients.serve({
-      submit: (body) => this.#submit(body),
-      job: (body) => this.#statusOf(body),
-      events: ({ after }) => this.#events.after(after, this.#epoch),
-    });
+    this.#context.clients.serve(
+      withinLimits({
+        submit: (body) => this.#submit(body),
+        job: (body) => this.#statusOf(body),
+        cancel: (body) => this.#cancel(idIn(body)),
+        events: ({ after }) => this.#events.after(after, this.#epoch),
+      }),
+    );
     return this;
   }
 
   status(): NodeStatus {
     const workers = this.#workers?.live ?? [];
-    return { role: 'leader', epoch: this.#epoch, running: [...this.#running.keys()], workers };
+    return {
+      role: 'leader',
+      epoch: this.#epoch,
+      running: [...this.#running.keys()],
+      accepted: this.#newestDurable,
+      workers,
+    };
   }
 
   #recover(entry: Entry): void {
     if ('epoch' in entry) this.#epoch = entry.epoch;
+    else if ('newest' in entry) [this.#newest, this.#newestForgotten] = [entry.newest, entry.newestForgotten];
     else if ('accepted' in entry) this.#add(entry.accepted);
     else if ('change' in entry) this.#running.get(entry.id)?.recover(entry.change);
     else {
-      this.#statuses.set(entry.id, entry.ended);
-      this.#running.delete(entry.id);
+      this.#ended.set(entry.id, { serial: entry.serial, ended: entry.ended });
+      this.#retire(entry.id);
+    }
+  }
+
+  /** Call this when the job's end is durable. */
+  #retire(id: string): void {
+    this.#running.delete(id);
+    for (const [oldest, { serial }] of this.#ended) {
+      if (this.#ended.size <= this.#jobsKept || this.#running.has(oldest)) break;
+      this.#ended.delete(oldest);
+      this.#newestForgotten = Math.max(this.#newestForgotten, serial);
     }
   }
 
   *#image(): Generator<Entry> {
     yield { epoch: this.#epoch };
+    yield { newest: this.#newest, newestForgotten: this.#newestForgotten };
     for (const [id, { spec, changes }] of this.#running) {
       yield { accepted: spec };
       for (const change of changes) yield { id, change };
     }
-    for (const [id, ended] of this.#statuses) if (ended.state !== 'running') yield { id, ended };
+    for (const [id, ended] of this.#ended) yield { id, ...ended };
   }
 
   async #submit(body: JsonObject): Promise<JsonObject> {
     const id = idIn(body);
-    if (!this.#statuses.has(id)) {
+    const isNew = (): boolean => !this.#running.has(id) && !this.#ended.has(id);
+    if (isNew()) {
       const spec = await specOf(body, { ...this.#parts, workers: this.#context.peers.length });
       // A duplicate of the request may have been accepted in the meantime.
-      if (!this.#statuses.has(id)) this.#accept({ ...spec, serial: this.#statuses.size + 1 });
+      if (isNew()) this.#accept({ ...spec, serial: this.#newest + 1 }, body);
     }
+    const newest = this.#newest;
     await this.#journal.durable();
+    this.#newestDurable = newest;
     this.#context.failPoint('after-accept');
     return { id };
   }
 
-  #accept(accepted: JobSpec): void {
-    for (const [id, { spec }] of this.#running) {
+  #accept(accepted: JobSpec, body: JsonObject): void {
+    requireRecent(body, this.#newestForgotten);
+    let bytes = textBytes(accepted);
+    for (const [id, { spec, specBytes }] of this.#running) {
+      bytes += specBytes;
       if (overlap(spec.output, accepted.output))
         throw new Refusal(`output: job ${id} writes to ${spec.output}; choose another folder`);
     }
+    if (this.#running.size >= RUNNING_MAX.jobs || bytes > RUNNING_MAX.bytes)
+      throw new Refusal(`busy: ${this.#running.size} jobs are running; wait for some to end, or cancel them`);
     this.#journal.record({ accepted });
     void this.#run(this.#add(accepted));
   }
@@ -121,20 +170,22 @@ export class Master {
       announce: (event, fields) => this.#announce(event, { job: id, ...fields }),
       dispatch: () => this.#workers?.dispatch(),
     });
-    this.#statuses.set(id, { state: 'running' });
+    // A larger `jobsKept` after a restart brings back an earlier job with this id.
+    this.#ended.delete(id);
+    this.#newest = Math.max(this.#newest, spec.serial);
     this.#running.set(id, job);
     return job;
   }
 
   async #run(job: Job): Promise<void> {
-    const { id, name } = job.spec;
+    const { id, name, serial } = job.spec;
     this.#announce('job', { job: id, name, state: 'running' });
     const ended = await job.run();
-    this.#statuses.set(id, ended);
-    this.#journal.record({ id, ended });
+    this.#ended.set(id, { serial, ended });
+    this.#journal.record({ id, serial, ended });
     this.#announce('job', { job: id, name, ...ended });
     await this.#journal.durable();
-    this.#running.delete(id);
+    this.#retire(id);
     for (const waiter of this.#waiting) if (waiter.id === id) waiter.wake();
   }
 
@@ -142,13 +193,23 @@ export class Master {
     void this.#journal.durable().then(() => this.#events.add(event, fields));
   }
 
+  #cancel(id: string): Promise<JobStatus> {
+    this.#running.get(id)?.cancel();
+    return this.#statusOf({ id, waitMs: CANCEL_MS });
+  }
+
   async #statusOf(body: JsonObject): Promise<JobStatus> {
     const id = idIn(body);
     const { waitMs = 0 } = body;
     if (typeof waitMs !== 'number') throw new Refusal('waitMs: expected a number of milliseconds');
     if (waitMs > 0 && this.#running.has(id)) await this.#endOf(id, Math.min(waitMs, WAIT_MS_MAX));
-    const status = this.#statuses.get(id);
-    if (status === undefined) throw new Refusal(`id: there is no job ${id}`, { unknown: true });
+    const status =
+      this.#ended.get(id)?.ended ?? (this.#running.has(id) ? ({ state: 'running' } as const) : undefined);
+    if (status === undefined) {
+      const mayBeForgotten = this.#newestForgotten > 0;
+      const among = mayBeForgotten ? ` among those that run and the last ${this.#jobsKept} that ended` : '';
+      throw new Refusal(`id: there is no job ${id}${among}`, { unknown: true, mayBeForgotten });
+    }
     await this.#journal.durable();
     return status;
   }

@@ -2,7 +2,6 @@
  * A node of MapReduce or dataflow. Every node is also a node of the file system, so that tasks can run where their data
  * is. The first node is the master of both the jobs and the file system.
  */
-import { isJsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId, type NodeProgram } from '../../harness/node/program.ts';
 import { startFileSystem } from '../dfs/node.ts';
 import { inOrder } from '../lib/node-order.ts';
@@ -12,6 +11,7 @@ import type { Engine } from './driver.ts';
 import { functionsOf } from './functions.ts';
 import { MapOutputs } from './map-outputs.ts';
 import { Master } from './master.ts';
+import { isJobFor } from './submission.ts';
 import { Worker } from './worker.ts';
 
 /** A module whose exports are jobs. Other exports are ignored. */
@@ -30,8 +30,7 @@ export function batchNode(
   module: JobModule,
   replaced: Replacements = {},
 ): NodeProgram {
-  const isJob = (entry: [string, unknown]): entry is [string, object] =>
-    isJsonObject(entry[1]) && (driver in entry[1] || 'map' in entry[1]);
+  const isJob = (entry: [string, unknown]): entry is [string, object] => isJobFor(driver, entry[1]);
   const jobs = Object.fromEntries(Object.entries(module).filter(isJob));
   return {
     functions: functionsOf(engine, jobs),
@@ -61,5 +60,5 @@ function referTo(master: NodeId, { id, clients }: NodeContext): void {
   const refuse = (): never => {
     throw new Refusal(`${id} is a worker: ask the master, ${master}`, { leader: master });
   };
-  clients.serve({ submit: refuse, job: refuse, events: refuse });
+  clients.serve({ submit: refuse, job: refuse, cancel: refuse, events: refuse });
 }

@@ -50,6 +50,7 @@ export type Count = { readonly source: string; readonly counters: Counters };
 
 export type JobStatus =
   | { readonly state: 'running' }
+  | { readonly state: 'cancelled' }
   | { readonly state: 'succeeded'; readonly counters: Counters }
   | { readonly state: 'failed'; readonly error: string };
 
@@ -97,6 +98,8 @@ export type Stored = 'shuffle' | 'file' | 'spill';
 /** What the function `task` returns, with the blocks to write. `state` is missing if a paused task is gone. */
 export type TaskStep =
   | { readonly missing: 'replay' | 'state' | readonly Input[] }
+  /** The call was stopped after so many steps of the task, and started again. A paused task cannot go back. */
+  | { readonly interrupted: number }
   | (({ readonly read: Input } | { readonly write: Stored }) & {
       readonly steps: number;
       readonly strain?: string;

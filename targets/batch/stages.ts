@@ -60,6 +60,11 @@ export class Stages {
     });
   }
 
+  /** Gives up the running attempts, and lets `run` resolve. */
+  abort(): void {
+    this.#end({ failed: 'it was cancelled' });
+  }
+
   /** Starts an attempt in the slot, if there is work for its worker. */
   start(slot: Slot): { readonly id: AttemptId; readonly sources: Assignment['sources'] } | undefined {
     for (const stage of this.#runnable()) {
@@ -121,13 +126,11 @@ export class Stages {
   }
 
   #locations(stage: number): Location[] {
-    return this.#commits
-      .outputsOf(stage)
-      .map(({ name, by, value: files }) => ({
-        attempt: name,
-        worker: by.worker,
-        ...(Number(files) > 1 && { files: Number(files) }),
-      }));
+    return this.#commits.outputsOf(stage).map(({ name, by, value: files }) => ({
+      attempt: name,
+      worker: by.worker,
+      ...(Number(files) > 1 && { files: Number(files) }),
+    }));
   }
 
   #begin(stage: number): StageAttempt {

@@ -18,6 +18,7 @@ const FIELDS = [
   'backups',
   'spillBytes',
   'groupBytes',
+  'since',
 ];
 const SPLIT_BYTES = { usual: 2 * MIB, most: 16 * MIB };
 const DEADLINE_MS = { usual: 10_000, most: 3_600_000 };
@@ -29,6 +30,9 @@ const PARTITIONS_MAX = 10_000;
 /** By default, a shuffle has a partition for this much of the input, and at least one for each worker. */
 const PARTITION_BYTES = 4 * MIB;
 
+/** How many ended jobs and how many events the master remembers, unless its options say otherwise. */
+export const KEPT = { jobsKept: 1000, eventsKept: 5000 };
+
 export interface Capabilities {
   /** The jobs by name. If a job lists its `parameters`, any other parameter is refused. */
   readonly jobs: Readonly<Record<string, { readonly parameters?: unknown }>>;
@@ -36,9 +40,26 @@ export interface Capabilities {
   readonly files: FileSystem;
 }
 
+/** Whether an export of a module is a job with this driver, or a round, which needs none. */
+export function isJobFor(driver: string, exported: unknown): exported is object {
+  return isJsonObject(exported) && (driver in exported || 'map' in exported);
+}
+
 export function idIn({ id }: JsonObject): string {
   if (typeof id === 'string' && /^[\w-]{1,64}$/.test(id)) return id;
   throw new Refusal('id: expected 1 to 64 letters, digits, - and _');
+}
+
+/**
+ * Refuses a submission that may be a late copy of a forgotten job's. Every job that was accepted after the client had
+ * seen `since` has a higher serial number. So if none of those is forgotten, an unknown id is really new.
+ */
+export function requireRecent({ since }: JsonObject, newestForgotten: number): void {
+  if (since === undefined) return;
+  if (typeof since !== 'number' || !Number.isInteger(since) || since < 0)
+    throw new Refusal('since: expected the number "accepted" from the status of the master');
+  if (since < newestForgotten)
+    throw new Refusal('since: later jobs are forgotten already, and this may be one; look for its output');
 }
 
 export async function specOf(

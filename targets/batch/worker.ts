@@ -12,6 +12,7 @@ const REPLAY_MS = 3000;
 
 interface LocalJob {
   readonly reports: Map<string, Promise<Report>>;
+  readonly interrupted: Set<string>;
   running: number;
   hasEnded?: boolean;
   /** The data for replaying the driver, with the values of broadcast variables. Fetched once for each action. */
@@ -55,7 +56,11 @@ export class Worker {
 
   #runOnce(assignment: Assignment): Report | Promise<Report> {
     if (assignment.life !== this.#calls.incarnation) return { lost: `${this.#context.id} restarted` };
-    const job: LocalJob = this.#jobs.get(assignment.job) ?? { reports: new Map(), running: 0 };
+    const job: LocalJob = this.#jobs.get(assignment.job) ?? {
+      reports: new Map(),
+      interrupted: new Set(),
+      running: 0,
+    };
     this.#jobs.set(assignment.job, job);
     const report = job.reports.get(assignment.attempt) ?? this.#run(job, assignment);
     job.reports.set(assignment.attempt, report);
@@ -69,6 +74,7 @@ export class Worker {
       calls: this.#calls,
       log: this.#context.log,
       replay: () => this.#replay(job, assignment),
+      interrupted: job.interrupted,
       hasEnded: () => job.hasEnded === true,
     }).run();
     this.#context.failPoint('before-report');

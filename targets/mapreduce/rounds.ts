@@ -35,7 +35,7 @@ function runRound(driver: Driver, input: Files, round: AnyRound, of: string): Fi
   const splits = splitsOf(input, driver.job.splitBytes);
   const maps = driver.stage(planOver(splits, `map ${of}`), mapTask(splits, { ...round, partitions }, of));
   const plan = { name: `reduce ${of}`, tasks: partitions, parents: [maps] };
-  return driver.run(plan, reduceTask(maps, round, of)).flat() as Files;
+  return (driver.run(plan, reduceTask(maps, round, of)) as Files[]).flat();
 }
 
 function mapTask(

@@ -1,6 +1,6 @@
 /**
- * `splitbrain job`: runs a batch job (run.ts), or follows the jobs of a running cluster (watch.ts). Both are loaded
- * only when they are called, because they bring the engines with them.
+ * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels (cancel.ts) the jobs of a running
+ * cluster. Each is loaded only when it is called, because it brings the engines with it.
  */
 import { Command, Option } from 'commander';
 import { clusterOptions } from '../../../harness/cli/common/options.ts';
@@ -13,7 +13,7 @@ Examples:
   splitbrain job run page-rank links.txt --engine dataflow --set iterations=10
   splitbrain job run lengths book.txt --module ./jobs.ts        the job that jobs.ts exports as "lengths"
 
-Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted, 254 bad usage or input, 255 the cluster failed.`;
+Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted or cancelled, 254 bad usage or input, 255 the cluster failed.`;
 
 const WATCH_EXAMPLES = `
 The master is n1: the first address that splitbrain up or splitbrain test prints. The command ends with Ctrl-C, or when
@@ -21,9 +21,10 @@ the master has been gone for 30 s.`;
 
 export function jobCommand(): Command {
   return new Command('job')
-    .description('run a batch job on mapreduce or dataflow, or follow the jobs of a cluster')
+    .description('run a batch job on mapreduce or dataflow, or follow or cancel the jobs of a cluster')
     .addCommand(runCommand())
-    .addCommand(watchCommand());
+    .addCommand(watchCommand())
+    .addCommand(cancelCommand());
 }
 
 function runCommand(): Command {
@@ -31,7 +32,7 @@ function runCommand(): Command {
     .description('upload text files, run a job over their lines, and write its result')
     .argument(
       '<name>',
-      'word-count, inverted-index, sort, page-rank, join, k-means, or an export of --module',
+      'word-count, inverted-index, sort, page-rank, join, k-means, fingerprint, reachable, or an export of --module',
     )
     .argument('<input...>', 'text files, in UTF-8 or UTF-16')
     .addOption(
@@ -59,6 +60,21 @@ function runCommand(): Command {
     .action(async (name: string, inputs: string[], options: JobOptions) => {
       const { runJob } = await import('./run.ts');
       process.exitCode = await runJob(name, inputs, options);
+    });
+}
+
+function cancelCommand(): Command {
+  return new Command('cancel')
+    .description('cancel a job of a running cluster; it then has no output')
+    .argument('<id>', 'the id that job run and job watch print')
+    .requiredOption('--at <address>', "the master's address")
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 the job is cancelled, 1 it had ended before, 254 there is no such job.',
+    )
+    .action(async (id: string, { at }: { readonly at: string }) => {
+      const { cancelJob } = await import('./cancel.ts');
+      process.exitCode = await cancelJob(id, at);
     });
 }
 

@@ -23,7 +23,9 @@ const entryShape = z
   .object({ time: z.number(), level: z.enum(['debug', 'info', 'warn', 'error']), event: z.string() })
   .catchall(z.json());
 const eventsShape = z.object({ events: z.array(entryShape), cursor: z.json() });
-const statusShape = z.object({ state: z.enum(['running', 'succeeded', 'failed']) }).catchall(z.json());
+const statusShape = z
+  .object({ state: z.enum(['running', 'succeeded', 'failed', 'cancelled']) })
+  .catchall(z.json());
 
 /** The master has been silent for too long. */
 export class MasterGone extends HarnessError {}
@@ -44,7 +46,7 @@ export class Master {
   }
 
   /** The master at the address that `--at` gives. Throws a UsageError if there is none. */
-  static async at(text: string, signal: AbortSignal): Promise<Master> {
+  static async at(text: string, signal?: AbortSignal): Promise<Master> {
     const url = URL.parse(text.includes('://') ? text : `http://${text}`);
     if (url?.protocol !== 'http:' || url.port === '')
       throw new UsageError(`--at: expected an address such as http://127.0.0.1:41001, got "${text}"`);
@@ -53,6 +55,19 @@ export class Master {
     if (reply.kind === 'answer' && eventsShape.safeParse(reply.body).success) return master;
     const why = reply.kind === 'answer' ? 'its answer has no events' : printable(reply.error);
     throw new UsageError(`--at: no master answers at ${url.origin} (${why}); ${REMEDY}`);
+  }
+
+  /** The same master, for requests under another signal. */
+  under(signal: AbortSignal): Master {
+    return new Master(this.#address, signal);
+  }
+
+  /** Returns how the job has ended. Throws a UsageError if the master does not know the job. */
+  async cancel(id: string): Promise<Job['state']> {
+    for (;;) {
+      const { state } = statusShape.parse(await this.#ask('cancel', { id }));
+      if (state !== 'running') return state;
+    }
   }
 
   /** The events of all jobs since the last call. */
@@ -70,7 +85,8 @@ export class Master {
       const change = entry['job'] === id ? book.take(entry) : undefined;
       if (change !== undefined) onChange?.(change);
     };
-    await this.#ask('submit', submission);
+    const { accepted: since } = z.object({ accepted: z.number() }).parse(await this.#ask('_/status', {}));
+    await this.#ask('submit', { ...submission, since });
     for (;;) {
       const status = statusShape.parse(await this.#ask('job', { id, waitMs: POLL_MS }));
       (await this.events()).forEach(take);

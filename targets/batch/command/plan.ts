@@ -18,6 +18,7 @@ import {
   wholeNumber,
 } from '../../../harness/cli/common/options.ts';
 import { targets } from '../../../harness/cli/common/registry.ts';
+import { isJobFor } from '../submission.ts';
 import { requireInput } from './input.ts';
 
 /** For each engine, the export of its node.ts that makes a node program from jobs. */
@@ -69,7 +70,7 @@ export async function planJob(
   const host = hostOf(options);
   const target = await loadTarget(targets[engine]);
   const nodes = 1 + wholeNumber('--workers', options.workers, (target.nodesMin ?? 2) - 1);
-  await requireJob(name, module);
+  await requireJob(name, module, engine);
   const directory = newDirectory();
   const nodeModule = module === undefined ? target.nodeModule : writeProgram(directory, engine, module);
   const cluster = { ...host, target: { ...target, nodeModule }, nodes, directory };
@@ -97,8 +98,14 @@ function requireOutput(path: string): void {
   }
 }
 
-async function requireJob(name: string, module: string | undefined): Promise<void> {
-  const names = Object.keys(module === undefined ? examples : await loadJobs(module));
+async function requireJob(name: string, module: string | undefined, engine: string): Promise<void> {
+  const jobs = new Map<string, unknown>(
+    Object.entries(module === undefined ? examples : await loadJobs(module)),
+  );
+  const names = [...jobs.keys()];
+  const drivers = Object.keys(PROGRAM_MAKERS).filter((driver) => isJobFor(driver, jobs.get(name)));
+  if (drivers.length > 0 && !drivers.includes(engine))
+    throw new UsageError(`${name} has no driver for ${engine}; add --engine ${drivers[0]}`);
   if (names.includes(name)) return;
   const known =
     module === undefined

@@ -3,7 +3,7 @@
  * streamed, so their size is not limited by this process's memory.
  */
 import { randomUUID } from 'node:crypto';
-import { createWriteStream } from 'node:fs';
+import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { jobPage } from '../report/jobs-section.ts';
@@ -24,6 +24,9 @@ import { Master } from './master.ts';
 import { planJob, type JobOptions, type JobPlan } from './plan.ts';
 
 const PAGE_FILE = 'job.html';
+const RESULT_FILE = 'result.part';
+/** How long the command tries to cancel its job and to remove its files. */
+const CLEAN_UP_MS = 15_000;
 const SUPERVISE_MS = 2000;
 const RESTARTS_MAX = 5;
 
@@ -39,9 +42,10 @@ export async function runJob(name: string, inputs: readonly string[], options: J
     const master = await Promise.race([untilAborted(signal), Master.at(cluster, signal)]);
     return master === undefined ? undefined : runOn(master, plan, watch);
   };
-  const stopping = typeof cluster === 'string' ? 'the job and its files stay in the cluster' : undefined;
+  const stopping =
+    typeof cluster === 'string' ? 'cancelling the job (once more to leave it in the cluster)' : undefined;
   const job = await interruptibly((line) => observer.phase(line), run, stopping);
-  if (job === undefined) return EXIT.unknown;
+  if (job === undefined || job.state === 'cancelled') return EXIT.unknown;
   if (job.state === 'succeeded') return EXIT.valid;
   process.stderr.write(
     `splitbrain: ${name} failed: ${printable(job.error ?? 'the master gave no reason')}\n`,
@@ -80,44 +84,78 @@ async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch)
   const id = `job-${randomUUID().slice(0, 8)}`;
   const [input, output] = [`/${id}/input`, `/${id}/output`];
   const say = (line: string): void => observer.phase(printable(line));
+  const uploads = uploadsOf(plan.inputs, input);
+  const local = (text: string): string =>
+    text.replaceAll(new RegExp(`${input}/\\d+`, 'g'), (path) => uploads.get(path) ?? path);
+  // The result is fetched whole before it is copied, so that Ctrl-C leaves no part of it in the user's file.
+  const fetched = join(plan.directory, RESULT_FILE);
   let seen: Job | undefined;
   const work = async (): Promise<Job> => {
-    await upload(master, plan.inputs, input, say);
+    await upload(master, uploads, say);
+    if (typeof plan.cluster === 'string') say(`submitting ${id}`);
     const job = await master.run({ ...plan.request, id, input, output }, (change) => {
       seen = change.job;
+      if (seen.error !== undefined) seen.error = local(seen.error);
       const news = signal.aborted ? [] : newsOf(change);
-      news.forEach(say);
+      news.map(local).forEach(say);
       if (news.length > 0 && change.job.state === 'running')
         observer.watch((columns) => cut(printable(progressLine(change.job)), columns));
     });
-    if (job.state === 'succeeded') await download(master.result(output), plan.output);
+    if (job.state === 'succeeded') await download(master.result(output), plan.output && fetched);
     return job;
   };
   try {
-    return await Promise.race([untilAborted(signal), work()]);
+    const job = await Promise.race([untilAborted(signal), work()]);
+    if (job?.state === 'succeeded' && plan.output !== undefined)
+      await download(createReadStream(fetched), plan.output);
+    return job;
   } finally {
+    rmSync(fetched, { force: true });
     observer.end();
     if (seen !== undefined) {
       writeRunFile(plan.directory, PAGE_FILE, jobPage(seen, new Date().toISOString()));
       say(`stages, tasks and attempts: ${fromHere(join(plan.directory, PAGE_FILE))}`);
     }
-    if (typeof plan.cluster === 'string' && seen?.state !== 'running')
-      await master.files.remove(`/${id}`).catch(() => say(`the folder /${id} stays in the cluster`));
+    if (typeof plan.cluster === 'string')
+      await cleanUp(master.under(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, say);
   }
 }
 
-/** The uploaded files are named by numbers, which keep their order and cannot collide. */
-async function upload(
+/** Removes the job's files from a cluster that goes on. A submission that arrives after that finds no input. */
+async function cleanUp(
   master: Master,
-  files: readonly string[],
-  folder: string,
+  id: string,
+  cancels: boolean,
   say: (line: string) => void,
 ): Promise<void> {
-  for (const [index, file] of files.entries()) {
-    const number = String(index + 1).padStart(String(files.length).length, '0');
+  try {
+    if (cancels) say(`${id}: ${await master.cancel(id).catch(neverSubmitted)}`);
+    await master.files.remove(`/${id}`);
+  } catch {
+    say(`the master does not answer, so ${id} and the folder /${id} stay in the cluster`);
+  }
+}
+
+function neverSubmitted(error: unknown): string {
+  if (error instanceof UsageError) return 'not submitted';
+  throw error;
+}
+
+/** The user's files by their paths in the cluster. These are numbers, which keep their order and cannot collide. */
+function uploadsOf(files: readonly string[], folder: string): Map<string, string> {
+  const digits = String(files.length).length;
+  return new Map(files.map((file, index) => [`${folder}/${String(index + 1).padStart(digits, '0')}`, file]));
+}
+
+async function upload(
+  master: Master,
+  uploads: ReadonlyMap<string, string>,
+  say: (line: string) => void,
+): Promise<void> {
+  for (const [path, file] of uploads) {
     say(`uploading ${file}`);
     try {
-      await master.files.put(`${folder}/${number}`, readInput(file));
+      await master.files.put(path, readInput(file));
     } catch (error) {
       if (error instanceof UsageError) throw error;
       throw new HarnessError(`cannot upload ${file}: ${messageOf(error)}`, { cause: error });

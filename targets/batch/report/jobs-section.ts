@@ -44,7 +44,7 @@ const KINDS = [
   'undisturbed',
 ] as const;
 
-const STYLES = { succeeded: 'is-pass', failed: 'is-fail', running: 'is-aside' };
+const STYLES = { succeeded: 'is-pass', failed: 'is-fail', running: 'is-aside', cancelled: 'is-aside' };
 
 const RULES = `\
 .job { padding: 8px 12px; margin-top: 8px; overflow-wrap: break-word; } .job > summary { color: var(--text); }

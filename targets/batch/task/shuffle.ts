@@ -4,7 +4,7 @@
  * of a key come in portions, in the order of the input. A fold takes any number of them, and an array only what fits.
  */
 import type { Json } from '../../../harness/base/json.ts';
-import type { AnyRound, Key } from '../../lib/batch-jobs/api.ts';
+import type { AnyRound, Key, Round } from '../../lib/batch-jobs/api.ts';
 import type { hashPartition } from '../../lib/batch-jobs/keys.ts';
 import type { Task } from '../driver.ts';
 import { JobError } from '../protocol.ts';
@@ -100,7 +100,7 @@ function combined(combine: Combiner, consume: Consumer): Consumer {
 export function reducer(task: Task, of: string, round: AnyRound, sink: Sink): Consumer {
   if ('fold' in round && !('reduce' in round))
     return folded(task, of, round, task.user.many(`finish ${of}`, round.finish, sink));
-  return gathered(task, 'reduce', task.user.many(`reduce ${of}`, round.reduce, sink));
+  return gathered(task, 'reduce', task.user.many(`reduce ${of}`, (round as Round).reduce, sink));
 }
 
 /** Who needs all values of a key at once, and what to use instead. */

@@ -1,5 +1,5 @@
 /**
- * What the example jobs have in common. Each has a driver for both engines, and a sequential program that uses neither.
+ * What the example jobs have in common. Each has a sequential program beside its drivers, which uses no engine.
  * They compute with whole numbers, so that the order of additions cannot change a result.
  */
 import type { SequentialJob } from '../../../checkers/computation/batch-result.ts';
@@ -10,8 +10,7 @@ import type { DataflowJob, MapReduceJob } from './api.ts';
 const VOCABULARY = 20_000;
 const SYLLABLES = 'ba de fi go ku la me ni po ru sa te vi wo zu an el ir'.split(' ');
 
-export type Example = MapReduceJob &
-  DataflowJob &
+export type Example = (DataflowJob | (DataflowJob & MapReduceJob)) &
   SequentialJob & {
     readonly parameters: readonly string[];
     /** Makes this many lines of input. */

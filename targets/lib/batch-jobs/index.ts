@@ -1,10 +1,11 @@
-/** The jobs that both engines know, by name. */
+/** The jobs that are built in, by name. */
 import type { Example } from './example.ts';
 import { fingerprint } from './fingerprint.ts';
 import { invertedIndex } from './inverted-index.ts';
 import { join } from './join.ts';
 import { kMeans } from './k-means.ts';
 import { pageRank } from './page-rank.ts';
+import { reachable } from './reachable.ts';
 import { sort } from './sort.ts';
 import { wordCount } from './word-count.ts';
 
@@ -16,4 +17,5 @@ export const examples: Readonly<Record<string, Example>> = {
   join,
   'k-means': kMeans,
   fingerprint,
+  reachable,
 };

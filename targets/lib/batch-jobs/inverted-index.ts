@@ -1,10 +1,10 @@
 /** An inverted index. It is a single MapReduce round, so both engines run it without a driver. */
-import { sentence, wordsOf, type Example } from './example.ts';
+import { fieldsOf, sentence, type Example } from './example.ts';
 
 export const invertedIndex: Example = {
   parameters: [],
   map(line) {
-    const [document, ...words] = wordsOf(line);
+    const [document, ...words] = fieldsOf(line);
     return [...new Set(words)].map((word) => [word, document]);
   },
   reduce: (word: string, documents: string[]) => [`${word} ${[...new Set(documents)].join(' ')}`],
@@ -12,7 +12,7 @@ export const invertedIndex: Example = {
   sequential(input) {
     const index = new Map<string, Set<string>>();
     for (const line of input) {
-      const [document, ...words] = wordsOf(line);
+      const [document, ...words] = fieldsOf(line);
       for (const word of words) index.set(word, (index.get(word) ?? new Set<string>()).add(document));
     }
     return { lines: Array.from(index, ([word, documents]) => [word, ...documents].join(' ')), counters: {} };

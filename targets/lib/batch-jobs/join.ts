@@ -4,9 +4,16 @@ import { sentence, wordsOf, type Example } from './example.ts';
 
 type Table = 'left' | 'right';
 
-function rowsOf(table: Table, line: string): Pair<string, string>[] {
-  const words = wordsOf(line);
-  return words.length > 1 && words[0] === table ? [[words[1], words.slice(2).join(' ')]] : [];
+/** Throws for a line that is neither empty nor a row, because a join would silently leave it out. */
+function rowIn(line: string): { readonly table: string; readonly key: string; readonly text: string }[] {
+  const [table = '', key = '', ...words] = wordsOf(line);
+  if (table === '') return [];
+  if ((table === 'left' || table === 'right') && key !== '') return [{ table, key, text: words.join(' ') }];
+  throw new TypeError('expected "left" or "right", a key and a text, separated by spaces or tabs');
+}
+
+function rowsOf(wanted: Table, line: string): Pair<string, string>[] {
+  return rowIn(line).flatMap(({ table, key, text }) => (table === wanted ? [[key, text]] : []));
 }
 
 /** Pairs each row on the left with each row on the right that has the same key. */
@@ -24,7 +31,7 @@ export const join: Example = {
   parameters: [],
   mapreduce: ({ input, run }) =>
     run<string, string>(input, {
-      map: (line) => [[wordsOf(line).at(1) ?? '', line]],
+      map: (line) => rowIn(line).map(({ key }) => [key, line]),
       reduce: (_, lines) => joinLines(lines),
     }),
   dataflow: ({ input }) =>

@@ -3,7 +3,7 @@
  * and write the links each time. The dataflow engine keeps them in memory, and shuffles only ranks.
  */
 import type { Pair } from './api.ts';
-import { add, counted, countIn, wordAt, wordsOf, zipf, type Example } from './example.ts';
+import { add, counted, countIn, fieldsOf, wordAt, zipf, type Example } from './example.ts';
 
 /** The initial rank of every page. */
 const ONE = 10_000;
@@ -13,7 +13,7 @@ const ITERATIONS = 10;
 const LINKS_MAX = 50;
 
 function linksIn(line: string): Pair<string, string[]>[] {
-  const words = wordsOf(line);
+  const words = fieldsOf(line);
   return words.length === 0 ? [] : [[words[0], words.slice(1)]];
 }
 

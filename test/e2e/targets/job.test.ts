@@ -29,15 +29,17 @@ describe('splitbrain up and job', () => {
     args: string[],
     pattern: RegExp,
     work?: (found: string[]) => Promise<void>,
+    from: 'stdout' | 'stderr' = 'stdout',
   ): Promise<CliResult> {
     const printed = Promise.withResolvers<string[]>();
     let child: ChildProcess | undefined;
-    let stdout = '';
+    let output = '';
     const ended = splitbrain(args, { cwd, started: (own) => (child = own) });
-    child?.stdout?.on('data', (text: string) => {
-      const found = pattern.exec((stdout += text));
+    const take = (text: string): void => {
+      const found = pattern.exec((output += text));
       if (found !== null) printed.resolve(found.slice(1));
-    });
+    };
+    child?.[from]?.on('data', take);
     void ended.then(({ stderr }) => printed.reject(new Error(stderr)));
     await printed.promise.then(work).finally(() => child?.kill('SIGINT'));
     return ended;
@@ -47,7 +49,7 @@ describe('splitbrain up and job', () => {
     return readFileSync(join(cwd, /\S+job\.html/.exec(stderr)?.[0] ?? assert.fail(stderr)), 'utf8');
   }
 
-  it('should run and follow a job on a cluster that is up, and remove the cluster at Ctrl-C', async () => {
+  it('should run, follow and cancel jobs on a cluster that is up, and remove the cluster at Ctrl-C', async () => {
     const up = await during(
       ['up', 'dataflow', '--runtime', 'process'],
       /n1 (\S+)\nn2 (\S+)\n/,
@@ -66,6 +68,32 @@ describe('splitbrain up and job', () => {
           assert.match(shown, /committed: \d+ by n\d/);
         assert.match(worker.stderr, /give the address of n1/);
         assert.match(unknown.stderr, /refused.*sorry/);
+
+        const long = [
+          'job',
+          'run',
+          'page-rank',
+          'a.txt',
+          '--set',
+          'iterations=400',
+          '--output',
+          'never.txt',
+          '--at',
+          n1,
+        ];
+        const interrupted = await during(long, /stage 0 .*begins/, undefined, 'stderr');
+        assert.equal(interrupted.code, 2, interrupted.stderr);
+        assert.match(interrupted.stderr, /job-\w+: cancelled/);
+        assert.ok(!existsSync(join(cwd, 'never.txt')));
+        const ids = [interrupted, run].map(({ stderr }) => /submitting (\S+)/.exec(stderr)?.[1] ?? '');
+        const cancels = await runCommandLines(
+          [...ids, 'none'].map((id) => ['job', 'cancel', id, '--at', n1]),
+        );
+        assert.deepEqual(
+          cancels.map(({ code }) => code),
+          [0, 1, 254],
+        );
+        assert.match(cancels[1].stderr, /has succeeded already/);
       },
     );
     assert.equal(up.code, 0, up.stderr);
@@ -79,7 +107,7 @@ describe('splitbrain up and job', () => {
     const bad = await splitbrain(['job', 'run', 'picky', 'a.txt', ...options], { cwd });
     assert.deepEqual([good.code, bad.code], [0, 1], good.stderr + bad.stderr);
     assert.equal(readFileSync(join(cwd, 'result.txt'), 'utf8'), 'fig\n');
-    assert.match(bad.stderr, /splitbrain: picky failed: .*no pears/);
+    assert.match(bad.stderr, /splitbrain: picky failed: a\.txt:1: .*no pears/);
     assert.ok(!bad.stderr.includes('\u001b'));
     assert.match(pageOf(bad), /FAILED[^]*no pears/);
   });
@@ -94,6 +122,7 @@ describe('splitbrain up and job', () => {
       [['dfs', 'put', '--at', 'no address'], /see splitbrain dfs put --help/],
       [['job', 'watch', '--at', 'no address'], /--at: expected an address/],
       [sort.with(2, 'wordcount'), /did you mean word-count/],
+      [sort.with(2, 'reachable'), /add --engine dataflow/],
       [sort.with(3, 'missing.txt'), /cannot read the input missing.txt/],
       [sort.with(3, cwd), /is a directory/],
       [[...sort, '--set', 'iterations'], /--set: expected name=value/],

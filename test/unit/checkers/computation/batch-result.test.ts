@@ -1,5 +1,6 @@
 /** Each wrong history of batch jobs, beside the right one that it was made from. */
 import assert from 'node:assert/strict';
+import { batchEnds } from '../../../../checkers/computation/batch-ends.ts';
 import { batchResult } from '../../../../checkers/computation/batch-result.ts';
 import { jobEvents, oneTask, SECOND_COMMIT } from '../../../support/job-events.ts';
 import { drawn } from '../drawn.ts';
@@ -24,15 +25,89 @@ const POISON = submit('ok', { lines: ['poison'] });
 
 const check = (...calls) => checkWith({}, ...calls);
 
-function checkWith(logs, ...calls) {
+function historyOf(calls) {
   const entries = calls.flatMap(([f, end, value, key = 'j'], process) =>
     ['invoke', end].map((type) => ({ process, type, f, key, value })),
   );
-  return checker.check(
-    entries.map((entry, index) => ({ ...entry, index, time: index })),
-    { logs },
-  );
+  return entries.map((entry, index) => ({ ...entry, index, time: index }));
 }
+
+const checkWith = (logs, ...calls) => checker.check(historyOf(calls), { logs });
+
+describe('jobs that are cancelled or forgotten', () => {
+  const forgetful = batchResult({ sort: { sequential, ordered: true } }, 2);
+  const cancel = (state, type = 'ok') => ['cancel', type, { state }];
+  const cancelled = (parts = []) => ['result', 'ok', { state: 'cancelled', parts }];
+  const forgotten = (parts = PARTS) => ['result', 'ok', { state: 'unknown', parts }];
+  const events = (...states) => ['events', 'ok', states];
+  const [k, l] = ['k', 'l'].map((key) => [submit(), result()].map((call) => [...call, key]));
+  const cases = [
+    [
+      checker,
+      /no client had asked/,
+      [submit(), cancel('', 'fail'), cancelled()],
+      [submit(), cancel('', 'info'), cancelled()],
+    ],
+    [
+      forgetful,
+      /did not know it later/,
+      [...k, submit(), ...l, forgotten()],
+      [submit(), ...k, ...l, forgotten()],
+    ],
+    [
+      forgetful,
+      /did not know it later/,
+      [submit(), ...k, ...l, forgotten([])],
+      [POISON, ...k, ...l, forgotten([])],
+    ],
+    [
+      forgetful,
+      /lacks "b"/,
+      [submit(), ...k, ...l, forgotten([PARTS[0]])],
+      [submit(), ...k, ...l, forgotten()],
+    ],
+    [
+      forgetful,
+      /changed after/,
+      [submit(), result(), ...k, ...l, forgotten([PARTS[0]])],
+      [submit(), result(), ...k, ...l, forgotten()],
+    ],
+    [
+      batchEnds,
+      /folder has files/,
+      [cancel('cancelled'), cancelled([PARTS[0]])],
+      [cancel('cancelled'), cancelled()],
+    ],
+    [batchEnds, /folder has files/, [cancel('cancelled'), result()], [cancel('succeeded'), result()]],
+    [
+      batchEnds,
+      /"cancel" says "succeeded", but "result"/,
+      [cancel('succeeded'), FAILED],
+      [cancel('failed'), FAILED],
+    ],
+    [
+      batchEnds,
+      /"events" says "failed"/,
+      [events('running', 'failed'), result()],
+      [events('running', 'succeeded'), result()],
+    ],
+  ];
+  for (const [judge, explanation, wrong, right] of cases) {
+    it(`should be rejected by ${judge.name} with ${explanation}, and accepted when mended`, () => {
+      const { valid, problems } = judge.check(historyOf(wrong));
+      assert.equal(valid, false);
+      assert.match(problems[0].explanation, explanation);
+      assert.equal(judge.check(historyOf(right)).valid, true);
+    });
+  }
+
+  it('should not pass batch-ends if no end was told twice', () => {
+    assert.equal(
+      batchEnds.check(historyOf([cancel('running'), events('running'), result()])).valid,
+      'unknown',
+    );
+  });
+});
 
 describe('batch-result', () => {
   const right = [submit(), result()];

@@ -1,68 +1,26 @@
 /** Both engines in the simulator: right and wrong jobs, failures at chosen moments, and the broken variants. */
 import assert from 'node:assert/strict';
 import { allLinks } from '../../../../harness/cluster/cluster.ts';
-import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { createRandom } from '../../../../harness/base/random.ts';
 import { examples } from '../../../../targets/lib/batch-jobs/index.ts';
+import { isJobFor } from '../../../../targets/batch/submission.ts';
 import dataflow from '../../../../targets/dataflow/target.ts';
 import mapreduce from '../../../../targets/mapreduce/target.ts';
 import { calls } from '../../../fixtures/batch/jobs.ts';
-import { endOf, StoryWorld, valueOf } from '../../../support/targets/story-world.ts';
-
-const WORKERS = ['n2', 'n3', 'n4', 'n5'];
-
-let world;
-const actor = (...operation) => world.actor()(...operation);
-
-async function up(target, variant) {
-  await world?.stop();
-  const nodeModule = moduleBeside(import.meta.url, `../../../fixtures/batch/${target.name}`);
-  world = await StoryWorld.up({ ...target, nodeModule }, variant);
-  await world.sleep(500);
-}
-
-/** The job's name is also its id. An example gets 24 lines in 8 splits. */
-function submit(name, settings = {}) {
-  const { lines = [...examples[name].generate(createRandom(name), 24)], id = name } = settings;
-  const usual = {
-    parameters: examples[name]?.parameters.length > 0 ? { iterations: 3 } : {},
-    splitBytes: Math.ceil((lines.join().length + 1) / 8),
-    deadlineMs: null,
-  };
-  return actor('submit', { name, lines, ...usual, ...settings }, id);
-}
-
-async function resultOf(id) {
-  for (let tries = 1; ; tries++) {
-    const completion = await actor('result', null, id);
-    if (completion.type === 'ok' || tries === 10) return valueOf(completion);
-  }
-}
-
-async function run(name, settings = {}) {
-  valueOf(await submit(name, settings));
-  return resultOf(settings.id ?? name);
-}
-
-function logged(fields, node = 'n1') {
-  const entries = world.cluster
-    .log(node)
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line));
-  return entries.filter((entry) => Object.entries(fields).every(([name, value]) => entry[name] === value));
-}
-
-async function until(condition) {
-  for (let ms = 0; !(await condition()); ms += 2) {
-    assert.ok(ms < 10_000, String(condition));
-    await world.sleep(2);
-  }
-}
-
-const ask = (path, body = {}, node = 'n1') => world.cluster.call(node, path, body, 5000);
-const linesOf = ({ parts }) => parts.flatMap(({ lines }) => lines).sort();
-const verdict = () => world.verdict('batch-result');
+import { endOf, valueOf } from '../../../support/targets/story-world.ts';
+import {
+  actor,
+  ask,
+  linesOf,
+  logged,
+  resultOf,
+  run,
+  submit,
+  until,
+  up,
+  verdict,
+  WORKERS,
+  world,
+} from './world.ts';
 
 /** Strikes the worker that committed the first map task. */
 async function strikeAfterMap(strike) {
@@ -104,7 +62,7 @@ function testEngine(target) {
 
   it('should run every example like its sequential program, also on empty and odd input', async () => {
     const odd = ['', '__proto__ constructor', 'left __proto__', 'right __proto__ ü', '__proto__ left left'];
-    for (const name of Object.keys(examples)) {
+    for (const name of Object.keys(examples).filter((name) => isJobFor(target.name, examples[name]))) {
       assert.equal((await run(name)).state, 'succeeded');
       assert.equal((await run(name, { id: `${name}-empty`, lines: [] })).state, 'succeeded');
       await run(name, { id: `${name}-odd`, lines: odd });

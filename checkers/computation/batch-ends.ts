@@ -1,0 +1,112 @@
+/**
+ * Checks that a batch job ends in one way, whoever asks, and that a cancelled job has no output. The key of an operation
+ * names the job, and batch-result.ts describes `submit` and `result`.
+ *
+ * - `cancel` returns `{ state }`: how the job has ended, `running` if that is not decided yet, or `unknown`.
+ * - `events` returns the states that the system has announced for the job, in order. The first ones may be missing.
+ */
+import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
+import type { Checker, Problem } from '../../harness/history/checker.ts';
+import { weighed } from '../../harness/history/examined.ts';
+import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { labelledCalls } from '../common/blame.ts';
+import { entriesOf } from '../common/calls.ts';
+import { answered, type Answered } from '../common/elements.ts';
+import { finding, verdictOn } from '../common/findings.ts';
+
+/** Each completes "Job 7 …". */
+const TITLES = {
+  'ended twice': 'ended in two ways',
+  'cancelled with output': 'was cancelled, but has output',
+} as const;
+
+interface Found {
+  readonly kind: keyof typeof TITLES;
+  readonly value: Json;
+  readonly explanation: string;
+  readonly calls: readonly Call[];
+}
+
+/** False if answers disagree about the end of a job, or if a cancelled job has output. */
+export const batchEnds: Checker = {
+  name: 'batch-ends',
+  check(history) {
+    const all = [...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values()];
+    const found = all.flatMap((calls) => judge(calls) ?? []);
+    const compared = all.filter(
+      (calls) => new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size > 1,
+    ).length;
+    const findings = Object.keys(TITLES).map((kind) =>
+      finding(
+        kind,
+        found.filter((each) => each.kind === kind),
+        problemOf,
+      ),
+    );
+    return weighed(
+      verdictOn(
+        `${compared} ${compared === 1 ? 'job' : 'jobs'}`,
+        findings,
+        { compared },
+        {
+          judged: compared,
+          what: 'jobs whose end was told twice',
+          remedy: 'Read the "result" of a job after its "cancel" or its "events".',
+        },
+      ),
+    );
+  },
+};
+
+/** The final states that answers name. Anything that is no known state counts as one, and so agrees with no other. */
+function endsIn(calls: readonly Call[]): { readonly call: Answered; readonly state: Json }[] {
+  return ['cancel', 'events', 'result']
+    .flatMap((f) => answered(calls, f))
+    .flatMap((call) => {
+      const { value } = call.completion;
+      const states = isJsonObject(value) ? [value.state] : ([value].flat() as Json[]);
+      return states
+        .filter((state) => state !== 'running' && state !== 'unknown')
+        .map((state) => ({ call, state }));
+    });
+}
+
+function judge(calls: readonly Call[]): Found | undefined {
+  const value = calls[0].invoke.key ?? null;
+  const ends = endsIn(calls);
+  const cancelled = ends.find(({ state }) => state === 'cancelled');
+  const output = answered(calls, 'result').find(
+    ({ completion: { value: result } }) => isJsonObject(result) && [result.parts ?? []].flat().length > 0,
+  );
+  if (cancelled !== undefined && output !== undefined) {
+    const explanation = 'The system said that the job was cancelled, and its output folder has files.';
+    return {
+      kind: 'cancelled with output',
+      value,
+      explanation,
+      calls: [...new Set([cancelled.call, output])],
+    };
+  }
+  const other = ends.find(({ state }) => state !== ends[0].state);
+  if (other === undefined) return undefined;
+  const [one, two] = [ends[0], other].map(({ call, state }) => `"${call.invoke.f}" says ${canonical(state)}`);
+  return {
+    kind: 'ended twice',
+    value,
+    explanation: `${one}, but ${two}.`,
+    calls: [...new Set([ends[0].call, other.call])],
+  };
+}
+
+function problemOf({ kind, value, explanation, calls }: Found): Problem {
+  const name = `Job ${canonical(value)}`;
+  return {
+    title: `${name} ${TITLES[kind]}`,
+    explanation,
+    operations: entriesOf(calls),
+    kind: `job ${TITLES[kind]}`,
+    sentence: `${name} ${TITLES[kind]}.`,
+    figures: [labelledCalls(name, ...calls.map((call) => [call, call.invoke.f] as const))],
+    culprit: Math.max(...calls.map(({ invoke }) => invoke.index)),
+  };
+}
