@@ -17,7 +17,7 @@
  * earlier rounds (Howard, Charapko, Mortier, "Fast Flexible Paxos", ICDCN 2021).
  */
 import type { Entry } from './entry.ts';
-import { compareRounds, textOfEntry, type Vote } from './votes.ts';
+import { compareRounds, sameEntry, textOfEntry, type Vote } from './votes.ts';
 
 /** Number of acceptors, and the smallest size of each kind of quorum. */
 export interface Quorums {
@@ -33,7 +33,6 @@ export function quorumsOf(acceptors: number): Quorums {
 
 export interface Tally {
   readonly entry: Entry;
-  readonly text: string;
   readonly votes: readonly Vote[];
 }
 
@@ -42,10 +41,15 @@ export interface Tally {
  * that all nodes get the same order.
  */
 export function tally(votes: readonly Vote[]): Tally[] {
-  const byText = Map.groupBy(votes, ({ entry }) => textOfEntry(entry));
-  return [...byText]
-    .map(([text, own]) => ({ entry: own[0].entry, text, votes: own }))
-    .sort((a, b) => b.votes.length - a.votes.length || (a.text < b.text ? -1 : 1));
+  const byEntry = Map.groupBy(
+    votes,
+    ({ entry }) => votes.find((first) => sameEntry(first.entry, entry))?.entry ?? entry,
+  );
+  return [...byEntry]
+    .map(([entry, own]) => ({ entry, votes: own }))
+    .sort(
+      (a, b) => b.votes.length - a.votes.length || (textOfEntry(a.entry) < textOfEntry(b.entry) ? -1 : 1),
+    );
 }
 
 export function highestRound(votes: readonly Vote[]): Vote[] {

@@ -3,8 +3,9 @@
  * replicas that are behind, in snapshots, and in shards that move. Each burst also has a value that is too large, which
  * the store must refuse.
  *
- * Some bursts are floods: they are larger than a message may be, and make a list grow too large. Every replica encodes
- * each byte many times, so floods are rare, and all large values are soon deleted.
+ * Every second burst is a flood: it is larger than a message may be, and makes a list grow too large. Every replica
+ * encodes each byte many times. So the first flood comes after 20 s, which spares the short runs of a search, and all
+ * large values are soon deleted.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { Invocation } from '../../../harness/client/client.ts';
@@ -32,7 +33,6 @@ interface Sizes {
 const USUAL: Sizes = { written: [600_000, 600_000, VALUE_BYTES_MAX + 1], appended: [100_000] };
 /** These writes exceed the 16 MiB of a message even without the first, which may travel alone. */
 const FLOOD: Sizes = { written: Array<number>(10).fill(1_900_000), appended: [1_100_000, 1_100_000] };
-const BURSTS_PER_FLOOD = 16;
 /** The first burst comes at a random time in this range, so that it meets different faults. */
 const FIRST_MS = [700, 3000] as const;
 /** Clients rest before a burst. They then catch up with their rate, so its values are sent at once. */
@@ -55,22 +55,20 @@ function inBursts(f: string, burstOf: BurstOf): Generator {
       return random.chance(0.5) ? { f: 'read', key, value: null } : { f, key, value: index };
     }),
   );
-  const round = defer(({ time, random }) => {
-    const { burst, after } = burstOf(
-      time,
-      random.int(BURSTS_PER_FLOOD) === BURSTS_PER_FLOOD - 1 ? FLOOD : USUAL,
-    );
-    return sequence(
-      sleep(REST_MS),
-      each(burst),
-      timeLimit(KEPT_MS, small),
-      each(after),
-      timeLimit(BETWEEN_MS, small),
-    );
-  });
+  const round = (sizes: Sizes): Generator =>
+    defer(({ time }) => {
+      const { burst, after } = burstOf(time, sizes);
+      return sequence(
+        sleep(REST_MS),
+        each(burst),
+        timeLimit(KEPT_MS, small),
+        each(after),
+        timeLimit(BETWEEN_MS, small),
+      );
+    });
   return sequence(
     defer(({ random }) => timeLimit(random.between(...FIRST_MS), small)),
-    cycle(round),
+    cycle(sequence(round(USUAL), round(FLOOD))),
   );
 }
 
