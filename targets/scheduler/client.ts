@@ -141,12 +141,14 @@ async function audit(exchange: Exchange): Promise<Audit> {
   return { moment, jobs, schedules: (await list<Schedule>(exchange, 'schedules', 'schedules')).items };
 }
 
-/** Reads all pages of a list. The moment is that of the first. */
-async function list<Item extends Json>(
-  exchange: Exchange,
-  path: string,
-  field: string,
-): Promise<{ readonly moment: Moment; readonly items: Item[]; readonly pages: number }> {
+interface Listed<Item> {
+  /** The moment of the first page. */
+  readonly moment: Moment;
+  readonly items: Item[];
+  readonly pages: number;
+}
+
+async function list<Item>(exchange: Exchange, path: string, field: string): Promise<Listed<Item>> {
   const pages: JsonObject[] = [];
   for (let from: Json = 0; from !== null; from = pages[pages.length - 1].next)
     pages.push(await exchange.need(path, { from }));

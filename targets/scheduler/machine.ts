@@ -94,7 +94,7 @@ export class QueueMachine implements StateMachine {
       }
       case 'jobs':
       case 'dead-letters': {
-        const listed = byId.values().filter(({ state }) => query.f === 'jobs' || state === 'dead');
+        const listed = [...byId.values()].filter(({ state }) => query.f === 'jobs' || state === 'dead');
         return this.#page('jobs', listed, query.from, ({ number }) => number);
       }
       case 'schedules':

@@ -63,7 +63,8 @@ export class Runner {
   async #take(): Promise<{ readonly job: Assignment; readonly since: number }> {
     const { id, clock, random, timers } = this.#context;
     const newToken = (): string => `${id}/${Math.floor(clock.wall())}/${random.int(2 ** 30)}`;
-    for (let token = newToken(); ; await pause(timers, LOOK_MS)) {
+    for (let token = newToken(), isFirst = true; ; isFirst = false) {
+      if (!isFirst) await pause(timers, LOOK_MS);
       if (!this.#replica.hasFunctionFor(token)) continue;
       const since = this.#replica.summary().moment.index;
       const { value } = await this.#insist('take', { token, functions: true, since });

@@ -71,7 +71,7 @@ function controlChecker(
     count: (evidence) => own(evidence).length,
     appliesTo: (evidence) => own(evidence).length > 0,
     *flaws(evidence) {
-      const changes = new Set(changesOf(evidence).map(keyOf));
+      const changes = new Set(Array.from(changesOf(evidence), keyOf));
       const judge = judgeBy(evidence, changes);
       for (const { call, result } of own(evidence)) {
         const { request, id, accepted } = result;

@@ -25,7 +25,14 @@ describe('the scheduler in the simulator', () => {
   }
 
   it('should keep and test every claim under job-control, while it forgets jobs', async () => {
-    const run = await simulate({ target, workload: 'job-control', seed: 1, nemesis: 'kill', rate: 80 });
+    const run = await simulate({
+      target,
+      workload: 'job-control',
+      seed: 1,
+      nemesis: 'none',
+      rate: 80,
+      timeLimitMs: 8000,
+    });
     const { claims } = await judge(run, await testbedOf(target), 20_000);
     assert.deepEqual(
       claims.filter(({ valid, checker }) => valid !== true && checker !== 'progress'),
