@@ -6,11 +6,11 @@
  * service has recorded its own. So in each saga some service always knows what comes next, and no service has to notice
  * that another one has crashed. The price: a saga waits for a dead service, and cannot go back before it returns.
  */
-import { isTransaction, transactionsOf } from '../../checkers/commit/saga/plan.ts';
+import { isTransaction, transactionsOf, type Transaction } from '../../checkers/commit/saga/plan.ts';
 import { Refusal, type NodeContext } from '../../harness/node/program.ts';
 import type { Calls } from '../lib/calls.ts';
-import type { Change, Entry, Ledger } from './ledger.ts';
-import type { SagaEvent } from './messages.ts';
+import { keyOf, type Change, type Entry, type Ledger } from './ledger.ts';
+import type { SagaEvent, SagaName } from './messages.ts';
 import { stepsAfterPivot, type SagaRequest } from './request.ts';
 import { SERVICES } from './roles.ts';
 import type { OpenSaga, Outcome, SagaLog } from './saga-log.ts';
@@ -31,7 +31,7 @@ export interface Dependencies {
 export class Choreography {
   readonly #deps: Dependencies;
   /** Called when a saga that began here is over. */
-  readonly #waiting = new Map<string, (outcome: Outcome) => void>();
+  readonly #waiting = new Map<number, (outcome: Outcome) => void>();
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
@@ -43,16 +43,14 @@ export class Choreography {
   }
 
   /** Begins a saga, or resumes it after a crash. A first step that was already answered is not done again. */
-  run({ request }: OpenSaga): Promise<Outcome> {
+  run({ request, number }: OpenSaga): Promise<Outcome> {
+    const { context, log } = this.#deps;
     return new Promise((resolve) => {
-      this.#waiting.set(request.id, resolve);
-      const first = eventOf('next', {
-        saga: request.id,
-        steps: transactionsOf(request.plan),
-        at: 0,
-        clock: 0,
-      });
-      void this.#deps.log.durable().then(() => this.#send(first));
+      this.#waiting.set(number, resolve);
+      const header = { saga: request.id, origin: context.id, number, horizon: log.horizon, clock: 0 };
+      const steps = transactionsOf(request.plan) as readonly Transaction[];
+      const first = eventOf({ ...header, steps }, 'next', 0);
+      void log.durable().then(() => this.#send(first));
     });
   }
 
@@ -60,7 +58,7 @@ export class Choreography {
   async receive(event: SagaEvent): Promise<boolean> {
     const { context, ledger } = this.#deps;
     if (event.f === 'over') {
-      await this.#end(event.saga, { left: {} });
+      await this.#end(event, { results: {} });
       return true;
     }
     let following: SagaEvent | undefined;
@@ -72,19 +70,17 @@ export class Choreography {
     context.failPoint('event-recorded');
     await ledger.durable();
     if (following !== undefined) void this.#send(following);
-    if (event.at === 0 && entry.kind !== 'done') await this.#end(event.saga, { why: entry.why ?? '' });
+    if (event.at === 0 && entry.kind !== 'done') await this.#end(event, { why: entry.why ?? '' });
     return true;
   }
 
-  #act(
-    { f, saga, steps, at, clock, why = '' }: SagaEvent,
-    along: (entry: Entry) => Change,
-  ): Entry | undefined {
+  #act(event: SagaEvent, along: (entry: Entry) => Change): Entry | undefined {
     const { service } = this.#deps;
+    const { f, steps, at, why = '' } = event;
     const transaction = steps[at];
-    if (f === 'back') return service.compensate({ f: 'undo', saga, transaction, clock, why }, along);
+    if (f === 'back') return service.compensate({ ...event, f: 'undo', transaction, why }, along);
     const sure = stepsAfterPivot({ sequence: steps }).has(transaction.step);
-    return service.perform({ f: 'do', saga, transaction, clock, isolated: false, sure }, along);
+    return service.perform({ ...event, f: 'do', transaction, isolated: false, sure }, along);
   }
 
   /** Sends the event to its service until the service has recorded it. */
@@ -100,31 +96,27 @@ export class Choreography {
     if (ledger.outbox.has(event.name)) ledger.record({ sent: event.name });
   }
 
-  async #end(id: string, outcome: Outcome): Promise<void> {
+  async #end({ saga: id, number }: SagaName, outcome: Outcome): Promise<void> {
     const { log } = this.#deps;
     const saga = log.open.get(id);
-    if (saga !== undefined) log.end(saga, outcome);
-    this.#waiting.get(id)?.(outcome);
-    this.#waiting.delete(id);
+    // A late event can belong to a forgotten saga with the same id.
+    if (saga?.number === number) log.end(saga, outcome);
+    this.#waiting.get(number)?.(outcome);
+    this.#waiting.delete(number);
     await log.durable();
   }
 }
 
-function eventOf(f: SagaEvent['f'], fields: Omit<SagaEvent, 'f' | 'name'>): SagaEvent {
-  return { f, name: `${f}/${fields.at}/${fields.saga}`, ...fields };
+function eventOf(base: Omit<SagaEvent, 'f' | 'name' | 'at'>, f: SagaEvent['f'], at: number): SagaEvent {
+  return { ...base, f, at, name: `${f}/${at}/${keyOf(base)}` };
 }
 
 /** The event to send after this ledger entry. Undefined if the saga ends with the entry. */
-function followingOf({ saga, steps, at }: SagaEvent, { kind, clock, why }: Entry): SagaEvent | undefined {
-  const base = { saga, steps, clock };
-  if (kind === 'done') {
-    return at + 1 < steps.length
-      ? eventOf('next', { ...base, at: at + 1 })
-      : eventOf('over', { ...base, at: 0 });
-  }
-  return at === 0
-    ? undefined
-    : eventOf('back', { ...base, at: at - 1, ...(why === undefined ? {} : { why }) });
+function followingOf(event: SagaEvent, { kind, clock, why }: Entry): SagaEvent | undefined {
+  const { steps, at } = event;
+  const base = { ...event, clock, ...(why === undefined ? {} : { why }) };
+  if (kind !== 'done') return at === 0 ? undefined : eventOf(base, 'back', at - 1);
+  return at + 1 < steps.length ? eventOf(base, 'next', at + 1) : eventOf(base, 'over', 0);
 }
 
 /** Refuses a saga that needs an orchestrator, or whose first step belongs to another service. */
@@ -133,6 +125,6 @@ export function requireChoreography({ plan, isolated }: SagaRequest, node: strin
   if (!('sequence' in plan) || !plan.sequence.every(isTransaction)) {
     throw new Refusal('bad-request: "plan" must be a sequence of transactions, or needs the orchestrator');
   }
-  const first = SERVICES[plan.sequence[0].at];
+  const first = SERVICES[transactionsOf(plan)[0].at];
   if (first !== node) throw new Refusal(`bad-request: "plan" begins at ${first}, so send it there`);
 }

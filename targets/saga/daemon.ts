@@ -3,56 +3,110 @@
  * "Sagas", section 7, call this the saga daemon). Both forms of sagas use it; they differ in how they run a saga.
  *
  * A saga's id is its idempotency key. A request that is sent again waits for the same saga, or gets its outcome.
+ *
+ * A forgotten id looks like a new one. A ticket tells them apart: it is the number of the node's next saga, which the
+ * client fetches before its first attempt. Any saga that this request has begun has at least that number. So if all
+ * sagas from there on are remembered and none has this id, the request is new.
  */
-import { canonical, type Json, type JsonObject } from '../../harness/base/json.ts';
-import { Refusal } from '../../harness/node/program.ts';
-import { sagaRequest, type SagaRequest } from './request.ts';
+import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { Refusal, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
+import { malformed, textOf } from '../lib/requests.ts';
+import type { SagaRequest } from './request.ts';
 import type { OpenSaga, Outcome, SagaLog } from './saga-log.ts';
 
-/** Runs a saga, or continues it after a crash, and logs its end. */
-export type RunSaga = (saga: OpenSaga) => Promise<Outcome>;
+/** Sagas wait for dead services. This limits the memory that they take meanwhile. */
+const OPEN_MAX = 1000;
+
+/** What a node knows about an id. `unknown`: no such saga has begun there, or it is forgotten. */
+export type SagaOutcome =
+  | { readonly state: 'done'; readonly results: JsonObject }
+  | { readonly state: 'compensated'; readonly why: string }
+  | { readonly state: 'running' | 'unknown' };
+
+export interface Dependencies {
+  readonly node: NodeId;
+  readonly log: SagaLog;
+  /** Throws a refusal if the request is malformed, or this node cannot run it. */
+  readonly parse: (body: JsonObject) => SagaRequest;
+  /** Runs a saga, or continues it after a crash, and logs its end. */
+  readonly run: (saga: OpenSaga) => Promise<Outcome>;
+}
 
 export class SagaDaemon {
-  readonly #log: SagaLog;
-  readonly #run: RunSaga;
+  readonly #deps: Dependencies;
   readonly #running = new Map<string, Promise<Outcome>>();
 
-  constructor(log: SagaLog, run: RunSaga) {
-    this.#log = log;
-    this.#run = run;
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
   }
 
   /** Continues every saga that a crash has interrupted. */
   resume(): void {
-    for (const saga of this.#log.open.values()) void this.#start(saga);
+    for (const saga of this.#deps.log.open.values()) void this.#start(saga);
   }
 
-  /**
-   * Answers when the saga is over: the amounts after its steps, or a refusal that says why it was compensated.
-   *
-   * @param check throws a refusal if this node cannot run the saga
-   */
-  async ask(body: JsonObject, check?: (request: SagaRequest) => void): Promise<Json> {
-    const request = sagaRequest(body);
-    check?.(request);
-    const outcome = await this.#outcomeOf(request);
-    await this.#log.durable();
-    if ('why' in outcome) throw new Refusal(outcome.why);
-    return outcome.left;
+  handlers(): Record<string, RequestHandler> {
+    const { node, log } = this.#deps;
+    return {
+      saga: async (body) => {
+        const outcome = await this.#admit(body);
+        await log.durable();
+        if ('why' in outcome) throw new Refusal(outcome.why, { compensated: true });
+        return outcome.results;
+      },
+      start: (body) => {
+        void this.#admit(body);
+        return this.#whenDurable({});
+      },
+      outcome: (body) => this.#whenDurable(this.#stateOf(textOf(body, 'id'))),
+      ticket: () => this.#whenDurable(`${node}/${log.next}`),
+      unfinished: () => [...log.open.keys()],
+    };
   }
 
-  #outcomeOf(request: SagaRequest): Outcome | Promise<Outcome> {
-    const over = this.#log.outcome(request);
-    const open = this.#log.open.get(request.id);
-    if (over?.isSame === false || (open && canonical(open.request) !== canonical(request))) {
-      throw new Refusal(`bad-request: "id" belongs to another saga: ${request.id}`);
-    }
-    return over?.outcome ?? this.#running.get(request.id) ?? this.#start(this.#log.begin(request));
+  /** Whether a saga that began with this ticket may be forgotten. */
+  protected isStale(ticket: number): boolean {
+    return ticket < this.#deps.log.horizon.below;
+  }
+
+  /** Begins the saga, unless an earlier copy of the request has. */
+  #admit(body: JsonObject): Outcome | Promise<Outcome> {
+    const { log, parse } = this.#deps;
+    const request = parse(body);
+    const ticket = this.#ticketIn(body);
+    if (log.conflictsWith(request)) throw malformed('id', `belongs to another saga: ${request.id}`);
+    const known = log.outcome(request.id) ?? this.#running.get(request.id);
+    if (known !== undefined) return known;
+    if (ticket !== undefined && this.isStale(ticket))
+      throw new Refusal('forgotten: "ticket" is too old to tell whether this saga has run');
+    if (log.open.size >= OPEN_MAX)
+      throw new Refusal(`busy: ${OPEN_MAX} sagas are under way; try again later`);
+    return this.#start(log.begin(request));
+  }
+
+  #ticketIn({ ticket = null }: JsonObject): number | undefined {
+    if (ticket === null) return undefined;
+    const { node, log } = this.#deps;
+    const match = typeof ticket === 'string' ? /^(.+)\/(\d+)$/.exec(ticket) : null;
+    if (match?.[1] === node && Number(match[2]) <= log.next) return Number(match[2]);
+    throw malformed('ticket', `must be an answer of ${node} to the request "ticket"`);
+  }
+
+  #stateOf(id: string): SagaOutcome {
+    const { log } = this.#deps;
+    const outcome = log.outcome(id);
+    if (outcome === undefined) return { state: log.open.has(id) ? 'running' : 'unknown' };
+    return 'why' in outcome ? { state: 'compensated', ...outcome } : { state: 'done', ...outcome };
+  }
+
+  async #whenDurable(answer: Json): Promise<Json> {
+    await this.#deps.log.durable();
+    return answer;
   }
 
   #start(saga: OpenSaga): Promise<Outcome> {
     const { id } = saga.request;
-    const running = this.#run(saga).finally(() => this.#running.delete(id));
+    const running = this.#deps.run(saga).finally(() => this.#running.delete(id));
     this.#running.set(id, running);
     return running;
   }

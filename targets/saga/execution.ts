@@ -6,33 +6,44 @@
  * - After a crash the saga continues where it was. Each log record is a save-point: the same code runs again from the
  *   start of the plan, takes the outcome of each step from the log, and so makes the same decisions, on the way forward
  *   and back (section 5).
- * - After the pivot there is no way back, and each step is retried until it is done (section 5).
+ * - After the pivot there is no way back, and each step is retried until it is done (section 5). The pivot itself may
+ *   be refused, but is never abandoned: only its answer tells which way the saga must go.
  * - A part that fails can have alternatives, as in recovery blocks (section 6).
  * - Parallel parts are compensated in parallel, and before everything that came before them (section 8).
  */
-import {
-  isTransaction,
-  partsOf,
-  transactionsOf,
-  type Plan,
-  type Transaction,
-} from '../../checkers/commit/saga/plan.ts';
-import { isJsonObject } from '../../harness/base/json.ts';
+import { isTransaction, partsOf, transactionsOf } from '../../checkers/commit/saga/plan.ts';
+import { received, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
-import type { Calls } from '../lib/calls.ts';
-import type { Entry } from './ledger.ts';
-import type { Command } from './messages.ts';
-import { stepsAfterPivot } from './request.ts';
-import { SERVICES } from './roles.ts';
-import type { OpenSaga, Outcome, SagaLog, StepState } from './saga-log.ts';
+import type { Header, SagaName } from './messages.ts';
+import { stepsAfterPivot, type SagaPlan, type Step } from './request.ts';
+import type { OpenSaga, Outcome, SagaLog } from './saga-log.ts';
+import { persist, TIMEOUT_MS, type SagaStep, type StepCall, type Task } from './steps.ts';
 
-/** If a service does not answer within this time, the saga is compensated. */
-const STEP_MS = 1000;
+/** What the steps at the ledgers need besides, for their messages. */
+export interface InnerCall extends StepCall {
+  readonly step: Step;
+  readonly header: Header;
+  readonly isolated: boolean;
+  readonly sure: boolean;
+  /** The time that this attempt has. */
+  readonly limitMs: number;
+  /** Reports the Lamport time of an answer. */
+  readonly saw: (clock: number) => void;
+}
+
+/** The functions that a plan's steps name with `at`. */
+export interface Participants {
+  readonly steps: ReadonlyMap<string, SagaStep<InnerCall>>;
+  /** True if the functions keep their own `timeoutMs`. steps.ts still watches a time that a plan names. */
+  readonly keepsTime?: true;
+  /** Ends the semantic locks of an isolated saga at one participant. */
+  readonly unlock?: (at: string, saga: SagaName) => Promise<unknown>;
+}
 
 export interface Dependencies {
   readonly context: NodeContext;
   readonly log: SagaLog;
-  readonly calls: Calls;
+  readonly participants: Participants;
 }
 
 /** The reason why a part of a plan failed. Undefined if it is done. */
@@ -41,12 +52,17 @@ type Failure = string | undefined;
 export class Execution {
   readonly #deps: Dependencies;
   readonly #saga: OpenSaga;
+  readonly #name: SagaName;
   readonly #sure: ReadonlySet<string>;
+  /** The Lamport time of the latest entry that this saga has caused. */
+  #clock: number;
 
   constructor(deps: Dependencies, saga: OpenSaga) {
     this.#deps = deps;
     this.#saga = saga;
+    this.#name = { saga: saga.request.id, origin: deps.context.id, number: saga.number };
     this.#sure = stepsAfterPivot(saga.request.plan);
+    this.#clock = Math.max(0, ...[...saga.steps.values()].map(({ clock }) => clock));
   }
 
   async run(): Promise<Outcome> {
@@ -56,17 +72,22 @@ export class Execution {
     // All outcomes must be durable first. Otherwise, after a crash, the saga could still abandon a step.
     await this.#deps.log.durable();
     if (isolated) await this.#unlock();
-    const outcome = why === undefined ? { left: this.#left() } : { why };
+    const outcome = why === undefined ? { results: this.#results() } : { why };
     this.#deps.log.end(this.#saga, outcome);
     return outcome;
   }
 
   /** The order in which the parts of a sequence are compensated. */
-  protected backwards(parts: readonly Plan[]): readonly Plan[] {
+  protected backwards(parts: readonly SagaPlan[]): readonly SagaPlan[] {
     return parts.toReversed();
   }
 
-  async #perform(plan: Plan): Promise<Failure> {
+  /** Whether the saga may go back without the step's answer. */
+  protected mayAbandon({ step, pivot }: Step): boolean {
+    return pivot !== true && !this.#sure.has(step);
+  }
+
+  async #perform(plan: SagaPlan): Promise<Failure> {
     if (isTransaction(plan)) return this.#do(plan);
     if ('parallel' in plan) {
       const failures = await Promise.all(plan.parallel.map((part) => this.#perform(part)));
@@ -88,45 +109,86 @@ export class Execution {
     return why;
   }
 
-  async #compensate(plan: Plan, why: string): Promise<void> {
+  async #compensate(plan: SagaPlan, why: string): Promise<void> {
     if (isTransaction(plan)) await this.#undo(plan, why);
     else if ('parallel' in plan) {
       await Promise.all(plan.parallel.map((part) => this.#compensate(part, why)));
     } else for (const part of this.backwards(partsOf(plan))) await this.#compensate(part, why);
   }
 
-  /** Asks for a step, unless the log already has its outcome. */
-  async #do(transaction: Transaction): Promise<Failure> {
+  /** Runs a step, unless the log already has its outcome. */
+  async #do(step: Step): Promise<Failure> {
     const { log, context } = this.#deps;
-    const { request, steps } = this.#saga;
-    const { step, at } = transaction;
-    const known = steps.get(step);
+    const known = this.#saga.steps.get(step.step);
     if (known?.is === 'done') return undefined;
     if (known !== undefined && known.is !== 'begun') return known.why;
-    if (known === undefined) this.#note(step, { is: 'begun', clock: this.#clock });
+    if (known === undefined) log.note(this.#saga, step.step, { is: 'begun', clock: this.#clock });
+    const [functions, callOf] = [this.#functionsOf(step), this.#callsFor(step)];
     await log.durable();
     context.failPoint('step-logged');
-    const { id: saga, isolated } = request;
-    const sure = this.#sure.has(step);
-    const command = { f: 'do', saga, transaction, isolated, sure, clock: this.#clock } as const;
-    const state = stateAfter(at, await this.#ask(at, command, sure ? Infinity : STEP_MS));
+    const [task, start] = [this.#taskOf(step), context.clock.monotonic()];
+    const ending = await persist(context, {
+      ...task,
+      mayAbandon: this.mayAbandon(step),
+      mayRefuse: !this.#sure.has(step.step),
+      attempt: (...attempt) => functions.run(received(step.input ?? null), callOf(...attempt)),
+    });
+    if (step.pivot === true && context.clock.monotonic() - start >= task.timeoutMs)
+      context.log.info('late-pivot', task.about);
     context.failPoint('step-answered');
-    this.#note(step, state);
-    return state.why;
+    log.note(this.#saga, step.step, { ...ending, clock: this.#clock });
+    return ending.is === 'done' ? undefined : ending.why;
   }
 
   /** Undoes the step if it was done or may have been done. */
-  async #undo(transaction: Transaction, why: string): Promise<void> {
+  async #undo(step: Step, why: string): Promise<void> {
     const { log, context } = this.#deps;
-    const { request, steps } = this.#saga;
-    const known = steps.get(transaction.step);
+    const known = this.#saga.steps.get(step.step);
     if (known === undefined || known.is === 'refused' || known.isCompensated === true) return;
+    const [functions, callOf] = [this.#functionsOf(step), this.#callsFor(step)];
     // The failure must be durable first, so that after a crash the saga goes back again from the same step.
     await log.durable();
-    const command = { f: 'undo', saga: request.id, transaction, why, clock: this.#clock } as const;
-    const entry = await this.#ask(transaction.at, command, Infinity);
+    await persist(context, {
+      ...this.#taskOf(step),
+      mayAbandon: false,
+      mayRefuse: false,
+      async attempt(...attempt) {
+        const result = known.result === undefined ? undefined : received(known.result);
+        await functions.compensate?.(received(step.input ?? null), result, { ...callOf(...attempt), why });
+      },
+    });
     context.failPoint('step-undone');
-    this.#note(transaction.step, { ...known, isCompensated: true, clock: entry?.clock ?? 0 });
+    log.note(this.#saga, step.step, { ...known, isCompensated: true, clock: this.#clock });
+  }
+
+  #taskOf(step: Step): Pick<Task, 'about' | 'timeoutMs' | 'keepsTime'> {
+    return {
+      about: { saga: this.#name.saga, step: step.step, at: step.at },
+      timeoutMs: step.timeoutMs ?? this.#functionsOf(step).timeoutMs ?? TIMEOUT_MS,
+      keepsTime: this.#deps.participants.keepsTime === true && step.timeoutMs === undefined,
+    };
+  }
+
+  #functionsOf({ at }: Step): SagaStep<InnerCall> {
+    const functions = this.#deps.participants.steps.get(at);
+    if (functions !== undefined) return functions;
+    throw new Error(`a plan with the unknown step "${at}" was admitted`);
+  }
+
+  /** Makes the argument of each attempt. Call it before waiting for the log, so that it tells only durable facts. */
+  #callsFor(step: Step): (signal: AbortSignal, limitMs: number) => InnerCall {
+    const { saga, number } = this.#name;
+    const results = this.#results();
+    const call = {
+      key: `${number}/${saga}/${step.step}`,
+      saga,
+      step,
+      header: { ...this.#name, horizon: this.#deps.log.horizon, clock: this.#clock },
+      isolated: this.#saga.request.isolated,
+      sure: this.#sure.has(step.step),
+      saw: (clock: number) => void (this.#clock = Math.max(this.#clock, clock)),
+    };
+    return (signal, limitMs) => ({ ...call, results: received(results) as JsonObject, signal, limitMs });
   }
 
   /** Ends the saga's locks at every service that it has asked. */
@@ -134,35 +196,14 @@ export class Execution {
     const { request, steps } = this.#saga;
     const asked = transactionsOf(request.plan).filter(({ step }) => steps.has(step));
     const services = new Set(asked.map(({ at }) => at));
-    await Promise.all([...services].map((at) => this.#ask(at, { f: 'unlock', saga: request.id }, Infinity)));
+    await Promise.all([...services].flatMap((at) => this.#deps.participants.unlock?.(at, this.#name) ?? []));
   }
 
-  /** The item's amount after each step. */
-  #left(): Record<string, number> {
+  /** The result of each step that is done and not compensated. */
+  #results(): JsonObject {
     const done = [...this.#saga.steps].filter(([, state]) => state.is === 'done' && !state.isCompensated);
-    return Object.fromEntries(done.map(([step, { left = 0 }]) => [step, left]));
+    return Object.fromEntries(done.map(([step, { result = null }]) => [step, result]));
   }
-
-  /** The Lamport time of the latest entry that this saga has caused. */
-  get #clock(): number {
-    return Math.max(0, ...[...this.#saga.steps.values()].map(({ clock }) => clock));
-  }
-
-  #note(step: string, state: StepState): void {
-    this.#deps.log.note(this.#saga, step, state);
-  }
-
-  async #ask(service: string, command: Command, timeoutMs: number): Promise<Entry | undefined> {
-    const answer = await this.#deps.calls.ask(SERVICES[service], command, timeoutMs);
-    return isJsonObject(answer) ? (answer as Entry) : undefined;
-  }
-}
-
-/** The state of a step, according to the service's answer. */
-function stateAfter(service: string, entry: Entry | undefined): StepState {
-  if (entry === undefined) return { is: 'abandoned', clock: 0, why: `no answer: ${service}` };
-  const { kind, clock, left, why = kind } = entry;
-  return kind === 'done' ? { is: kind, clock, left } : { is: 'refused', clock, why };
 }
 
 export type ExecutionClass = new (deps: Dependencies, saga: OpenSaga) => Execution;

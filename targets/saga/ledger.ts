@@ -1,26 +1,28 @@
 /**
- * A service's durable state: its ledger, and everything that follows from it. The ledger has an entry for each change
- * of an amount. Amounts are never stored, but computed from the entries.
+ * A service's durable state: the amounts of its items, and a ledger with an entry for each change of an amount.
  *
  * The ledger is also the table of idempotency keys. An effect and its key are one record, so a crash cannot leave one
- * without the other. As in any book of accounts, no entry is ever deleted. So a copy of a request is recognised however
- * late it arrives.
+ * without the other. The entries of a saga stay until its origin has forgotten it. From then on the origin's horizon
+ * recognises a copy of a request, however late it arrives. Forgotten effects go to the node's log, for the checker.
  */
-import { isJsonObject, type Json } from '../../harness/base/json.ts';
-import type { NodeContext } from '../../harness/node/program.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import type { NodeContext, NodeId } from '../../harness/node/program.ts';
+import { optionalNumberOf } from '../lib/requests.ts';
+import { countFitting } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
-import type { SagaEvent } from './messages.ts';
+import type { Horizon, SagaEvent, SagaName } from './messages.ts';
+import { SERVICES } from './roles.ts';
 
 const FILE = 'ledger.journal';
+const NOTHING_FORGOTTEN: Horizon = { below: 0, except: [] };
 
 /**
  * A ledger entry: what became of a step. A compensation that arrives before its step is recorded as `refused`, so that
  * the step is refused if it arrives later.
  */
-export type Entry = {
+export type Entry = SagaName & {
   readonly kind: 'done' | 'undone' | 'refused';
-  readonly saga: string;
   readonly step: string;
   readonly item: string;
   /** The change of the amount by this entry, and the amount afterwards. */
@@ -32,36 +34,53 @@ export type Entry = {
   readonly why?: string;
 };
 
+/** An item's current amount, and the sum of its forgotten changes. */
+type Amount = { readonly left: number; readonly archived: number };
+
 /** A change of the state. All its parts are durable together. */
 export type Change = {
   readonly entry?: Entry;
   /** Whether to lock the entry's item for the entry's saga. */
   readonly lock?: boolean;
-  /** The saga whose locks end. */
+  /** The key of the saga whose locks end. */
   readonly unlock?: string;
   /** An event to add to the outbox, and one that its receiver has confirmed. */
   readonly send?: SagaEvent;
   readonly sent?: string;
-  /** All locks, as pairs of item and saga. */
-  readonly locks?: readonly (readonly [string, string])[];
+  readonly forget?: readonly [origin: NodeId, Horizon];
+  /** In a rewritten journal, the state that does not follow from the remaining entries. */
+  readonly rest?: {
+    readonly amounts: readonly (readonly [item: string, Amount])[];
+    readonly locks: readonly (readonly [item: string, saga: string])[];
+    readonly horizons: readonly (readonly [NodeId, Horizon])[];
+    readonly clock: number;
+    readonly archived: number;
+  };
 };
 
 export class Ledger {
-  readonly #openings: Readonly<Record<string, Json>>;
+  readonly #context: NodeContext;
+  readonly #openings: JsonObject;
   readonly #state: DurableState;
-  readonly #entries: Entry[] = [];
-  readonly #latest = new Map<string, Entry>();
-  readonly #amounts = new Map<string, number>();
-  /** The saga that has locked an item. */
-  readonly #locks = new Map<string, string>();
+  /** The entries of each saga, by its key. */
+  readonly #entries = new Map<string, Entry[]>();
+  /** For each id, the origins of the sagas that have entries. */
+  readonly #origins = new Map<string, Set<NodeId>>();
+  #amounts = new Map<string, Amount>();
+  /** The key of the saga that has locked an item. */
+  #locks = new Map<string, string>();
+  #horizons = new Map<NodeId, Horizon>();
   /** Events that the next service has not confirmed, by their names. */
   readonly #outbox = new Map<string, SagaEvent>();
   #clock = 0;
+  /** The number of forgotten effects. */
+  #archived = 0;
 
-  constructor({ disk, options }: NodeContext) {
-    const { openings = {} } = options;
+  constructor(context: NodeContext) {
+    const { openings = {} } = context.options;
+    this.#context = context;
     this.#openings = isJsonObject(openings) ? openings : {};
-    this.#state = new DurableState(disk, FILE, () => this.#image());
+    this.#state = new DurableState(context.disk, FILE, () => this.#image());
   }
 
   recover(): Promise<void> {
@@ -77,16 +96,29 @@ export class Ledger {
     return this.#state.durable();
   }
 
-  get entries(): readonly Entry[] {
-    return this.#entries;
+  /** The number of sagas that have entries. */
+  get size(): number {
+    return this.#entries.size;
   }
 
-  /** All entries, and each item's opening and current amount. It reveals nothing that a crash could undo. */
-  async report(): Promise<Json> {
-    const entries = [...this.#entries];
-    const items = [...this.#amounts].map(([item, left]) => [item, { opening: this.opening(item), left }]);
+  /**
+   * The entries, and each item's amounts. If they do not fit into one answer, `next` is the request for more. The
+   * report reveals nothing that a crash could undo.
+   */
+  async report(body: JsonObject): Promise<JsonObject> {
+    const [after = 0, skip = 0] = ['after', 'skip'].map((field) => optionalNumberOf(body, field));
+    const allEntries = [...this.#entries.values()].flat().filter(({ clock }) => clock > after);
+    allEntries.sort((a, b) => a.clock - b.clock);
+    const allItems = [...this.#amounts]
+      .slice(skip)
+      .map(([item, amount]) => [item, { opening: this.#opening(item), ...amount }] as const);
+    const entries = allEntries.slice(0, countFitting(allEntries));
+    const items = allItems.slice(0, countFitting(allItems));
+    const isWhole = entries.length === allEntries.length && items.length === allItems.length;
+    const next = { after: entries.at(-1)?.clock ?? after, skip: skip + items.length };
+    const totals = { clock: this.#clock, archived: this.#archived };
     await this.durable();
-    return { entries, items: Object.fromEntries(items) as Json };
+    return { entries, items: Object.fromEntries(items), ...totals, ...(isWhole ? {} : { next }) };
   }
 
   get outbox(): ReadonlyMap<string, SagaEvent> {
@@ -98,52 +130,121 @@ export class Ledger {
     return Math.max(this.#clock, clock) + 1;
   }
 
-  latest(saga: string, step: string): Entry | undefined {
-    return this.#latest.get(keyOf(saga, step));
+  latest(name: SagaName, step: string): Entry | undefined {
+    return this.#entries
+      .get(keyOf(name))
+      ?.findLast((entry) => entry.saga === name.saga && entry.step === step);
+  }
+
+  /** The origin of another saga with the same id, which reached this service first. */
+  rivalOf({ saga, origin }: SagaName): NodeId | undefined {
+    const origins = [...(this.#origins.get(saga) ?? [])];
+    return origins.includes(origin) ? undefined : origins.at(0);
   }
 
   /** An item's current amount. A new item starts with the opening amount of its kind (`seat` for `seat/7`). */
   amount(item: string): number {
-    return this.#amounts.get(item) ?? this.opening(item);
-  }
-
-  opening(item: string): number {
-    const [kind] = item.split('/');
-    return Number(Object.hasOwn(this.#openings, kind) ? this.#openings[kind] : 0);
+    return this.#amountOf(item).left;
   }
 
   holder(item: string): string | undefined {
     return this.#locks.get(item);
   }
 
-  holdsLocks(saga: string): boolean {
-    return [...this.#locks.values()].includes(saga);
+  holdsLocks(name: SagaName): boolean {
+    return [...this.#locks.values()].includes(keyOf(name));
   }
 
-  #apply({ entry, lock, unlock, send, sent, locks }: Change): void {
-    if (entry !== undefined) {
-      const { saga, step, item, add, clock } = entry;
-      this.#entries.push(entry);
-      this.#latest.set(keyOf(saga, step), entry);
-      if (entry.kind !== 'refused') this.#amounts.set(item, this.amount(item) + add);
-      this.#clock = Math.max(this.#clock, clock);
-      if (lock === true) this.#locks.set(item, saga);
+  hasForgotten({ origin, number }: SagaName): boolean {
+    const { below, except } = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
+    return number < below && !except.includes(number);
+  }
+
+  /** Forgets the sagas behind the origin's horizon. An older horizon changes nothing. */
+  forget(origin: NodeId, horizon: Horizon): void {
+    const keys = this.#behind(origin, horizon);
+    if (keys.length === 0) return;
+    const service = Object.keys(SERVICES).find((name) => SERVICES[name] === this.#context.id) ?? '';
+    for (const key of keys) {
+      const entries = (this.#entries.get(key) ?? []).filter(isEffect);
+      if (entries.length > 0) this.#context.log.info('archived', { service, entries });
     }
+    this.record({ forget: [origin, horizon] });
+  }
+
+  /** The keys of the sagas that are behind this horizon, and not behind the known one. */
+  #behind(origin: NodeId, { below, except }: Horizon): string[] {
+    const known = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
+    if (below < known.below) return [];
+    const passed = Array.from({ length: below - known.below }, (_, at) => known.below + at);
+    const kept = new Set(except);
+    return [...known.except, ...passed].flatMap((number) =>
+      kept.has(number) ? [] : keyOf({ origin, number }),
+    );
+  }
+
+  #opening(item: string): number {
+    const [kind] = item.split('/');
+    return Number(Object.hasOwn(this.#openings, kind) ? this.#openings[kind] : 0);
+  }
+
+  #amountOf(item: string): Amount {
+    return this.#amounts.get(item) ?? { left: this.#opening(item), archived: 0 };
+  }
+
+  #apply({ entry, lock, unlock, send, sent, forget, rest }: Change): void {
+    if (entry !== undefined) this.#add(entry);
+    if (entry !== undefined && lock === true) this.#locks.set(entry.item, keyOf(entry));
     for (const [item, saga] of this.#locks) if (saga === unlock) this.#locks.delete(item);
-    for (const [item, saga] of locks ?? []) this.#locks.set(item, saga);
     if (send !== undefined) this.#outbox.set(send.name, send);
     if (sent !== undefined) this.#outbox.delete(sent);
+    if (forget !== undefined) {
+      for (const key of this.#behind(...forget)) this.#remove(key);
+      this.#horizons.set(...forget);
+    }
+    if (rest === undefined) return;
+    this.#amounts = new Map(rest.amounts);
+    this.#locks = new Map(rest.locks);
+    this.#horizons = new Map(rest.horizons);
+    this.#clock = rest.clock;
+    this.#archived = rest.archived;
+  }
+
+  #add(entry: Entry): void {
+    const { saga, origin, item, left, clock } = entry;
+    this.#entries.set(keyOf(entry), [...(this.#entries.get(keyOf(entry)) ?? []), entry]);
+    this.#origins.set(saga, (this.#origins.get(saga) ?? new Set<NodeId>()).add(origin));
+    if (isEffect(entry)) this.#amounts.set(item, { ...this.#amountOf(item), left });
+    this.#clock = Math.max(this.#clock, clock);
+  }
+
+  #remove(key: string): void {
+    for (const entry of this.#entries.get(key) ?? []) {
+      const origins = this.#origins.get(entry.saga);
+      origins?.delete(entry.origin);
+      if (origins?.size === 0) this.#origins.delete(entry.saga);
+      if (!isEffect(entry)) continue;
+      const { left, archived } = this.#amountOf(entry.item);
+      this.#amounts.set(entry.item, { left, archived: archived + entry.add });
+      this.#archived++;
+    }
+    this.#entries.delete(key);
   }
 
   *#image(): Iterable<Change> {
-    for (const entry of this.#entries) yield { entry };
+    for (const entries of this.#entries.values()) for (const entry of entries) yield { entry };
     for (const send of this.#outbox.values()) yield { send };
-    yield { locks: [...this.#locks] };
+    const maps = { amounts: [...this.#amounts], locks: [...this.#locks], horizons: [...this.#horizons] };
+    yield { rest: { ...maps, clock: this.#clock, archived: this.#archived } };
   }
 }
 
-function keyOf(saga: string, step: string): string {
-  return JSON.stringify([saga, step]);
+export function keyOf({ origin, number }: Omit<SagaName, 'saga'>): string {
+  return `${origin}/${number}`;
+}
+
+function isEffect({ kind }: Entry): boolean {
+  return kind !== 'refused';
 }
 
 function changeOf(record: Json): Change {

@@ -1,46 +1,107 @@
 /**
- * The node program. All nodes run the same program, and each finds out its role from its name. Broken variants replace
- * one of the parts.
+ * The node programs. In the stock one, each node finds out its role from its name, and broken variants replace one of
+ * the parts. The other one is the same orchestrator with the user's own steps.
  */
+import { transactionsOf } from '../../checkers/commit/saga/plan.ts';
+import { UsageError } from '../../harness/base/errors.ts';
+import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeProgram, RunningNode } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
+import { malformed } from '../lib/requests.ts';
+import { withinLimits } from '../lib/sizes.ts';
 import { Choreography, requireChoreography } from './choreography.ts';
-import { Execution, type ExecutionClass } from './execution.ts';
+import { Execution, type ExecutionClass, type Participants } from './execution.ts';
 import { SagaDaemon } from './daemon.ts';
 import { Ledger } from './ledger.ts';
+import { ledgerParticipants, ledgerRequest } from './ledger-steps.ts';
 import type { Command, SagaEvent } from './messages.ts';
+import { sagaRequest, type Grammar, type SagaRequest } from './request.ts';
 import { ORCHESTRATOR, SERVICES } from './roles.ts';
 import { SagaLog, type SagaLogClass } from './saga-log.ts';
 import { Service, type ServiceClass } from './service.ts';
+import { isTimeout, TIMEOUT_RULE, type SagaStep } from './steps.ts';
 
 export interface Parts {
-  /** The orchestrator's log. */
+  /** The orchestrator's log and daemon. */
   readonly Log: SagaLogClass;
+  readonly Daemon: typeof SagaDaemon;
   readonly Execution: ExecutionClass;
   readonly Service: ServiceClass;
 }
 
-const CORRECT: Parts = { Log: SagaLog, Execution, Service };
+const CORRECT: Parts = { Log: SagaLog, Daemon: SagaDaemon, Execution, Service };
 
 export function sagaProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };
+  const participantsOf = (context: NodeContext): Participants =>
+    ledgerParticipants(new Calls(context, () => undefined));
   return {
     start(context) {
-      if (context.id === ORCHESTRATOR) return startOrchestrator(context, parts);
+      if (context.id === ORCHESTRATOR)
+        return startOrchestrator(context, parts, ledgerRequest, participantsOf);
       if (Object.values(SERVICES).includes(context.id)) return startService(context, parts);
       return { status: () => ({ role: 'spare' }) };
     },
   };
 }
 
-async function startOrchestrator(context: NodeContext, { Log, Execution: Run }: Parts): Promise<RunningNode> {
+/**
+ * An orchestrator of sagas whose steps are these functions. It logs each saga on its disk, and after a restart it
+ * finishes or compensates them. One node is enough; several nodes know nothing of each other's sagas. Throws a
+ * UsageError for a malformed step.
+ *
+ * @example sagaNode({ charge: { run: (order, { key }) => bank.charge(order, key), compensate: refund } })
+ */
+export function sagaNode(steps: Readonly<Record<string, SagaStep>>): NodeProgram {
+  const participants = { steps: new Map(Object.entries(checked(steps))) };
+  const grammar: Grammar = { names: Object.keys(steps), argumentsOf: ({ input = null }) => ({ input }) };
+  const parse = (body: JsonObject): SagaRequest => {
+    if (body['isolated'] === true)
+      throw malformed('isolated', 'is for ledgers; let your own steps take locks');
+    return sagaRequest(body, grammar);
+  };
+  return { start: (context) => startOrchestrator(context, CORRECT, parse, () => participants) };
+}
+
+function checked(steps: unknown): Readonly<Record<string, SagaStep>> {
+  const entries = typeof steps === 'object' ? Object.entries(steps ?? {}) : [];
+  if (entries.length === 0)
+    throw new UsageError('sagaNode: expected steps by name, such as { charge: { run } }');
+  for (const [name, step] of entries) {
+    const { run, compensate = run, timeoutMs = 1 } = (step ?? {}) as Record<string, unknown>;
+    if (typeof run !== 'function' || typeof compensate !== 'function')
+      throw new UsageError(`sagaNode: "${name}" must have a function "run", and may have one "compensate"`);
+    if (!isTimeout(timeoutMs)) throw new UsageError(`sagaNode: "timeoutMs" of "${name}" ${TIMEOUT_RULE}`);
+  }
+  return steps as Record<string, SagaStep>;
+}
+
+async function startOrchestrator(
+  context: NodeContext,
+  { Log, Daemon, Execution: Run }: Parts,
+  parse: (body: JsonObject) => SagaRequest,
+  participantsOf: (context: NodeContext) => Participants,
+): Promise<RunningNode> {
   const log = new Log(context);
   await log.recover();
-  const calls = new Calls(context, () => undefined);
-  const daemon = new SagaDaemon(log, (saga) => new Run({ context, log, calls }, saga).run());
+  const participants = participantsOf(context);
+  requireSteps(log, participants);
+  const deps = { context, log, participants };
+  const daemon = new Daemon({ node: context.id, log, parse, run: (saga) => new Run(deps, saga).run() });
   daemon.resume();
-  context.clients.serve({ saga: (body) => daemon.ask(body), unfinished: () => [...log.open.keys()] });
+  context.clients.serve(withinLimits(daemon.handlers()));
   return { status: () => ({ role: 'primary', unfinished: log.open.size }) };
+}
+
+/** The program may have changed since an interrupted saga began. */
+function requireSteps(log: SagaLog, { steps }: Participants): void {
+  for (const [id, { request }] of log.open) {
+    const missing = transactionsOf(request.plan).find(({ at }) => !steps.has(at));
+    if (missing !== undefined)
+      throw new UsageError(
+        `sagaNode: the saga "${id}" is under way and needs "${missing.at}"; put that step back`,
+      );
+  }
 }
 
 async function startService(context: NodeContext, { Service: Own }: Parts): Promise<RunningNode> {
@@ -54,13 +115,19 @@ async function startService(context: NodeContext, { Service: Own }: Parts): Prom
     return (await choreography.receive(message)) ? {} : undefined;
   });
   const choreography: Choreography = new Choreography({ context, ledger, service, log, calls });
-  const daemon = new SagaDaemon(log, (saga) => choreography.run(saga));
+  const parse = (body: JsonObject): SagaRequest => {
+    const request = ledgerRequest(body);
+    requireChoreography(request, context.id);
+    return request;
+  };
+  const daemon = new SagaDaemon({ node: context.id, log, parse, run: (saga) => choreography.run(saga) });
   choreography.resume();
   daemon.resume();
-  context.clients.serve({
-    saga: (body) => daemon.ask(body, (request) => requireChoreography(request, context.id)),
-    unfinished: () => [...log.open.keys()],
-    ledger: () => ledger.report(),
-  });
-  return { status: () => ({ role: 'service', unfinished: log.open.size, entries: ledger.entries.length }) };
+  context.clients.serve(
+    withinLimits({
+      ...daemon.handlers(),
+      ledger: async (body) => ({ ...(await ledger.report(body)), kept: log.kept }),
+    }),
+  );
+  return { status: () => ({ role: 'service', unfinished: log.open.size, sagas: ledger.size }) };
 }

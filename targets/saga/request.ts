@@ -1,45 +1,75 @@
 /**
  * Parses the request for a saga. A malformed request gets a refusal that names the field, before anything happens.
  *
- * The rules for plans make sure that every saga can end. The pivot is a saga's point of no return. Until then the saga
- * may be compensated, so it must not add an amount that other sagas could spend. After the pivot it can only go
- * forward, so it must not need anything that can run out (Garcia-Molina and Salem, "Sagas", section 5: each missing
- * transaction succeeds if it is retried enough times).
+ * The pivot is a saga's point of no return. Until it is done, the saga may be compensated. After that it can only go
+ * forward (Garcia-Molina and Salem, "Sagas", section 5: each missing transaction succeeds if it is retried enough
+ * times). The rules for the amounts in ledgers are in ledger-steps.ts.
  */
-import {
-  isTransaction,
-  transactionsOf,
-  type Plan,
-  type Transaction,
-} from '../../checkers/commit/saga/plan.ts';
+import { isTransaction, transactionsOf, type Plan } from '../../checkers/commit/saga/plan.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { malformed } from '../lib/requests.ts';
-import { SERVICES } from './roles.ts';
+import { fits, KEY_BYTES_MAX } from '../lib/sizes.ts';
+import { isTimeout, TIMEOUT_RULE } from './steps.ts';
+
+/** A step of a plan. `at` names its functions, which get the `input`, or else the `item` and what to `add`. */
+export type Step = {
+  readonly step: string;
+  readonly at: string;
+  readonly input?: Json;
+  readonly item?: string;
+  readonly add?: number;
+  readonly pivot?: true;
+  /** How long the step is tried before the saga is compensated. */
+  readonly timeoutMs?: number;
+};
+
+export type SagaPlan = Plan<Step>;
 
 export type SagaRequest = {
   /** Unique. A request that is sent again with the same id and plan gets the same answer. */
   readonly id: string;
-  readonly plan: Plan;
+  readonly plan: SagaPlan;
   /** Semantic locks: no other saga touches an item until this saga is over. */
   readonly isolated: boolean;
 };
 
-const DEPTH_MAX = 8;
-const TRANSACTIONS_MAX = 100;
-const FORMS = ['sequence', 'parallel', 'first'];
-
-export function sagaRequest(body: JsonObject): SagaRequest {
-  const { id = null, plan = null, isolated = false } = body;
-  if (typeof id !== 'string' || id === '') throw malformed('id', 'must be a text');
-  if (typeof isolated !== 'boolean') throw malformed('isolated', 'must be true or false');
-  const parsed = planOf(plan, 'plan', 1);
-  requireEnd(parsed, isolated);
-  return { id, plan: parsed, isolated };
+/** The steps that a node can run. */
+export interface Grammar {
+  /** The names that `at` may have. */
+  readonly names: readonly string[];
+  /** Parses what a step passes to its functions. */
+  readonly argumentsOf: (given: JsonObject, field: string) => Pick<Step, 'input' | 'item' | 'add'>;
 }
 
-function planOf(given: Json, field: string, depth: number): Plan {
+const DEPTH_MAX = 8;
+const TRANSACTIONS_MAX = 100;
+/** Each event of a choreographed saga carries the whole plan. */
+const PLAN_BYTES_MAX = 64 * 1024;
+const FORMS = ['sequence', 'parallel', 'first'];
+
+export function sagaRequest(body: JsonObject, grammar: Grammar): SagaRequest {
+  const { id = null, plan = null, isolated = false } = body;
+  const name = nameOf(id, 'id');
+  if (typeof isolated !== 'boolean') throw malformed('isolated', 'must be true or false');
+  if (!fits(plan, PLAN_BYTES_MAX))
+    throw malformed('plan', `must have at most ${PLAN_BYTES_MAX} bytes as JSON`);
+  const parsed = planOf(plan, 'plan', 1, grammar);
+  const all = transactionsOf(parsed);
+  if (all.length > TRANSACTIONS_MAX) throw malformed('plan', `has more than ${TRANSACTIONS_MAX} steps`);
+  const twice = all.find(({ step }, at) => all.findIndex((other) => other.step === step) < at);
+  if (twice !== undefined) throw malformed('plan', `has two steps with the name "${twice.step}"`);
+  requirePivot(parsed, isolated);
+  return { id: name, plan: parsed, isolated };
+}
+
+export function nameOf(given: Json, field: string): string {
+  if (typeof given === 'string' && given !== '' && fits(given, KEY_BYTES_MAX)) return given;
+  throw malformed(field, `must be a text that is not empty, of at most ${KEY_BYTES_MAX} bytes`);
+}
+
+function planOf(given: Json, field: string, depth: number, grammar: Grammar): SagaPlan {
   if (!isJsonObject(given)) throw malformed(field, 'must be an object');
-  if ('step' in given) return transactionOf(given, field);
+  if ('step' in given) return stepOf(given, field, grammar);
   const [form = '', ...others] = Object.keys(given);
   const parts = given[form] ?? null;
   if (!FORMS.includes(form) || others.length > 0 || !Array.isArray(parts) || parts.length === 0) {
@@ -50,46 +80,24 @@ function planOf(given: Json, field: string, depth: number): Plan {
   }
   if (depth === DEPTH_MAX) throw malformed(field, `is nested more than ${DEPTH_MAX} times`);
   const plans = (parts as readonly Json[]).map((part, at) =>
-    planOf(part, `${field}.${form}[${at}]`, depth + 1),
+    planOf(part, `${field}.${form}[${at}]`, depth + 1, grammar),
   );
-  return { [form]: plans } as unknown as Plan;
+  return { [form]: plans } as unknown as SagaPlan;
 }
 
-function transactionOf(given: JsonObject, field: string): Transaction {
-  const { step = null, at = null, item = null, add = null, pivot = false } = given;
-  if (typeof step !== 'string' || step === '') throw malformed(`${field}.step`, 'must be a text');
-  if (typeof at !== 'string' || !Object.hasOwn(SERVICES, at)) {
-    throw malformed(`${field}.at`, `must be one of ${Object.keys(SERVICES).join(', ')}`);
-  }
-  if (typeof item !== 'string' || item === '') throw malformed(`${field}.item`, 'must be a text');
-  if (!Number.isSafeInteger(add)) throw malformed(`${field}.add`, 'must be a whole number');
+function stepOf(given: JsonObject, field: string, { names, argumentsOf }: Grammar): Step {
+  const step = nameOf(given['step'], `${field}.step`);
+  const { at = step, pivot = false, timeoutMs = null } = given;
+  if (typeof at !== 'string' || !names.includes(at))
+    throw malformed(`${field}.at`, `must be one of ${names.join(', ')}; its default is the name in "step"`);
   if (typeof pivot !== 'boolean') throw malformed(`${field}.pivot`, 'must be true or false');
-  return { step, at, item, add: Number(add), ...(pivot ? { pivot } : {}) };
-}
-
-/** Refuses plans that could get stuck, unable to finish or to be compensated. */
-function requireEnd(plan: Plan, isolated: boolean): void {
-  const all = transactionsOf(plan);
-  if (all.length > TRANSACTIONS_MAX) throw malformed('plan', `has more than ${TRANSACTIONS_MAX} steps`);
-  const twice = all.find(({ step }, at) => all.findIndex((other) => other.step === step) < at);
-  if (twice !== undefined) throw malformed('plan', `has two steps with the name "${twice.step}"`);
-  requirePivot(plan, isolated);
-  const sure = stepsAfterPivot(plan);
-  for (const { step, add } of all) {
-    if (sure.has(step) && add < 0) {
-      throw malformed('plan', `takes something in "${step}", after the pivot, and that may never succeed`);
-    }
-    if (!sure.has(step) && add > 0 && !isolated) {
-      throw malformed(
-        'plan',
-        `gives something in "${step}" that others can spend before the saga is certain`,
-      );
-    }
-  }
+  if (timeoutMs !== null && !isTimeout(timeoutMs)) throw malformed(`${field}.timeoutMs`, TIMEOUT_RULE);
+  const optional = { ...(pivot && { pivot }), ...(timeoutMs !== null && { timeoutMs }) };
+  return { step, at, ...argumentsOf(given, field), ...optional };
 }
 
 /** The pivot must lie in a sequence: parts that run in parallel with it could still fail after it is done. */
-function requirePivot(plan: Plan, isolated: boolean): void {
+function requirePivot(plan: SagaPlan, isolated: boolean): void {
   const pivots = transactionsOf(plan).filter((transaction) => transaction.pivot === true);
   if (pivots.length === 0) return;
   if (pivots.length > 1) throw malformed('plan', `has ${pivots.length} pivots, and can have one`);
@@ -103,7 +111,7 @@ function requirePivot(plan: Plan, isolated: boolean): void {
 }
 
 /** The names of the steps that must not be refused, because the saga can no longer be compensated when they run. */
-export function stepsAfterPivot(plan: Plan): ReadonlySet<string> {
+export function stepsAfterPivot(plan: SagaPlan): ReadonlySet<string> {
   const all = transactionsOf(plan);
   const pivot = all.findIndex((transaction) => transaction.pivot === true);
   return new Set(pivot === -1 ? [] : all.slice(pivot + 1).map(({ step }) => step));

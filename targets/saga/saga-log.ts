@@ -2,16 +2,21 @@
  * The log of sagas: each saga from its request to its end, with what is known of each step. The names are the paper's
  * (Garcia-Molina and Salem, "Sagas", section 4): begin-saga, begin-transaction, end-transaction, end-saga.
  *
- * A saga that is over keeps only its outcome, for clients that send their request again.
+ * A saga that is over keeps only its outcome, for clients that send their request again. The log keeps the outcomes of
+ * the sagas that ended last. Sagas are numbered, so that a few numbers tell which ones it has forgotten.
  */
-import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
+import { UsageError } from '../../harness/base/errors.ts';
+import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { crc32 } from '../lib/storage/checksum.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
+import type { Horizon } from './messages.ts';
 import type { SagaRequest } from './request.ts';
 
 const FILE = 'sagas.journal';
+/** The default of the option `outcomesKept`. */
+export const OUTCOMES_KEPT = 10_000;
 
 /**
  * What is known of a step. `begun`: it was asked for. `abandoned`: no answer came, so it may have been done. A
@@ -21,34 +26,52 @@ export type StepState = {
   readonly is: 'begun' | 'done' | 'refused' | 'abandoned';
   readonly isCompensated?: true;
   readonly clock: number;
-  readonly left?: number;
+  readonly result?: Json;
   readonly why?: string;
 };
 
-/** How a saga ended: why it was compensated, or, if it succeeded, the item's amount after each step. */
-export type Outcome = { readonly why: string } | { readonly left: Readonly<Record<string, number>> };
+/** How a saga ended: why it was compensated, or, if it succeeded, the result of each step. */
+export type Outcome = { readonly why: string } | { readonly results: JsonObject };
 
 export interface OpenSaga {
   readonly request: SagaRequest;
+  readonly number: number;
   readonly steps: Map<string, StepState>;
 }
 
+/** `sum` is the checksum of the request. */
+type EndedSaga = { readonly number: number; readonly sum: number; readonly outcome: Outcome };
+
 export type SagaRecord =
-  | { readonly f: 'begin-saga'; readonly id: string; readonly request: SagaRequest }
+  | { readonly f: 'begin-saga'; readonly id: string; readonly number: number; readonly request: SagaRequest }
   | { readonly f: 'transaction'; readonly id: string; readonly step: string; readonly state: StepState }
-  | { readonly f: 'end-saga'; readonly id: string; readonly sum: number; readonly outcome: Outcome };
+  | ({ readonly f: 'end-saga'; readonly id: string } & EndedSaga)
+  /** Forgets the saga with this id, and advances the horizon. A rewritten journal has only the latter. */
+  | { readonly f: 'forget'; readonly id: string; readonly below: number };
 
 export class SagaLog {
+  /** How many outcomes the log keeps. */
+  readonly kept: number;
   readonly #state: DurableState;
   readonly #open = new Map<string, OpenSaga>();
-  readonly #over = new Map<string, { readonly sum: number; readonly outcome: Outcome }>();
+  /** In the order of their ends. */
+  readonly #over = new Map<string, EndedSaga>();
+  /** The numbers of the sagas in both maps, in ascending order. */
+  #numbers = new Set<number>();
+  #next = 0;
+  /** No saga from this number on is forgotten. */
+  #below = 0;
 
-  constructor({ disk }: NodeContext) {
+  constructor({ disk, options: { outcomesKept = OUTCOMES_KEPT } }: NodeContext) {
+    this.kept = Number(outcomesKept);
+    if (!Number.isSafeInteger(outcomesKept) || this.kept < 1)
+      throw new UsageError('the option "outcomesKept" must be a whole number from 1');
     this.#state = new DurableState(disk, FILE, () => this.#image());
   }
 
-  recover(): Promise<void> {
-    return this.#state.recover((record) => this.#apply(recordOf(record)));
+  async recover(): Promise<void> {
+    await this.#state.recover((record) => this.#apply(recordOf(record)));
+    this.#numbers = new Set([...this.#numbers].sort((a, b) => a - b));
   }
 
   /** The sagas that have begun and not ended. */
@@ -56,28 +79,52 @@ export class SagaLog {
     return this.#open;
   }
 
+  /** The number that the next saga gets. */
+  get next(): number {
+    return this.#next;
+  }
+
+  /** Read it before waiting for `durable`, because a crash must not take back what other nodes have learnt. */
+  get horizon(): Horizon {
+    const except: number[] = [];
+    for (const number of this.#numbers) {
+      if (number >= this.#below) break;
+      except.push(number);
+    }
+    return { below: this.#below, except };
+  }
+
   begin(request: SagaRequest): OpenSaga {
-    const saga: OpenSaga = { request, steps: new Map() };
-    this.#open.set(request.id, saga);
-    this.write({ f: 'begin-saga', id: request.id, request });
+    const { id } = request;
+    const saga = this.#begin(request, this.#next);
+    this.write({ f: 'begin-saga', id, number: saga.number, request });
     return saga;
   }
 
-  note({ request: { id }, steps }: OpenSaga, step: string, state: StepState): void {
-    steps.set(step, state);
-    this.write({ f: 'transaction', id, step, state });
+  note({ request: { id } }: OpenSaga, step: string, state: StepState): void {
+    this.#record({ f: 'transaction', id, step, state });
   }
 
-  end({ request }: OpenSaga, outcome: Outcome): void {
-    const record = { f: 'end-saga', id: request.id, sum: checksum(request), outcome } as const;
-    this.#apply(record);
-    this.write(record);
+  end({ request, number }: OpenSaga, outcome: Outcome): void {
+    this.#record({ f: 'end-saga', id: request.id, number, sum: checksum(request), outcome });
+    // Forgetting has records of its own, so that a restart with a greater `outcomesKept` does not undo it.
+    for (const [id, over] of this.#over) {
+      if (this.#over.size <= this.kept) break;
+      this.#record({ f: 'forget', id, below: over.number + 1 });
+    }
   }
 
-  /** The outcome of a saga that is over. `isSame` is false if its id was used with a different request. */
-  outcome(request: SagaRequest): { readonly outcome: Outcome; readonly isSame: boolean } | undefined {
+  /** The outcome of a saga that is over, and not forgotten. */
+  outcome(id: string): Outcome | undefined {
+    return this.#over.get(id)?.outcome;
+  }
+
+  /** Whether the request's id was used with a different request. */
+  conflictsWith(request: SagaRequest): boolean {
+    const open = this.#open.get(request.id);
+    if (open !== undefined) return canonical(open.request) !== canonical(request);
     const over = this.#over.get(request.id);
-    return over && { outcome: over.outcome, isSame: over.sum === checksum(request) };
+    return over !== undefined && over.sum !== checksum(request);
   }
 
   /** Resolves when everything so far would survive a crash. */
@@ -89,20 +136,46 @@ export class SagaLog {
     this.#state.record(record);
   }
 
+  #record(record: SagaRecord): void {
+    this.#apply(record);
+    this.write(record);
+  }
+
+  #begin(request: SagaRequest, number: number): OpenSaga {
+    const saga: OpenSaga = { request, number, steps: new Map() };
+    this.#open.set(request.id, saga);
+    this.#count(number);
+    return saga;
+  }
+
+  #count(number: number): void {
+    this.#numbers.add(number);
+    this.#next = Math.max(this.#next, number + 1);
+  }
+
   #apply(record: SagaRecord): void {
     const { f, id } = record;
-    if (f === 'begin-saga') this.#open.set(id, { request: record.request, steps: new Map() });
+    if (f === 'begin-saga') this.#begin(record.request, record.number);
     else if (f === 'transaction') this.#open.get(id)?.steps.set(record.step, record.state);
-    else {
+    else if (f === 'end-saga') {
+      const { number, sum, outcome } = record;
       this.#open.delete(id);
-      this.#over.set(id, { sum: record.sum, outcome: record.outcome });
+      this.#over.set(id, { number, sum, outcome });
+      this.#count(number);
+    } else {
+      const over = this.#over.get(id);
+      if (over !== undefined) this.#numbers.delete(over.number);
+      this.#over.delete(id);
+      this.#below = Math.max(this.#below, record.below);
+      this.#next = Math.max(this.#next, record.below);
     }
   }
 
   *#image(): Iterable<SagaRecord> {
+    yield { f: 'forget', id: '', below: this.#below };
     for (const [id, over] of this.#over) yield { f: 'end-saga', id, ...over };
-    for (const [id, { request, steps }] of this.#open) {
-      yield { f: 'begin-saga', id, request };
+    for (const [id, { request, number, steps }] of this.#open) {
+      yield { f: 'begin-saga', id, number, request };
       for (const [step, state] of steps) yield { f: 'transaction', id, step, state };
     }
   }
@@ -115,7 +188,7 @@ function checksum(request: SagaRequest): number {
 }
 
 function recordOf(record: Json): SagaRecord {
-  const fields = ['begin-saga', 'transaction', 'end-saga'];
+  const fields = ['begin-saga', 'transaction', 'end-saga', 'forget'];
   if (isJsonObject(record) && typeof record['f'] === 'string' && fields.includes(record['f'])) {
     return record as SagaRecord;
   }

@@ -5,10 +5,13 @@
  *
  * The first answer to a step is final, even a refusal. Otherwise a late copy of a refused step could take effect when
  * seats are free again, and its saga would have been compensated by then.
+ *
+ * The same id can be sent to two nodes. A service refuses the saga that reaches it second. Both copies of one plan
+ * begin at the same service, so only one of them takes effect.
  */
 import type { NodeContext } from '../../harness/node/program.ts';
-import { Ledger, type Change, type Entry } from './ledger.ts';
-import type { Command, StepCommand, UndoCommand } from './messages.ts';
+import { keyOf, type Change, type Entry, type Ledger } from './ledger.ts';
+import type { Command, SagaName, StepCommand, UndoCommand } from './messages.ts';
 
 /** Returns further changes that a choreographed saga records atomically with an entry. */
 type ExtraChange = (entry: Entry) => Change;
@@ -29,7 +32,7 @@ export class Service {
     let answer: Entry | Record<string, never> | undefined = {};
     if (command.f === 'do') answer = this.perform(command);
     else if (command.f === 'undo') answer = this.compensate(command);
-    else if (this.ledger.holdsLocks(command.saga)) this.ledger.record({ unlock: command.saga });
+    else if (this.ledger.holdsLocks(command)) this.ledger.record({ unlock: keyOf(command) });
     this.#context.failPoint(`${command.f}-recorded`);
     await this.ledger.durable();
     this.#context.failPoint(`${command.f}-durable`);
@@ -38,18 +41,14 @@ export class Service {
 
   /** Does the step, or refuses it. Undefined if it must not be refused and cannot be done now. */
   perform(command: StepCommand, extra: ExtraChange = noExtra): Entry | undefined {
-    const { saga, transaction, clock, isolated, sure } = command;
-    const { step, item, add } = transaction;
-    const known = this.answered(saga, step);
+    const { transaction, isolated, sure } = command;
+    const { step, add } = transaction;
+    if (this.#isForgotten(command)) return this.#refusal(command, 'forgotten');
+    const known = this.answered(command, step);
     if (known !== undefined) return known;
     const why = this.#obstacle(command);
     if (why !== undefined && sure) return undefined;
-    const base = { saga, step, item, clock: this.ledger.after(clock) };
-    const left = this.ledger.amount(item);
-    const entry: Entry =
-      why === undefined
-        ? { kind: 'done', ...base, add, left: left + add }
-        : { kind: 'refused', ...base, add: 0, left, why };
+    const entry = why === undefined ? this.#entry(command, 'done', add) : this.#refusal(command, why);
     this.#log(entry);
     this.enter({ entry, lock: isolated && why === undefined, ...extra(entry) });
     return entry;
@@ -59,23 +58,22 @@ export class Service {
    * Undoes the step if it was done. Otherwise refuses it in advance: the orchestrator may have given up waiting, and
    * the step may still be on its way.
    */
-  compensate({ saga, transaction, clock, why }: UndoCommand, extra: ExtraChange = noExtra): Entry {
-    const { step, item, add } = transaction;
-    const known = this.answered(saga, step);
+  compensate(command: UndoCommand, extra: ExtraChange = noExtra): Entry {
+    const { transaction, why } = command;
+    if (this.#isForgotten(command)) return this.#refusal(command, 'forgotten');
+    const known = this.answered(command, transaction.step);
     if (known !== undefined && !this.mustUndo(known)) return known;
-    const base = { saga, step, item, clock: this.ledger.after(clock), why };
-    const left = this.ledger.amount(item);
-    const entry: Entry =
+    const entry =
       known === undefined
-        ? { kind: 'refused', ...base, add: 0, left }
-        : { kind: 'undone', ...base, add: -add, left: left - add };
+        ? this.#refusal(command, why)
+        : { ...this.#entry(command, 'undone', -transaction.add), why };
     this.#log(entry);
     this.enter({ entry, ...extra(entry) });
     return entry;
   }
 
   /** The earlier answer to this step, if any. */
-  protected answered(saga: string, step: string): Entry | undefined {
+  protected answered(saga: SagaName, step: string): Entry | undefined {
     return this.ledger.latest(saga, step);
   }
 
@@ -91,14 +89,35 @@ export class Service {
     this.ledger.record(change);
   }
 
+  /** Forgets what the saga's origin has forgotten. True for a late copy of a command of such a saga. */
+  #isForgotten(command: StepCommand | UndoCommand): boolean {
+    this.ledger.forget(command.origin, command.horizon);
+    return this.ledger.hasForgotten(command);
+  }
+
+  #entry(command: StepCommand | UndoCommand, kind: Entry['kind'], add: number): Entry {
+    const { saga, origin, number, transaction } = command;
+    const { step, item } = transaction;
+    const [left, clock] = [this.ledger.amount(item) + add, this.ledger.after(command.clock)];
+    return { kind, saga, origin, number, step, item, add, left, clock };
+  }
+
+  #refusal(command: StepCommand | UndoCommand, why: string): Entry {
+    return { ...this.#entry(command, 'refused', 0), why };
+  }
+
   /** The ledger has no times. Reports take them from the log (checkers/commit/saga/figures.ts). */
   #log({ saga, step, kind, clock }: Entry): void {
     this.#context.log.info('step', { saga, step, kind, clock });
   }
 
   /** Why the step cannot be done now. */
-  #obstacle({ saga, transaction: { item, add } }: StepCommand): string | undefined {
-    if ((this.holder(item) ?? saga) !== saga) return `locked: ${item}`;
+  #obstacle(command: StepCommand): string | undefined {
+    const { item, add } = command.transaction;
+    const rival = command.sure ? undefined : this.ledger.rivalOf(command);
+    if (rival !== undefined) return `taken: "id" belongs to a saga at ${rival}, so ask there for its outcome`;
+    const holder = this.holder(item);
+    if (holder !== undefined && holder !== keyOf(command)) return `locked: ${item}`;
     return this.ledger.amount(item) + add < 0 ? `not enough: ${item}` : undefined;
   }
 }

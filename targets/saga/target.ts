@@ -1,6 +1,7 @@
 /**
  * Sagas as a target: an orchestrator, three services, and broken variants of both.
  */
+import { requestsIn } from '../../checkers/commit/saga/evidence.ts';
 import { progress } from '../../checkers/index.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
 import { canonical } from '../../harness/base/json.ts';
@@ -8,8 +9,10 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { transfer, trip, tripByEvents } from '../workloads/index.ts';
+import { plans } from '../workloads/saga-plans.ts';
 import { OPENING_BALANCE } from '../workloads/transfer.ts';
 import { client } from './client.ts';
+import { OUTCOMES_KEPT } from './saga-log.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -17,6 +20,22 @@ const compensated: Need = {
   unmet: 'no step was compensated',
   remedy: 'run longer',
   isMet: (run) => logged(run, 'step').some(({ kind }) => kind === 'undone'),
+};
+
+const latePivot: Need = {
+  unmet: 'no pivot was answered late',
+  remedy: 'add partition or pause to --nemesis, with --workload trip or plans',
+  isMet: (run) => logged(run, 'late-pivot').length > 0,
+};
+
+const repeatedSaga: Need = {
+  unmet: 'no saga that was done was asked for again',
+  remedy: 'use --workload plans',
+  isMet: ({ history }) =>
+    [...Map.groupBy(requestsIn(history), ({ id }) => id).values()].some(
+      ([first, ...copies]) =>
+        first.call.completion?.type === 'ok' && copies.some(({ content }) => content === first.content),
+    ),
 };
 
 const readDuringTransfer: Need = {
@@ -45,14 +64,17 @@ export default defineTarget({
   nodesMin: 4,
   // Every service has its own seats, so each node is needed.
   mayMiss: () => 0,
-  // The opening amount of each kind of item.
-  options: { openings: { seat: 5, room: 3, car: 5, account: OPENING_BALANCE } },
+  // `openings` has the opening amount of each kind of item.
+  options: { openings: { seat: 5, room: 3, car: 5, account: OPENING_BALANCE }, outcomesKept: 60 },
+  upOptions: { outcomesKept: OUTCOMES_KEPT },
   client,
-  workloads: [trip, tripByEvents, transfer],
+  workloads: [trip, tripByEvents, transfer, plans],
   checkers: [progress],
   claims: [
     safe('every saga is done or compensated as a whole, and each effect happens once', 'saga', compensated),
     safe('each effect of a saga happens once', 'saga'),
+    safe('a pivot that is done is never compensated', 'saga', latePivot),
+    safe('a repeated request has no second effect', 'saga', repeatedSaga),
     safe('sagas with semantic locks are isolated', 'bank', readDuringTransfer),
     noNodeFails,
     progressOf('cluster'),
@@ -68,5 +90,7 @@ export default defineTarget({
     ...variant('forgotten-refusal', 'A late copy of a refused step takes effect.', 'saga'),
     ...variant('volatile-keys', 'Idempotency keys are forgotten in a restart.', 'saga'),
     ...variant('forward-compensation', 'Steps are compensated in the order in which they were done.', 'saga'),
+    ...variant('compensated-pivot', 'A pivot whose answer is late is compensated.', 'saga'),
+    ...variant('ignored-ticket', 'A late copy of a forgotten saga runs again.', 'saga'),
   },
 });

@@ -1,6 +1,7 @@
 /**
  * Sagas: every saga ends fully done or fully compensated, in a legal order, with each effect exactly once. Nothing is
- * created or lost: each amount is the opening amount plus all changes, and never was negative.
+ * created or lost: each amount is the opening amount plus all changes, and never was negative. A pivot that is
+ * done is never compensated, and a repeated request has no second effect (repeats.ts).
  *
  * The evidence is an `audit` after the faults are healed (evidence.ts). It waits until no saga is under way. Sagas that
  * do not end although all nodes answer are a violation: a saga must not stay half done.
@@ -9,29 +10,41 @@ import { NANOS_PER_SECOND } from '../../../harness/base/time.ts';
 import type { CheckContext, Checker, Problem, Verdict } from '../../../harness/history/checker.ts';
 import { weighed } from '../../../harness/history/examined.ts';
 import type { Lane } from '../../../harness/history/figure.ts';
-import type { Call } from '../../../harness/history/operation.ts';
+import type { Call, History } from '../../../harness/history/operation.ts';
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { entriesOf } from '../../common/calls.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
 import { plural } from '../../../harness/base/words.ts';
-import { finding, verdictOn } from '../../common/findings.ts';
-import { auditsIn, readLedgers, sagasIn, type Account, type Saga } from './evidence.ts';
+import { finding, undecided, verdictOn } from '../../common/findings.ts';
+import { auditsIn, readLedgers, requestsIn, type Account, type Ledgers, type Request } from './evidence.ts';
 import { drawSaga, requestLane, stepLines } from './figures.ts';
-import { FLAWS, flawOf } from './legality.ts';
+import { FLAWS } from './legality.ts';
+import { flawOfId, memoryOf } from './repeats.ts';
+import { wrongTickets } from './tickets.ts';
 
 /** Time that sagas have to end after the faults, in nanoseconds. */
 const END_NS = 8e9;
 
+/** The requests for each id. */
+type Sagas = ReadonlyMap<string, readonly Request[]>;
+
+/** A person may have asked for other sagas by hand. Those are not judged, but count in the accounts. */
 function judge(
-  judged: readonly Saga[],
-  accounts: readonly Account[],
+  sagas: Sagas,
+  ledgers: Ledgers,
   audit: Call,
+  history: History,
   logs: CheckContext['logs'],
 ): Verdict {
-  const flawed = judged.flatMap((saga) => {
-    const flaw = flawOf(saga);
-    return flaw === undefined ? [] : [{ value: saga.id, saga, flaw }];
-  });
+  const { accounts, missing, kept } = ledgers;
+  const effects = Map.groupBy(ledgers.effects, ({ saga }) => saga);
+  const isRemembered = memoryOf([...sagas.values()].flat(), kept);
+  const results = (missing > 0 ? [] : [...sagas]).map(([id, requests]) =>
+    flawOfId(requests, effects.get(id) ?? [], isRemembered(requests)),
+  );
+  const flawed = results
+    .filter((result) => typeof result === 'object')
+    .map(({ saga, flaw }) => ({ value: saga.id, saga: { ...saga, call: flaw.call ?? saga.call }, flaw }));
   const lines = stepLines(flawed.length === 0 ? {} : logs);
   const findings = Object.entries(FLAWS).map(([kind, words]) =>
     finding(
@@ -52,14 +65,25 @@ function judge(
     const text = imbalance(account);
     return text === undefined ? [] : [{ value: account.item, account, text }];
   });
-  return verdictOn(
-    plural(judged.length, 'saga'),
+  const verdict = verdictOn(
+    plural(sagas.size, 'saga'),
     [
       ...findings,
       finding('with a wrong amount', unbalanced, ({ account, text }) => wrongAmount(account, text, audit)),
+      wrongTickets(history, sagas, effects),
     ],
-    { sagas: judged.length, items: accounts.length },
+    { sagas: sagas.size, items: accounts.length },
   );
+  if (verdict.valid === false) return verdict;
+  if (missing > 0) {
+    const why = `The services have forgotten ${plural(missing, 'effect')} that their logs do not have.`;
+    return undecided(
+      'The ledgers are incomplete',
+      `${why} Check the run's directory, which has the nodes' logs.`,
+    );
+  }
+  if (!results.includes('unjudged')) return verdict;
+  return undecided('An id has too many plans', 'Let clients use each id with a few plans at most.');
 }
 
 function wrongAmount({ at, item, opening, left, changes }: Account, text: string, audit: Call): Problem {
@@ -80,13 +104,14 @@ function wrongAmount({ at, item, opening, left, changes }: Account, text: string
 }
 
 /** Finds why the amount of an item cannot be right. */
-function imbalance({ at, item, opening, left, changes }: Account): string | undefined {
+function imbalance({ at, item, opening, left, changes, isWhole }: Account): string | undefined {
   let amount = opening;
   let least = opening;
   for (const change of changes) {
     amount += change;
-    least = Math.min(least, amount);
+    if (isWhole) least = Math.min(least, amount);
   }
+  least = Math.min(least, amount);
   if (least < 0)
     return `At ${at}, ${item} began with ${opening} and fell to ${least}. More was taken than there was.`;
   if (amount === left) return undefined;
@@ -94,7 +119,7 @@ function imbalance({ at, item, opening, left, changes }: Account): string | unde
 }
 
 /** The verdict if no audit succeeded. It is a violation if sagas had enough time to end, and did not. */
-function withoutLedgers(sagas: ReadonlyMap<string, Saga>, audits: readonly Call[]): Verdict {
+function withoutLedgers(sagas: Sagas, audits: readonly Call[]): Verdict {
   const last = audits.findLast(({ completion }) => unfinishedIn(completion?.error).length > 0);
   const sinceNs = (last?.completion?.time ?? 0) - (audits.at(0)?.invoke.time ?? 0);
   const isCertain = audits.every(({ completion }) => unfinishedIn(completion?.error).length > 0);
@@ -106,7 +131,7 @@ function withoutLedgers(sagas: ReadonlyMap<string, Saga>, audits: readonly Call[
     marks: [{ from: audits[0].invoke.time, to: lastTimeOf(last), label: 'still under way', look: 'wrong' }],
   };
   const explain = ({ value }: { readonly value: string }): Problem => {
-    const requests = [sagas.get(value)?.call].filter((call) => call !== undefined);
+    const requests = (sagas.get(value) ?? []).slice(0, 1).map(({ call }) => call);
     const lanes = [...requests.map((call) => requestLane(call)), waiting];
     return {
       title: `Saga "${value}" does not end`,
@@ -132,16 +157,17 @@ function unfinishedIn(error: Json = null): readonly string[] {
 export const saga: Checker = {
   name: 'saga',
   check(history, { logs }) {
-    const sagas = sagasIn(history);
+    const requests = requestsIn(history);
     const audits = auditsIn(history);
     const audit = audits.findLast(({ completion }) => completion?.type === 'ok');
     // Sagas that began after the audit may have been under way while the ledgers were read.
-    const judged = [...sagas.values()].filter(({ call }) => call.invoke.index < (audit?.invoke.index ?? 0));
+    const judged = requests.filter(({ call }) => call.invoke.index < (audit?.invoke.index ?? 0));
+    const sagas: Sagas = Map.groupBy(audit === undefined ? requests : judged, ({ id }) => id);
     const verdict =
       audit?.completion === undefined
         ? withoutLedgers(sagas, audits)
-        : judge(judged, readLedgers(sagas, audit.completion), audit, logs);
-    const later = Map.groupBy([...sagas.values()].slice(judged.length), ({ call }) => call.invoke.f);
+        : judge(sagas, readLedgers(audit.completion, logs), audit, history, logs);
+    const later = Map.groupBy(requests.slice(judged.length), ({ call }) => call.invoke.f);
     return weighed({
       ...verdict,
       examined: {

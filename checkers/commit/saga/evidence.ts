@@ -1,56 +1,78 @@
 /**
  * Reads the facts about sagas from a history. The clients' operations have the plans and the outcomes. The last
  * successful `audit` has the services' ledgers, which are the authoritative record of effects.
+ *
+ * A service may forget old entries. It then logs them as `archived`, with its name as `service`, and its ledger counts
+ * them. So the checker has every effect, or knows that some are missing.
  */
 import { addTo } from '../../common/lists.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
+import type { CheckContext } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../../harness/history/operation.ts';
-import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { canonical, isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
 import { isPlan, type Plan } from './plan.ts';
 
 /** A change of an amount by a saga, as the service has recorded it. */
 export interface Effect {
   readonly kind: 'done' | 'undone';
+  readonly saga: string;
+  /** The node that ran the saga, and the saga's number there. They tell sagas with the same id apart. */
+  readonly origin: Json;
+  readonly number: Json;
   readonly at: string;
   readonly step: string;
   readonly item: string;
   readonly add: number;
+  /** The amount afterwards; null if the ledger does not say. */
+  readonly left: Json;
   /** The effect's Lamport clock. Every effect that depends on this one has a higher clock. */
   readonly clock: number;
 }
 
-export interface Saga {
+/** A client's request for a saga. */
+export interface Request {
   readonly id: string;
   readonly plan: Plan;
+  /** Equal for requests that are copies of each other, if their ids are equal too. */
+  readonly content: string;
+  readonly ticket: Json;
   readonly call: Call;
-  /** The effects of each step, in their order. */
-  readonly effects: Map<string, Effect[]>;
 }
 
-/** One item of a service: its opening and closing amounts, and all its changes in order. */
+/** One item of a service: its opening and closing amounts, and its changes in order. */
 export interface Account {
   readonly at: string;
   readonly item: string;
   readonly opening: number;
   readonly left: number;
   readonly changes: readonly number[];
+  /** False if forgotten changes are known only by their sum, which is then the first change. */
+  readonly isWhole: boolean;
+}
+
+export interface Ledgers {
+  readonly effects: readonly Effect[];
+  readonly accounts: readonly Account[];
+  /** The number of forgotten effects that are not in the logs. */
+  readonly missing: number;
+  /** How many outcomes each node promises to remember. */
+  readonly kept: number;
 }
 
 const AUDIT = 'audit';
 
-export function sagasIn(history: History): Map<string, Saga> {
-  const sagas = new Map<string, Saga>();
-  for (const call of pairCalls(history)) {
+/** All requests for sagas, in order of invocation. */
+export function requestsIn(history: History): Request[] {
+  return pairCalls(history).flatMap((call) => {
     const { value } = call.invoke;
-    if (!isJsonObject(value)) continue;
-    const { id = null, plan = null } = value;
-    if (typeof id !== 'string' || plan === null) continue;
+    const fields = isJsonObject(value) ? value : {};
+    const { id = null, plan = null, isolated = false, choreographed = false, ticket = null } = fields;
+    if (typeof id !== 'string' || plan === null) return [];
     if (!isPlan(plan))
       throw new UsageError(`operation ${call.invoke.index}: no plan of a saga: ${show(plan)}`);
-    sagas.set(id, { id, plan, call, effects: new Map() });
-  }
-  return sagas;
+    return { id, plan, content: canonical([plan, isolated, choreographed]), ticket, call };
+  });
 }
 
 /** All audits, in order of invocation. */
@@ -58,31 +80,66 @@ export function auditsIn(history: History): readonly Call[] {
   return pairCalls(history).filter(({ invoke }) => invoke.f === AUDIT);
 }
 
-/**
- * Adds the effects in the ledgers to the sagas that clients asked for, and returns the accounts. A person may have
- * asked for other sagas by hand. Those are not judged, but count in the accounts.
- */
-export function readLedgers(sagas: ReadonlyMap<string, Saga>, audit: Operation): readonly Account[] {
-  return Object.entries(objectIn(audit, audit.value)).flatMap(([at, ledger]) => {
-    const { entries = null, items = null } = objectIn(audit, ledger);
-    if (!Array.isArray(entries)) throw unreadable(audit, entries);
-    const changes = new Map<string, number[]>();
-    for (const entry of entries as readonly Json[]) {
-      const { saga, kind, step, item, add, clock } = objectIn(audit, entry);
-      if (kind !== 'done' && kind !== 'undone') continue;
-      if (typeof item !== 'string' || typeof add !== 'number') throw unreadable(audit, entry);
-      if (typeof saga !== 'string' || typeof step !== 'string' || typeof clock !== 'number') {
-        throw unreadable(audit, entry);
-      }
-      const effects = sagas.get(saga)?.effects;
-      if (effects !== undefined) addTo(effects, step, { kind, at, step, item, add, clock });
-      addTo(changes, item, add);
+export function readLedgers(audit: Operation, logs: CheckContext['logs']): Ledgers {
+  const archives = Map.groupBy(
+    Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'archived')),
+    ({ service }) => service,
+  );
+  const all = Object.entries(objectIn(audit, audit.value)).map(([at, ledger]) => {
+    const logged = (archives.get(at) ?? []).flatMap(({ entries = null }) => effectsIn(audit, at, entries));
+    return readLedger(audit, at, objectIn(audit, ledger), logged);
+  });
+  return {
+    effects: all.flatMap(({ effects }) => effects),
+    accounts: all.flatMap(({ accounts }) => accounts),
+    missing: all.reduce((sum, { missing }) => sum + missing, 0),
+    kept: Math.min(...all.map(({ kept }) => kept)),
+  };
+}
+
+function readLedger(audit: Operation, at: string, ledger: JsonObject, logged: readonly Effect[]): Ledgers {
+  const { entries = null, items = null, archived = 0, clock = 0, kept = Infinity } = ledger;
+  const present = effectsIn(audit, at, entries);
+  // A service logs an entry again if it crashes while it forgets, and goes on forgetting after the audit.
+  const forgotten = new Map(logged.flatMap((old) => (old.clock <= Number(clock) ? [[old.clock, old]] : [])));
+  for (const effect of present) forgotten.delete(effect.clock);
+  const missing = Math.max(0, Number(archived) - forgotten.size);
+  const isWhole = missing === 0;
+  const effects =
+    isWhole && forgotten.size > 0
+      ? [...forgotten.values(), ...present].sort((a, b) => a.clock - b.clock)
+      : present;
+  const changes = new Map<string, number[]>();
+  for (const { item, add } of effects) addTo(changes, item, add);
+  const accounts = Object.entries(objectIn(audit, items)).map(([item, amounts]) => {
+    const { opening = null, left = null, archived: sum = 0 } = objectIn(audit, amounts);
+    if (typeof opening !== 'number' || typeof left !== 'number') throw unreadable(audit, amounts);
+    const known = changes.get(item) ?? [];
+    return { at, item, opening, left, changes: isWhole ? known : [Number(sum), ...known], isWhole };
+  });
+  return { effects, accounts, missing, kept: Number(kept) };
+}
+
+function effectsIn(audit: Operation, at: string, entries: Json): Effect[] {
+  if (!Array.isArray(entries)) throw unreadable(audit, entries);
+  return (entries as readonly Json[]).flatMap((entry) => {
+    const {
+      saga,
+      origin = null,
+      number = null,
+      kind,
+      step,
+      item,
+      add,
+      left = null,
+      clock,
+    } = objectIn(audit, entry);
+    if (kind !== 'done' && kind !== 'undone') return [];
+    if (typeof item !== 'string' || typeof add !== 'number') throw unreadable(audit, entry);
+    if (typeof saga !== 'string' || typeof step !== 'string' || typeof clock !== 'number') {
+      throw unreadable(audit, entry);
     }
-    return Object.entries(objectIn(audit, items)).map(([item, amounts]) => {
-      const { opening = null, left = null } = objectIn(audit, amounts);
-      if (typeof opening !== 'number' || typeof left !== 'number') throw unreadable(audit, amounts);
-      return { at, item, opening, left, changes: changes.get(item) ?? [] };
-    });
+    return { kind, saga, origin, number, at, step, item, add, left, clock };
   });
 }
 

@@ -9,8 +9,8 @@ import type { Call } from '../../../harness/history/operation.ts';
 import { nodeOf } from '../../../harness/history/words.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
-import type { Effect, Saga } from './evidence.ts';
-import { PARTICIPLES, type Flaw } from './legality.ts';
+import type { Effect } from './evidence.ts';
+import { PARTICIPLES, type Flaw, type Saga } from './legality.ts';
 import { transactionsOf } from './plan.ts';
 
 /** The most steps that are drawn, and the most effects that are drawn for one step. */

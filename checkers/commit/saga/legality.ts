@@ -5,12 +5,26 @@
  *
  * - A part of a sequence is done after all parts before it, and undone after all parts behind it.
  * - An alternative is done after all earlier ones were undone.
+ * - A pivot that is done is never undone.
  *
  * Garcia-Molina and Salem define the same orders in "Sagas" (T1 … Tn, or T1 … Tj Cj … C1), and for parallel sagas in
  * section 8. The logical clocks of the ledgers tell the state of a part at each moment.
  */
-import type { Effect, Saga } from './evidence.ts';
+import { isJsonObject } from '../../../harness/base/json.ts';
+import type { Call } from '../../../harness/history/operation.ts';
+import { show } from '../../../harness/history/words.ts';
+import type { Effect } from './evidence.ts';
 import { isTransaction, partsOf, transactionsOf, type Plan, type Transaction } from './plan.ts';
+
+export interface Saga {
+  readonly id: string;
+  readonly plan: Plan;
+  /** The request to show in a report, and all requests whose answers are about this saga. */
+  readonly call: Call;
+  readonly calls: readonly Call[];
+  /** The effects of each step, in their order. */
+  readonly effects: ReadonlyMap<string, readonly Effect[]>;
+}
 
 /** Whether all, none or only some of a plan's transactions are in effect. */
 type State = 'done' | 'undone' | 'half';
@@ -18,6 +32,7 @@ type State = 'done' | 'undone' | 'half';
 /** The kinds of flaws, each with the words that complete a sentence about the saga. */
 export const FLAWS = {
   'with a strange effect': 'has an effect that is not in its plan',
+  'with a compensated pivot': 'went back behind its pivot',
   'half done': 'is half done',
   'with a repeated effect': 'has a repeated effect',
   'in a wrong order': 'ran in a wrong order',
@@ -34,6 +49,8 @@ export interface Flaw {
   readonly wrong: readonly Effect[];
   /** A step that had to be done, and never was. */
   readonly absent?: string;
+  /** The request that got a wrong answer. */
+  readonly call?: Call;
 }
 
 export function flawOf(saga: Saga): Flaw | undefined {
@@ -43,7 +60,9 @@ export function flawOf(saga: Saga): Flaw | undefined {
   return (
     unplannedEffect(saga, all) ??
     all.map((transaction) => repetition(saga, transaction)).find((flaw) => flaw !== undefined) ??
-    (state === 'half' ? halves(saga) : (disorderIn(saga, plan) ?? misreport(saga, state)))
+    (state === 'half'
+      ? halves(saga)
+      : (disorderIn(saga, plan) ?? compensatedPivot(saga, all) ?? misreport(saga, state)))
   );
 }
 
@@ -89,6 +108,19 @@ function repetition(saga: Saga, transaction: Transaction): Flaw | undefined {
   if (undone.length > 1)
     return flaw(undone, `was compensated ${undone.length} times, but was done only once`);
   return undone.length > done.length ? flaw(undone, 'was compensated, but was never done') : undefined;
+}
+
+function compensatedPivot(saga: Saga, all: readonly Transaction[]): Flaw | undefined {
+  const undone = all
+    .flatMap((transaction) => (transaction.pivot === true ? effectsOf(saga, transaction) : []))
+    .find(({ kind }) => kind === 'undone');
+  if (undone === undefined) return undefined;
+  return {
+    kind: 'with a compensated pivot',
+    text: `Its pivot ${named(undone)} was done and then compensated. After its pivot, a saga can only go forward.`,
+    clause: `"${undone.step}" was done and then compensated`,
+    wrong: [undone],
+  };
 }
 
 /** Whether the transaction was in effect at this logical time. */
@@ -184,20 +216,37 @@ function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind
   };
 }
 
-function misreport({ call: { completion } }: Saga, state: State): Flaw | undefined {
-  const flaw = (told: string, truth: string, fully = truth): Flaw => ({
+function misreport(saga: Saga, state: State): Flaw | undefined {
+  const flaw = (call: Call, told: string, truth: string, fully = truth): Flaw => ({
     kind: 'reported wrongly',
-    text: `Its client was told that it ${told}, but ${fully}.`,
-    clause: `its client was told that it ${told}, but ${truth}`,
+    text: `Its client was told that ${told}, but ${fully}.`,
+    clause: `its client was told that ${told}, but ${truth}`,
     wrong: [],
+    call,
   });
-  if (completion?.type === 'ok' && state === 'undone')
-    return flaw(
-      'is done',
-      'no step stayed done',
-      'nothing of it is in the ledgers, or all of it was compensated',
-    );
-  return completion?.type === 'fail' && state === 'done'
-    ? flaw('failed', 'all of its steps are done')
-    : undefined;
+  const [oks, fails] = ['ok', 'fail'].map((type) =>
+    saga.calls.filter(({ completion }) => completion?.type === type),
+  );
+  if (state === 'undone') {
+    const fully = 'nothing of it is in the ledgers, or all of it was compensated';
+    return oks.length > 0 ? flaw(oks[0], 'it is done', 'no step stayed done', fully) : undefined;
+  }
+  // A request that was not admitted says nothing about its copies. But one of them must have begun the saga.
+  const failed = fails.find((call) => fails.length === saga.calls.length || wasAdmitted(call));
+  if (failed !== undefined) return flaw(failed, 'it failed', 'all of its steps are done');
+  for (const call of oks) {
+    const answer = call.completion?.value;
+    for (const [step, told] of Object.entries(isJsonObject(answer) ? answer : {})) {
+      const effect = saga.effects.get(step)?.at(-1);
+      if (effect === undefined || effect.left === null || (effect.kind === 'done' && effect.left === told))
+        continue;
+      const truth = effect.kind === 'done' ? `it left ${show(effect.left)}` : 'it was compensated';
+      return flaw(call, `"${step}" left ${show(told)}`, truth);
+    }
+  }
+  return undefined;
+}
+
+function wasAdmitted({ completion }: Call): boolean {
+  return !isJsonObject(completion?.error) || !('notAdmitted' in completion.error);
 }

@@ -20,15 +20,19 @@ export type Transaction = {
   readonly pivot?: true;
 };
 
+/** What every kind of transaction has. A user's own steps have no item and no amount. */
+type Named = { readonly step: string };
+
 /** Plans can be nested: each part is a saga of its own. */
-export type Plan =
-  | Transaction
+export type Plan<Step extends Named = Transaction> = Step | Composite<Step>;
+
+type Composite<Step extends Named> =
   /** One part after another. */
-  | { readonly sequence: readonly Plan[] }
+  | { readonly sequence: readonly Plan<Step>[] }
   /** All parts at the same time. */
-  | { readonly parallel: readonly Plan[] }
+  | { readonly parallel: readonly Plan<Step>[] }
   /** One of the parts: the first that can be done. Each of the others is compensated before the next begins. */
-  | { readonly first: readonly Plan[] };
+  | { readonly first: readonly Plan<Step>[] };
 
 export function isPlan(value: Json): value is Plan {
   if (!isJsonObject(value)) return false;
@@ -38,16 +42,16 @@ export function isPlan(value: Json): value is Plan {
   return Array.isArray(parts) && (parts as readonly Json[]).every(isPlan);
 }
 
-export function isTransaction(plan: Plan): plan is Transaction {
+export function isTransaction<Step extends Named>(plan: Plan<Step>): plan is Step {
   return 'step' in plan;
 }
 
-export function partsOf(plan: Exclude<Plan, Transaction>): readonly Plan[] {
+export function partsOf<Step extends Named>(plan: Composite<Step>): readonly Plan<Step>[] {
   if ('sequence' in plan) return plan.sequence;
   return 'parallel' in plan ? plan.parallel : plan.first;
 }
 
 /** All transactions of the plan, in the order in which it names them. */
-export function transactionsOf(plan: Plan): readonly Transaction[] {
-  return isTransaction(plan) ? [plan] : partsOf(plan).flatMap(transactionsOf);
+export function transactionsOf<Step extends Named = Transaction>(plan: Plan<Step>): readonly Step[] {
+  return isTransaction(plan) ? [plan] : partsOf(plan).flatMap((part) => transactionsOf<Step>(part));
 }

@@ -3,14 +3,21 @@
  *
  * A later step may depend on an earlier one. So its compensation must come first, while everything that it was built on
  * is still there.
+ *
+ * This orchestrator ignores the pivot too when it goes back. In the workload `trip`, the pivot is the only later step
+ * that can be out of turn.
  */
-import type { Plan } from '../../../checkers/commit/saga/plan.ts';
 import { Execution } from '../execution.ts';
 import { sagaProgram } from '../program.ts';
+import type { SagaPlan, Step } from '../request.ts';
 
 class ForwardCompensation extends Execution {
-  protected override backwards(parts: readonly Plan[]): readonly Plan[] {
+  protected override backwards(parts: readonly SagaPlan[]): readonly SagaPlan[] {
     return parts;
+  }
+
+  protected override mayAbandon(step: Step): boolean {
+    return step.pivot === true || super.mayAbandon(step);
   }
 }
 

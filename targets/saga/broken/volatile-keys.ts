@@ -5,6 +5,7 @@
  * service books a second seat for the same trip.
  */
 import type { Change, Entry } from '../ledger.ts';
+import type { SagaName } from '../messages.ts';
 import { sagaProgram } from '../program.ts';
 import { Service } from '../service.ts';
 
@@ -16,8 +17,8 @@ class VolatileKeys extends Service {
     if (change.entry !== undefined) this.#keys.add(JSON.stringify([change.entry.saga, change.entry.step]));
   }
 
-  protected override answered(saga: string, step: string): Entry | undefined {
-    return this.#keys.has(JSON.stringify([saga, step])) ? super.answered(saga, step) : undefined;
+  protected override answered(name: SagaName, step: string): Entry | undefined {
+    return this.#keys.has(JSON.stringify([name.saga, step])) ? super.answered(name, step) : undefined;
   }
 }
 

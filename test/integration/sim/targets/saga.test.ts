@@ -17,6 +17,7 @@ describe('sagas in the simulator', function () {
     ['trip', 'trip'],
     ['trip-by-events', 'trip'],
     ['transfer', 'transfer'],
+    ['plans', 'saga'],
   ]) {
     it(`should keep its promises under partitions, kills, pauses and crash points: ${workload}`, async () => {
       for (const seed of [1, 2]) {

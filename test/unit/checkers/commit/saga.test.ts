@@ -118,6 +118,14 @@ describe('checker of sagas', () => {
     assert.equal(bought(-1).valid, true);
   });
 
+  it('should reject a compensated pivot, and accept a refused one', () => {
+    const plan = { sequence: [step('a'), { ...step('b'), pivot: true }] };
+    const failed = (effects: string): Verdict =>
+      check([0, 'invoke', 'buy', { id: 's', plan }], [0, 'fail', 'buy'], ...audit(ledger(effects)));
+    assert.match(failed('a b -b -a').problems[0].explanation, /pivot "b" \(at shop\) was done and then comp/);
+    assert.equal(failed('a -a').valid, true);
+  });
+
   it('should not judge a saga that a person asked for by hand during the test', () => {
     assert.equal(check(...request('info', 'other'), ...audit(ledger('a b c'))).valid, true);
     assert.equal(check(...request('info', 's'), ...audit(ledger('a b c'))).valid, false);

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import saga from '../../../../targets/saga/target.ts';
 import type { StoryWorld } from '../../../support/targets/story-world.ts';
-import { buy, car, change, flight, room, up, violations, yacht } from './plans.ts';
+import { buy, car, change, flight, others, room, up, violations, yacht } from './plans.ts';
 
 type Story = (world: StoryWorld) => Promise<unknown>;
 
@@ -73,6 +73,25 @@ const serviceDies: Story = async (world) => {
 /** The third step is refused after two were done. */
 const refused: Story = (world) => buy(world.actor(), 'a', [flight, room, car, yacht]);
 
+/** The pivot is done, but its answer is lost for a while. */
+const latePivot: Story = async (world) => {
+  const link = [{ from: 'n4', to: 'n1' }];
+  await world.cluster.links.cut(link);
+  const bought = buy(world.actor(), 'a', [flight, { ...car, pivot: true }]);
+  await world.sleep(1500);
+  await world.cluster.links.heal(link);
+  await bought;
+};
+
+/** A client repeats its request when the orchestrator has forgotten it. */
+const lateRepeat: Story = async (world) => {
+  const client = world.actor();
+  const { value: ticket } = await client('ticket');
+  await buy(client, 'a', [flight], { ticket });
+  await others(world, 60);
+  await buy(client, 'a', [flight], { ticket });
+};
+
 const STORIES: readonly (readonly [variant: string, Story, broken: readonly string[]])[] = [
   ['effect-before-log', orchestratorDies, ['saga']],
   ['repeated-compensation', everythingTwice, ['saga']],
@@ -80,6 +99,8 @@ const STORIES: readonly (readonly [variant: string, Story, broken: readonly stri
   ['forgotten-refusal', lateCopy, ['saga']],
   ['volatile-keys', serviceDies, ['saga']],
   ['forward-compensation', refused, ['saga']],
+  ['compensated-pivot', latePivot, ['saga']],
+  ['ignored-ticket', lateRepeat, ['saga']],
 ];
 
 async function brokenBy(story: Story, variant?: string): Promise<string[]> {

@@ -25,8 +25,15 @@ export function buy(
   return client('trip', { id, plan: { sequence: steps }, ...more });
 }
 
-export const up = (variant?: string, seed?: string): Promise<StoryWorld> =>
-  StoryWorld.up(target, variant, seed);
+export const up = (variant?: string, seed?: string, options: JsonObject = {}): Promise<StoryWorld> =>
+  StoryWorld.up({ ...target, options: { ...target.options, ...options } }, variant, seed);
+
+/** Runs sagas that change nothing, at the service of `flight`. */
+export async function others(world: StoryWorld, count: number, more: JsonObject = {}): Promise<void> {
+  const client = world.actor();
+  for (let done = 0; done < count; done++)
+    await buy(client, `other ${world.history.length}`, [change('flights', 'seat/1', 0)], more);
+}
 
 /** The checkers that report a violation, once all sagas are over. */
 export async function violations(world: StoryWorld): Promise<string[]> {

@@ -10,6 +10,8 @@ const nested = (depth: number): Json => (depth === 0 ? flight : { sequence: [nes
 const many = (count: number): Json => ({
   parallel: Array.from({ length: count }, (_, index) => change('cars', `car/${index}`, -1)),
 });
+const [loan, spend] = [5, -5].map((add) => ({ ...change('cars', 'loan/1', add), step: `add ${add}` }));
+const isolated = { isolated: true };
 const saga = (plan: Json, more: JsonObject = {}): JsonObject => ({ id: 'a', plan, ...more });
 
 /** Each bad request, what its refusal says, and a similar request that is accepted. */
@@ -47,6 +49,26 @@ const REQUESTS: readonly (readonly [why: RegExp, bad: JsonObject, good: JsonObje
   [/has a pivot, but isolated/, saga(pivot, { isolated: true }), saga(flight, { isolated: true })],
   [/takes something in "room\/1"/, saga({ sequence: [pivot, room] }), saga({ sequence: [pivot, gift] })],
   [/gives something in "miles\/1"/, saga({ sequence: [flight, gift] }), saga(gift, { isolated: true })],
+  [
+    /gives loan\/1 in "add 5" while "add -5" takes it in parallel/,
+    saga({ first: [{ parallel: [{ first: [{ sequence: [loan, flight] }, room] }, spend] }] }, isolated),
+    saga({ sequence: [loan, { parallel: [spend, room] }] }, isolated),
+  ],
+  [
+    /takes it in parallel/,
+    saga({ parallel: [spend, loan] }, isolated),
+    saga({ parallel: [{ ...spend, at: 'hotels' }, loan] }, isolated),
+  ],
+  [/"plan.add" must be a whole number/, saga({ ...car, add: -2e12 }), saga({ ...car, add: -1e12 })],
+  [
+    /"plan.item" .* 1024 bytes/,
+    saga({ ...car, item: 'x'.repeat(1100) }),
+    saga({ ...car, item: 'x'.repeat(1000) }),
+  ],
+  [/"plan" must have at most/, saga({ ...car, more: 'x'.repeat(70_000) }), saga({ ...car, more: 'x' })],
+  [/"plan.timeoutMs" must be a number/, saga({ ...car, timeoutMs: 1e300 }), saga({ ...car, timeoutMs: 500 })],
+  [/"ticket" must be an answer of n1/, saga(car, { ticket: 'n1/999' }), saga(car, { ticket: 'n1/0' })],
+  [/"ticket" must be an answer of n1/, saga(car, { ticket: 'n2/0' }), saga(car, { ticket: 'n1/0' })],
 ];
 
 const CHOREOGRAPHED: typeof REQUESTS = [
@@ -74,7 +96,8 @@ describe('requests for sagas', () => {
         assert.equal(reply.kind, 'refused', JSON.stringify(bad));
         assert.match(reply.kind === 'refused' ? reply.error : '', why);
       }
-      assert.deepEqual(await ask('ledger', 'n2'), { kind: 'answer', body: { entries: [], items: {} } });
+      assert.partialDeepStrictEqual(await ask('ledger', 'n2'), { body: { clock: 0 } });
+      assert.deepEqual(await ask('ticket', node), { kind: 'answer', body: `${node}/0` });
       assert.deepEqual(await violations(world), []);
     });
   }

@@ -57,10 +57,19 @@ describe('saga', () => {
 
       it('should refuse an id that belongs to another saga', async () => {
         await buy(world.actor(), 'a', [flight, room], more);
-        // Not as a client: the checker would take it for a second report about the first saga.
-        const node = more['choreographed'] === true ? 'n2' : 'n1';
-        const reply = await world.cluster.call(node, 'saga', { id: 'a', plan: { sequence: [flight] } }, 1000);
-        assert.match(reply.kind === 'refused' ? reply.error : reply.kind, /"id" belongs to another saga: a/);
+        assert.match(endOf(await buy(world.actor(), 'a', [flight], more)), /belongs to another saga: a/);
+      });
+
+      it('should refuse an id that another node has used, and book once', async () => {
+        const elsewhere = { choreographed: more['choreographed'] !== true };
+        assert.equal(endOf(await buy(world.actor(), 'a', [flight, room], more)), 'ok');
+        await world.restart('n2');
+        const node = elsewhere.choreographed ? 'n1' : 'n2';
+        assert.match(
+          endOf(await buy(world.actor(), 'a', [flight, room], elsewhere)),
+          RegExp(`a saga at ${node}`),
+        );
+        assert.equal(await left(world, 'flights', 'seat/1'), 4);
       });
 
       it('should finish every saga though all nodes die in the middle of it', async () => {
@@ -100,6 +109,20 @@ describe('saga', () => {
     await world.cluster.links.heal([{ from: 'n3', to: 'n1' }]);
     assert.equal(endOf(await bought), 'fail: "no answer: hotels"');
     assert.equal(await left(world, 'hotels', 'room/1'), 3);
+  });
+
+  it('should wait for the answer of a pivot, and then go forward', async () => {
+    await world.cluster.links.cut([{ from: 'n3', to: 'n1' }]);
+    const bought = buy(world.actor(), 'a', [flight, { ...room, pivot: true }]);
+    await world.sleep(1500);
+    await world.cluster.links.heal([{ from: 'n3', to: 'n1' }]);
+    assert.deepEqual(valueOf(await bought), { 'seat/1': 4, 'room/1': 2 });
+  });
+
+  it('should book once if two nodes get the same request at the same time', async () => {
+    const ends = await Promise.all(FORMS.map(([, more]) => buy(world.actor(), 'a', [flight, room], more)));
+    assert.deepEqual(ends.map(({ type }) => type).sort(), ['fail', 'ok']);
+    assert.equal(await left(world, 'hotels', 'room/1'), 2);
   });
 
   it('should try alternatives in their order, and compensate a whole part before the next', async () => {

@@ -1,0 +1,106 @@
+/**
+ * Matches the effects of one id with the requests for it. Usually there is one of each. But clients repeat requests,
+ * also at another node or with another plan, and a ledger does not say which request an effect belongs to. So every
+ * match is tried, and the id is flawed only if all of them are.
+ *
+ * Copies of a request must have one effect, while the node must remember the id or if they have the same ticket. While
+ * the id is remembered, it also cannot serve two plans at one node, or one plan at two nodes.
+ */
+import { canonical, equal } from '../../../harness/base/json.ts';
+import { lowerBound } from '../../../harness/base/searching.ts';
+import type { Effect, Request } from './evidence.ts';
+import { flawOf, type Flaw, type Saga } from './legality.ts';
+
+export interface Flawed {
+  readonly saga: Saga;
+  readonly flaw: Flaw;
+}
+
+/** The effects of one saga that a node ran. */
+type Run = readonly Effect[];
+
+/** With more matches than this, the requests for an id are not judged. */
+const MATCHES_MAX = 10_000;
+
+/** Tells whether a node must have remembered an id from the first of its requests to the last. */
+export function memoryOf(all: readonly Request[], kept: number): (requests: readonly Request[]) => boolean {
+  const startOf = ({ call }: Request): number => call.invoke.index;
+  const endOf = ({ call: { completion } }: Request): number =>
+    completion === undefined || completion.type === 'info' ? Infinity : completion.index;
+  const [starts, ends] = [startOf, endOf].map((indexOf) => Float64Array.from(all, indexOf).sort());
+  // A node forgets an outcome when `kept` more sagas have ended. Only sagas that overlap these requests can have.
+  return (requests) =>
+    lowerBound(starts, Math.max(...requests.map(endOf))) - lowerBound(ends, startOf(requests[0])) <= kept;
+}
+
+/** The flaw in the best match. `unjudged` if there are too many matches. */
+export function flawOfId(
+  requests: readonly Request[],
+  effects: readonly Effect[],
+  isRemembered: boolean,
+): Flawed | 'unjudged' | undefined {
+  const copies = [...Map.groupBy(requests, ({ content }) => content).values()];
+  const runs = [...Map.groupBy(effects, ({ origin, number }) => canonical([origin, number])).values()];
+  const matches = copies.length ** runs.length;
+  if (matches > MATCHES_MAX) return 'unjudged';
+  let best: readonly Flawed[] = [];
+  for (let match = 0; match < matches; match++) {
+    // Each digit of `match` gives one run to a request.
+    const ownerOf = (run: number): number => Math.floor(match / copies.length ** run) % copies.length;
+    const sagas = copies.flatMap((same, at) =>
+      sagasOf(
+        same,
+        runs.filter((_, run) => ownerOf(run) === at),
+        isRemembered,
+      ),
+    );
+    const flawed = sagas.flatMap((saga, at) => {
+      const flaw = flawOf(saga) ?? (isRemembered ? clash(saga, sagas.slice(0, at)) : undefined);
+      return flaw === undefined ? [] : { saga, flaw };
+    });
+    if (flawed.length === 0) return undefined;
+    if (match === 0 || implausibility(flawed) < implausibility(best)) best = flawed;
+  }
+  return best[0];
+}
+
+/** An effect that is not in the plan most likely belongs to another request. */
+function implausibility(flawed: readonly Flawed[]): number {
+  return flawed.reduce((sum, { flaw }) => sum + (flaw.kind === 'with a strange effect' ? MATCHES_MAX : 1), 0);
+}
+
+/** One saga for all copies of a request, unless each may have begun its own. Then no answer is known to be its own. */
+function sagasOf(copies: readonly Request[], runs: readonly Run[], isRemembered: boolean): Saga[] {
+  const [{ id, plan, call, ticket }] = copies;
+  const sagaOf = (effects: Run, answered: readonly Request[]): Saga => ({
+    id,
+    plan,
+    call,
+    calls: answered.map((request) => request.call),
+    effects: Map.groupBy(effects, ({ step }) => step),
+  });
+  const hasTicket = ticket !== null && copies.every((copy) => equal(copy.ticket, ticket));
+  const isOne = isRemembered || hasTicket || copies.length === 1 || runs.length > copies.length;
+  return isOne ? [sagaOf(runs.flat(), copies)] : runs.map((run) => sagaOf(run, []));
+}
+
+function clash(saga: Saga, others: readonly Saga[]): Flaw | undefined {
+  const firstOf = ({ effects }: Saga): Effect | undefined => [...effects.values()].flat().at(0);
+  const own = firstOf(saga);
+  for (const other of others) {
+    const rival = firstOf(other);
+    if (own === undefined || rival === undefined) continue;
+    const isSamePlan = equal(saga.plan, other.plan);
+    if (!isSamePlan && own.origin !== rival.origin) continue;
+    const clause = isSamePlan
+      ? 'two requests with its plan took effect'
+      : 'one node ran two plans with its id';
+    return {
+      kind: 'with a repeated effect',
+      text: `Its id must name one saga, but ${clause}.`,
+      clause,
+      wrong: [own],
+    };
+  }
+  return undefined;
+}

@@ -1,0 +1,15 @@
+/**
+ * Wrong on purpose: the orchestrator takes every id that it does not remember for a new one.
+ *
+ * It forgets old outcomes, as it must. A late copy of such a request then books the whole trip a second time.
+ */
+import { SagaDaemon } from '../daemon.ts';
+import { sagaProgram } from '../program.ts';
+
+class IgnoredTicket extends SagaDaemon {
+  protected override isStale(): boolean {
+    return false;
+  }
+}
+
+export const node = sagaProgram({ Daemon: IgnoredTicket });

@@ -1,0 +1,91 @@
+/**
+ * The client for people: it starts sagas and learns their outcomes. It repeats a request whose answer is lost, which is
+ * safe because every copy has the same id and ticket. The workload `plans` uses it too.
+ */
+import type { Plan } from '../../checkers/commit/saga/plan.ts';
+import type { Json, JsonObject } from '../../harness/base/json.ts';
+import type { ClientContext } from '../../harness/client/client.ts';
+import { connect, type Addresses } from '../lib/connection.ts';
+import type { SagaOutcome } from './daemon.ts';
+import type { Step } from './request.ts';
+
+const TIMEOUT_MS = 30_000;
+/** The pause between two requests. It doubles each time. */
+const PAUSE_MS = { first: 10, longest: 500 };
+
+/** A saga to start. The `at` of a step names its functions; its default is the name in `step`. */
+export type NewSaga = {
+  readonly id: string;
+  readonly plan: Plan<Omit<Step, 'at'> & { readonly at?: string }>;
+  readonly isolated?: boolean;
+  /** From `ticket()`. Store it with the id if you may repeat this saga much later. Default: a new one. */
+  readonly ticket?: string;
+};
+
+/** Every method rejects if the node refuses the request, or does not answer within `timeoutMs` (default: 30,000). */
+export interface SagaClient {
+  /** Starts the saga and waits for its end. The state is `running` if the time is up before. */
+  run(saga: NewSaga, timeoutMs?: number): Promise<SagaOutcome>;
+  /** Resolves as soon as the saga is certain to run. A second call with the same id and plan has no effect. */
+  start(saga: NewSaga, timeoutMs?: number): Promise<void>;
+  /** The present state of the saga with this id. */
+  outcome(id: string, timeoutMs?: number): Promise<SagaOutcome>;
+  /** A ticket, with which the node refuses a repeated saga even if it has forgotten the id. */
+  ticket(timeoutMs?: number): Promise<string>;
+}
+
+/**
+ * A client of the orchestrator, which is the first of these nodes.
+ *
+ * @example await connectSagas(addresses).run({ id: 'order 7', plan: { step: 'charge', input: 30 } })
+ */
+export function connectSagas(addresses: Addresses): SagaClient {
+  return sagaClient(connect(addresses));
+}
+
+export function sagaClient(context: ClientContext): SagaClient {
+  const [node] = context.nodes;
+  const deadlineOf = (timeoutMs = TIMEOUT_MS): number => context.now() + timeoutMs;
+
+  /** Repeats the request until an answer is final. When the time is up, any earlier answer will do. */
+  async function ask<Answer extends Json>(
+    path: string,
+    body: JsonObject,
+    deadline: number,
+    isFinal: (answer: Answer) => boolean = () => true,
+  ): Promise<Answer> {
+    let answer: Answer | undefined;
+    for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)) {
+      const reply = await context.call(node, path, body, Math.max(1, deadline - context.now()));
+      if (reply.kind === 'refused' && !mayPass(reply))
+        throw new Error(`${node} refused "${path}": ${reply.error}`);
+      if (reply.kind === 'answer') answer = reply.body as Answer;
+      const isLate = context.now() + pauseMs >= deadline;
+      if (answer !== undefined && (isLate || isFinal(answer))) return answer;
+      if (isLate && reply.kind !== 'answer')
+        throw new Error(`${node} did not answer "${path}": ${reply.error}`);
+      await context.sleep(pauseMs);
+    }
+  }
+
+  async function start(saga: NewSaga, deadline: number): Promise<void> {
+    const ticket = saga.ticket ?? (await ask<string>('ticket', {}, deadline));
+    await ask('start', { ...saga, ticket }, deadline);
+  }
+
+  return {
+    async run(saga, timeoutMs) {
+      const deadline = deadlineOf(timeoutMs);
+      await start(saga, deadline);
+      return ask<SagaOutcome>('outcome', { id: saga.id }, deadline, ({ state }) => state !== 'running');
+    },
+    start: (saga, timeoutMs) => start(saga, deadlineOf(timeoutMs)),
+    outcome: (id, timeoutMs) => ask('outcome', { id }, deadlineOf(timeoutMs)),
+    ticket: (timeoutMs) => ask('ticket', {}, deadlineOf(timeoutMs)),
+  };
+}
+
+/** Whether the node may accept the same request later: it is down, starting or busy. */
+function mayPass({ error }: { readonly error: string }): boolean {
+  return !/^(bad-request|forgotten):/.test(error);
+}

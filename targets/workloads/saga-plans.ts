@@ -1,0 +1,171 @@
+/**
+ * Sagas with drawn plans, and clients that repeat themselves. The plans nest all forms, have pivots, and give and take
+ * the same few items, also in parallel parts. Some of them could make an amount negative, and the system must refuse
+ * those. Ids come again: with the same request, at another node, with another plan, and after they are forgotten.
+ *
+ * The value of each operation is the request for a saga, as in trip.ts. It may have a `ticket` that an earlier
+ * operation returned. `polled` tells the client to start the saga and then ask for its outcome.
+ */
+import { isTransaction, type Plan, type Transaction } from '../../checkers/commit/saga/plan.ts';
+import type { Json, JsonObject } from '../../harness/base/json.ts';
+import type { Random } from '../../harness/base/random.ts';
+import { fromFunction, isOperation, type Generator } from '../../harness/generator/index.ts';
+import type { Workload } from '../../harness/run/target.ts';
+import { retried } from './keys.ts';
+import { AUDIT, trip } from './trip.ts';
+
+const KINDS: Readonly<Record<string, string>> = { flights: 'seat', hotels: 'room', cars: 'car' };
+const SERVICES = Object.keys(KINDS);
+/** New items come after this many operations, because the old ones are sold out. */
+const OPERATIONS_PER_STOCK = 6;
+/** How far back repeated requests lie: a few operations, or enough for the system to have forgotten them. */
+const BACK = { near: 6, far: 200 };
+
+/** A step that names its time is watched and retried as a user's own function is. */
+const TIMEOUTS_MS = [20, 200, 1000];
+
+type Request = JsonObject & { readonly plan: Plan };
+
+/** Draws the parts of one plan. */
+class Planner {
+  readonly #random: Random;
+  readonly #stock: number;
+  #steps = 0;
+
+  constructor(random: Random, stock: number) {
+    this.#random = random;
+    this.#stock = stock;
+  }
+
+  /** Takes something, without locks. Every node can run it. */
+  plain(): Plan {
+    return { sequence: this.#several(() => this.#take()) };
+  }
+
+  any(): Request {
+    const random = this.#random;
+    const take = (): Plan => this.#take();
+    const gift = (): Plan => this.#step(`miles/${random.int(3)}`, 5);
+    const pivot = (): Plan => ({ ...this.#take(), pivot: true });
+    return random.pick<() => Request>([
+      () => ({ plan: this.plain(), choreographed: random.chance(0.5) }),
+      () => ({ plan: this.#nested(2, take) }),
+      () => ({ plan: { sequence: [this.#nested(1, take), pivot(), this.#nested(1, gift)] } }),
+      () => ({ plan: { sequence: [take(), pivot(), gift()] }, choreographed: true }),
+      () => ({ plan: this.#loans(), isolated: true }),
+    ])();
+  }
+
+  /** Lends and spends one item, of which there is none at first. Other steps between them may fail. */
+  #loans(): Plan {
+    const random = this.#random;
+    const at = random.pick(SERVICES);
+    const change = (add: number): Plan => this.#step(`loan/${this.#stock}`, add, at);
+    const side = (add: number): Plan => {
+      const steps = { sequence: random.shuffle([change(add), this.#take()]) };
+      return random.chance(0.5) ? steps : { first: [steps, this.#step('nothing', 0)] };
+    };
+    const parts = [side(2), side(random.pick([-2, -1, 1]))];
+    return { sequence: [random.chance(0.5) ? { parallel: parts } : { sequence: parts }, this.#take()] };
+  }
+
+  #nested(depth: number, leaf: () => Plan): Plan {
+    if (depth === 0 || this.#random.chance(0.2)) return leaf();
+    const parts = this.#several(() => this.#nested(depth - 1, leaf));
+    return this.#random.pick<Plan>([{ sequence: parts }, { parallel: parts }, { first: parts }]);
+  }
+
+  #several(make: () => Plan): Plan[] {
+    return Array.from({ length: 1 + this.#random.int(3) }, make);
+  }
+
+  #take(): Transaction {
+    const at = this.#random.pick(SERVICES);
+    return this.#step(`${KINDS[at]}/${this.#stock}`, -1, at);
+  }
+
+  #step(item: string, add: number, at = this.#random.pick(SERVICES)): Transaction {
+    const limit = this.#random.chance(0.5) ? { timeoutMs: this.#random.pick(TIMEOUTS_MS) } : {};
+    return { step: `step ${++this.#steps}`, at, item, add, ...limit };
+  }
+}
+
+interface Past {
+  readonly count: number;
+  /** The latest requests that were no repetitions, the newest first. */
+  readonly requests: readonly Request[];
+  readonly ticket: Json;
+}
+
+function fresh({ count, ticket }: Past, planner: Planner, random: Random): Request {
+  const request = { id: `saga ${count}`, ...planner.any() } as Request;
+  if (request['choreographed'] === true || random.chance(0.3)) return request;
+  return { ...request, ticket, polled: random.chance(0.2) };
+}
+
+/** A request with an earlier id, if there is one that fits. */
+function repeated({ requests }: Past, planner: Planner, random: Random): Request | undefined {
+  const near = requests.slice(0, BACK.near);
+  const pick = (from: readonly Request[]): Request | undefined =>
+    from.length > 0 ? random.pick(from) : undefined;
+  switch (random.pick(['same', 'late', 'other node', 'other plan'] as const)) {
+    case 'same':
+      return pick(near);
+    case 'late':
+      return pick(requests.slice(BACK.far / 2).filter(({ ticket = null }) => ticket !== null));
+    case 'other node': {
+      const old = pick(near.filter(({ plan }) => 'sequence' in plan && plan.sequence.every(isTransaction)));
+      return old && { id: old['id'], plan: old.plan, choreographed: old['choreographed'] !== true };
+    }
+    case 'other plan': {
+      const old = pick(near);
+      return old && { id: old['id'], plan: planner.plain(), choreographed: random.chance(0.5) };
+    }
+  }
+}
+
+function requests(past: Past): Generator {
+  const draw = fromFunction((_, { random }) => {
+    if (past.count % 10 === 0) return { f: 'ticket', value: null };
+    const planner = new Planner(random, Math.floor(past.count / OPERATIONS_PER_STOCK));
+    const again = random.chance(0.4) ? repeated(past, planner, random) : undefined;
+    if (again !== undefined) return { f: 'repeat', value: { ...again, polled: false } };
+    return { f: 'saga', value: fresh(past, planner, random) };
+  });
+  const generator: Generator = {
+    next(context) {
+      const step = draw.next(context);
+      if (!isOperation(step)) return step;
+      const { f, value } = step.operation;
+      const latest = f === 'saga' ? [value as Request, ...past.requests.slice(0, BACK.far)] : past.requests;
+      return { ...step, next: requests({ ...past, count: past.count + 1, requests: latest }) };
+    },
+    update: (_, { type, f, value }) =>
+      type === 'ok' && f === 'ticket' ? requests({ ...past, ticket: value }) : generator,
+  };
+  return generator;
+}
+
+export const plans: Workload = {
+  ...trip,
+  name: 'plans',
+  summary:
+    'sagas with drawn plans and pivots, whose ids come again, also at other nodes and with other plans',
+  operations: {
+    audit: AUDIT,
+    saga: '{ value: { id, plan, isolated?, ticket? } } runs the saga; fails if it was compensated or not admitted',
+    repeat: 'the same with an id that was used before',
+    ticket: 'returns a ticket for later requests',
+  },
+  generator: () => requests({ count: 0, requests: [], ticket: null }),
+  // Each attempt has its own seat, because an earlier one may have taken it.
+  progressGenerator: () =>
+    retried(
+      fromFunction((index) => {
+        const steps = SERVICES.map((at) => ({ step: at, at, item: `${KINDS[at]}/late ${index}`, add: -1 }));
+        return { f: 'saga', value: { id: `late saga ${index}`, plan: { sequence: steps } } };
+      }),
+    ),
+  // Tickets are rare, and the sagas at their node show whether it serves.
+  mayFail: ['repeat', 'ticket'],
+};
