@@ -9,3 +9,6 @@ export { ketamaRing, type KetamaOptions } from '../../targets/lib/rings/ketama.t
 export { Rendezvous } from '../../targets/lib/rings/rendezvous.ts';
 export { HashRing, type Hash, type RingNode, type RingOptions } from '../../targets/lib/rings/ring.ts';
 export { acquireLock, type Lock, type LockSettings } from './locks.ts';
+export { raftClient, type RaftClient } from '../../targets/raft/group/client.ts';
+export type { Machine, MachineFunction } from '../../targets/raft/group/machine.ts';
+export { raftNode } from '../../targets/raft/group/node.ts';

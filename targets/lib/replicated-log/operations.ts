@@ -94,7 +94,7 @@ export type StoreQuery = {
   readonly value: Json;
 };
 
-function isOnce(value: Json | undefined): value is Once {
+export function isOnce(value: Json | undefined): value is Once {
   return (
     isJsonObject(value) && [value.session, value.sequence].every((number) => count.accepts(number ?? null))
   );

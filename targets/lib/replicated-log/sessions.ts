@@ -9,7 +9,7 @@
  */
 import { fnv1a } from '../../../harness/base/fnv.ts';
 import { canonical, type Json } from '../../../harness/base/json.ts';
-import type { StoreCommand, StoreQuery } from './operations.ts';
+import type { StoreCommand } from './operations.ts';
 import { RecentAnswers } from './recent-answers.ts';
 import { NOTHING, type Command, type Outcome, type Query, type StateMachine } from './state-machine.ts';
 import { Store } from './store.ts';
@@ -42,17 +42,25 @@ export function answeredBefore(
   return isRetry ? session.outcome : { ok: false, error: 'stale-sequence' };
 }
 
-export class SessionStore implements StateMachine {
-  readonly #store: Store;
+/** What the commands of sessions act on: the store, or a user's machine. */
+export interface Service {
+  answer(query: Query): Outcome;
+  update(command: Command): Outcome;
+  save(): Json;
+  restore(saved: Json): void;
+}
+
+export class SessionMachine implements StateMachine {
+  readonly #store: Service;
   readonly #sessions: RecentAnswers<number, LastCommand>;
 
-  constructor(maxSessions: number, maxStoreBytes?: number) {
-    this.#store = new Store(maxStoreBytes);
+  constructor(maxSessions: number, store: Service) {
+    this.#store = store;
     this.#sessions = new RecentAnswers(maxSessions);
   }
 
   read(query: Query): Outcome {
-    return this.#store.answer(query as StoreQuery);
+    return this.#store.answer(query);
   }
 
   /** Commands were validated when they arrived from clients (requests.ts). */
@@ -78,8 +86,14 @@ export class SessionStore implements StateMachine {
   }
 
   restore(text: string): void {
-    const saved = JSON.parse(text) as { values: [string, Json][]; sessions: [number, LastCommand][] };
+    const saved = JSON.parse(text) as { values: Json; sessions: [number, LastCommand][] };
     this.#store.restore(saved.values);
     this.#sessions.restore(saved.sessions);
+  }
+}
+
+export class SessionStore extends SessionMachine {
+  constructor(maxSessions: number, maxStoreBytes?: number) {
+    super(maxSessions, new Store(maxStoreBytes));
   }
 }

@@ -1,0 +1,81 @@
+/** The client of a group from `raftNode`. It finds the leader, and repeats a request until it has an answer. */
+import { UsageError } from '../../../harness/base/errors.ts';
+import type { Json } from '../../../harness/base/json.ts';
+import type { ClientContext } from '../../../harness/client/client.ts';
+import { Refusal } from '../../../harness/node/program.ts';
+import { connect, type Addresses } from '../../lib/connection.ts';
+import { LeaderSearch } from '../../lib/replicated-log/leader-search.ts';
+import { nonJsonPart } from '../../lib/user-values.ts';
+import { FAILED, type Machine } from './machine.ts';
+
+type Remote<Functions> = {
+  readonly [Name in keyof Functions]: Functions[Name] extends (
+    state: never,
+    ...input: infer Input
+  ) => infer Result
+    ? (...input: Input) => Promise<Result>
+    : never;
+};
+
+type Parts = Pick<Machine<never>, 'commands' | 'queries'>;
+
+/** The machine's commands and queries as asynchronous functions, without their first parameter. */
+export type RaftClient<Own extends Parts> = Remote<Own['commands'] & Own['queries']>;
+
+/**
+ * A client for the group at these addresses. Each call takes effect at most once. It rejects with a `Refusal` if it
+ * had no effect, and with another error if that is unknown.
+ */
+export function raftClient<Own extends Parts>(
+  machine: Own,
+  addresses: Addresses,
+  { timeoutMs = 30_000 }: { readonly timeoutMs?: number } = {},
+): RaftClient<Own> {
+  const calls = new GroupCalls(connect(addresses), timeoutMs);
+  const functions = Object.keys({ ...machine.commands, ...machine.queries }).map((f) => {
+    const isCommand = Object.hasOwn(machine.commands, f);
+    return [f, (value: Json = null, key: Json = null) => calls.call(f, { key, value }, isCommand)];
+  });
+  return Object.fromEntries(functions) as RaftClient<Own>;
+}
+
+type Input = { readonly key: Json; readonly value: Json };
+type Session = { readonly session: Json; readonly sequence: number };
+
+export class GroupCalls {
+  readonly #context: ClientContext;
+  readonly #leader: LeaderSearch;
+  readonly #timeoutMs: number;
+  /** A session has one command under way at a time, so concurrent commands each take their own. */
+  readonly #idle: Session[] = [];
+
+  constructor(context: ClientContext, timeoutMs: number) {
+    this.#context = context;
+    this.#leader = new LeaderSearch(context);
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async call(f: string, input: Input, isCommand: boolean): Promise<Json> {
+    const flaw = nonJsonPart(input);
+    if (flaw !== undefined) throw new UsageError(`${f} takes JSON, and got ${flaw}`);
+    const deadline = this.#context.now() + this.#timeoutMs;
+    for (;;) {
+      const once = isCommand ? (this.#idle.pop() ?? (await this.#open(deadline))) : undefined;
+      const attempts = await this.#leader.request(f, { ...input, ...once }, deadline);
+      const error = attempts.kind === 'none' ? attempts.error : attempts.body['error'];
+      const isExpired = error === 'session-expired';
+      if (once !== undefined && !isExpired) this.#idle.push({ ...once, sequence: once.sequence + 1 });
+      if (attempts.kind === 'answer' && typeof error !== 'string') return attempts.body['value'];
+      const why = error as string;
+      if (isCommand && attempts.uncertain && (isExpired || attempts.kind === 'none'))
+        throw new Error(`${f} may or may not take effect: ${why}`);
+      if (!isExpired || !isCommand) throw why.startsWith(FAILED) ? new Error(why) : new Refusal(why);
+    }
+  }
+
+  async #open(deadline: number): Promise<Session> {
+    const attempts = await this.#leader.request('open-session', {}, deadline);
+    if (attempts.kind === 'none') throw new Refusal(`no leader answered: ${attempts.error}`);
+    return { session: attempts.body['value'], sequence: 1 };
+  }
+}

@@ -1,0 +1,85 @@
+/** A user's state machine: a state, and functions that change or read it. It takes the place of the store. */
+import { messageOf, UsageError } from '../../../harness/base/errors.ts';
+import { received, type Json } from '../../../harness/base/json.ts';
+import { Refusal } from '../../../harness/node/program.ts';
+import type { Service } from '../../lib/replicated-log/sessions.ts';
+import type { Outcome } from '../../lib/replicated-log/state-machine.ts';
+import { fits, VALUE_BYTES_MAX } from '../../lib/sizes.ts';
+import { nonJsonPart } from '../../lib/user-values.ts';
+
+/** Gets the state, and the `value` and `key` of a request. It returns JSON or nothing, or throws a `Refusal`. */
+export type MachineFunction<State> = (state: State, value: never, key: never) => unknown;
+
+/** A state machine for `raftNode`. Its functions are synchronous, and use no clock, randomness, file or network. */
+export interface Machine<State = unknown> {
+  /** The state before the first command. The state must always be JSON, because snapshots hold it. */
+  readonly initial: State;
+  /** Each changes the state in place. One that refuses must do so before it changes anything. */
+  readonly commands: Readonly<Record<string, MachineFunction<State>>>;
+  /** Each reads the state, and must not change it. */
+  readonly queries?: Readonly<Record<string, MachineFunction<State>>>;
+}
+
+/** Begins the error of a function that has a bug. Unlike a refusal, it may have changed the state. */
+export const FAILED = 'function-failed';
+
+/** The requests that every group serves. `then` would make a client look like a promise. */
+const TAKEN = ['open-session', 'members', 'transfer', 'then'];
+
+/** Throws a UsageError that names the first mistake. */
+export function requireMachine<State>({ initial, commands, queries = {} }: Machine<State>): void {
+  const flaw = nonJsonPart(initial);
+  if (flaw !== undefined) throw new UsageError(`raftNode: "initial" must be JSON, and holds ${flaw}`);
+  const names = [...TAKEN];
+  for (const [name, run] of [commands, queries].flatMap(Object.entries<unknown>)) {
+    if (typeof run !== 'function') throw new UsageError(`raftNode: "${name}" is no function; leave it out`);
+    if (names.includes(name)) throw new UsageError(`raftNode: the name "${name}" is taken; choose another`);
+    names.push(name);
+  }
+}
+
+type Request = { readonly f: string; readonly key: Json; readonly value: Json };
+
+export class MachineService<State> implements Service {
+  readonly #functions: ReadonlyMap<string, MachineFunction<State>>;
+  #state: State;
+
+  constructor({ initial, commands, queries }: Machine<State>) {
+    this.#functions = new Map(Object.entries({ ...commands, ...queries }));
+    this.#state = structuredClone(initial);
+  }
+
+  answer(query: Request): Outcome {
+    return this.update(query);
+  }
+
+  /** Copies what goes in and out, because the log and the sessions keep both while the state changes. */
+  update({ f, key, value }: Request): Outcome {
+    const run = this.#functions.get(f);
+    // A replica that skipped the command would differ from the others for ever.
+    if (run === undefined) throw new Error(`the log has the command "${f}", which this node's machine lacks`);
+    const failed = (why: string): Outcome => ({ ok: false, error: `${FAILED}: ${f} ${why}` });
+    try {
+      const result = run(this.#state, received(value) as never, received(key) as never) ?? null;
+      const flaw = nonJsonPart(result);
+      if (flaw !== undefined) return failed(`returned ${flaw}, which is no JSON`);
+      if (!fits(result as Json)) return failed(`returned more than ${VALUE_BYTES_MAX} bytes`);
+      return { ok: true, value: received(result as Json) };
+    } catch (error) {
+      return error instanceof Refusal
+        ? { ok: false, error: error.message }
+        : failed(`threw: ${messageOf(error)}`);
+    }
+  }
+
+  /** Ends the node rather than write a snapshot that has lost a part of the state. */
+  save(): Json {
+    const flaw = nonJsonPart(this.#state);
+    if (flaw !== undefined) throw new Error(`the machine's state must be JSON, and holds ${flaw}`);
+    return this.#state as Json;
+  }
+
+  restore(saved: Json): void {
+    this.#state = saved as State;
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * A Raft group over a user's state machine. Its requests have the form of the store's, so the store's client and
+ * workloads can test it.
+ */
+import type { NodeProgram, RequestHandler } from '../../../harness/node/program.ts';
+import { isOnce } from '../../lib/replicated-log/operations.ts';
+import { SessionMachine } from '../../lib/replicated-log/sessions.ts';
+import type { StateMachine } from '../../lib/replicated-log/state-machine.ts';
+import { malformed } from '../../lib/requests.ts';
+import { raftProgram } from '../node.ts';
+import { RaftNode } from '../raft.ts';
+import { MachineService, requireMachine, type Machine } from './machine.ts';
+
+/** The node program of a group that replicates this machine. Each of its functions becomes a request. */
+export function raftNode<State>(machine: Machine<State>): NodeProgram {
+  requireMachine(machine);
+
+  class GroupNode extends RaftNode {
+    protected override createMachine(): StateMachine {
+      return new SessionMachine(this.options.maxSessions, new MachineService(machine));
+    }
+
+    protected override clientHandlers(): Readonly<Record<string, RequestHandler>> {
+      const { 'open-session': open, members, transfer } = super.clientHandlers();
+      const handlers: Record<string, RequestHandler> = { 'open-session': open, members, transfer };
+      for (const f of Object.keys(machine.queries ?? {}))
+        handlers[f] = ({ key = null, value = null }) => this.read({ f, key, value });
+      for (const f of Object.keys(machine.commands))
+        handlers[f] = ({ key = null, value = null, session = null, sequence = null }) => {
+          const once = (session ?? sequence) === null ? null : { session, sequence };
+          if (once === null || isOnce(once)) return this.propose({ f, key, value, once });
+          throw malformed('session', 'and "sequence" must both be whole numbers from 1');
+        };
+      return handlers;
+    }
+  }
+  return raftProgram(GroupNode);
+}

@@ -1,0 +1,72 @@
+/** A Raft group over a user's machine, and its client. */
+import assert from 'node:assert/strict';
+import { moduleBeside } from '../../../../../harness/base/module-url.ts';
+import { judge, simulate } from '../../../../../harness/explore/evaluate/simulate.ts';
+import { GroupCalls } from '../../../../../targets/raft/group/client.ts';
+import { raftNode } from '../../../../../targets/raft/group/node.ts';
+import { scenarioOf, testbedOf } from '../../../../support/simulate.ts';
+import { simulated } from '../../../../support/targets/simulated.ts';
+
+const nodeModule = moduleBeside(import.meta.url, '../../../../fixtures/nodes/own-machine');
+const group = (options = {}) => simulated({ nodes: ['n1', 'n2', 'n3'], nodeModule, options });
+const append = (calls, value) => calls.call('append', { key: 'k', value }, true);
+const read = (calls) => calls.call('read', { key: 'k', value: null }, false);
+
+describe("a Raft group over a user's machine", () => {
+  it('should be linearizable under faults, across snapshots', async () => {
+    const raft = await testbedOf('raft');
+    const options = { snapshotThreshold: 50, snapshotTrailing: 10 };
+    const testbed = { ...raft, target: { ...raft.target, nodeModule, options } };
+    const run = await simulate(scenarioOf(testbed, { seed: 1, workload: 'append', rate: 50 }), testbed);
+    assert.equal((await judge(run, testbed, 60_000)).valid, true);
+    assert.ok(Object.values(run.logs).some((log) => log.some(({ event }) => event === 'snapshot-installed')));
+  });
+
+  it('should apply concurrent commands once each, although their first answers are lost', async () => {
+    await using nodes = await group();
+    const lost = new Set();
+    const call = async (node, request, body, timeoutMs) => {
+      const reply = await nodes.call(node, request, body, timeoutMs);
+      const isFirst = request === 'append' && reply.kind === 'answer' && !lost.has(body.value);
+      return isFirst && lost.add(body.value) ? { kind: 'lost', error: 'timeout' } : reply;
+    };
+    const calls = new GroupCalls({ ...nodes, call }, 10_000);
+    await Promise.all([1, 2, 3].map((value) => append(calls, value)));
+    assert.deepEqual([lost.size, (await read(calls)).sort()], [3, [1, 2, 3]]);
+  });
+
+  it('should open another session if its own has expired', async () => {
+    await using nodes = await group({ maxSessions: 1 });
+    const [one, other] = [new GroupCalls(nodes, 10_000), new GroupCalls(nodes, 10_000)];
+    for (const [value, calls] of [one, other, one].entries()) await append(calls, value);
+    assert.deepEqual(await read(one), [0, 1, 2]);
+  });
+
+  it('should tell a refusal from a bug of the machine, and from an unknown outcome', async () => {
+    await using nodes = await group();
+    const calls = new GroupCalls(nodes, 5000);
+    await assert.rejects(append(calls, 'refuse'), { name: 'Refusal', message: 'not that' });
+    await assert.rejects(append(calls, 'throw'), { name: 'Error', message: /append threw: a bug/ });
+    await assert.rejects(calls.call('odd', {}, false), {
+      name: 'Error',
+      message: /returned an instance of Set/,
+    });
+    await assert.rejects(append(calls, NaN), { name: 'UsageError', message: /takes JSON, and got NaN/ });
+    assert.deepEqual(await read(calls), ['throw']);
+    for (const node of nodes.nodes) await nodes.cluster.pause(node);
+    await assert.rejects(append(calls, 1), { name: 'Error', message: /may or may not take effect/ });
+    await assert.rejects(read(calls), { name: 'Refusal' });
+  });
+
+  it('should name the mistake in a machine', () => {
+    const run = () => null;
+    raftNode({ initial: [], commands: { run } });
+    for (const [machine, message] of [
+      [{ initial: { ids: new Map() }, commands: {} }, /"initial" must be JSON, and holds an instance of Map/],
+      [{ initial: 0, commands: { run }, queries: { run } }, /the name "run" is taken/],
+      [{ initial: 0, commands: { members: run } }, /the name "members" is taken/],
+      [{ initial: 0, commands: { run: 1 } }, /"run" is no function/],
+    ])
+      assert.throws(() => raftNode(machine), { name: 'UsageError', message });
+  });
+});
