@@ -15,11 +15,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { otherNode } from '../../fixtures/nodes/other-node.ts';
 import { type CliResult, ROOT, colourless, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { FORGETFUL } from '../../support/e2e/forgetful.ts';
+import { programsOf } from '../../support/e2e/page-commands.ts';
+import { PAGES } from '../../support/targets/examples.ts';
 import { argumentsOf, follow, sectionsOf } from '../../support/e2e/page-steps.ts';
 
 /** Too old for splitbrain, but still in wide use. */
@@ -43,6 +45,10 @@ console.log(JSON.stringify([good.valid, bad.valid, ...types, register.name, faul
 `;
 
 const ETCD = /```ts\n(\/\/ etcd\.ts.*?)\n```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))[1];
+
+const PROGRAMS = PAGES.flatMap((page) =>
+  programsOf(page).map((program, at) => ({ ...program, file: `${basename(page, '.md')}-${at + 1}.mts` })),
+);
 
 /** tutorial.test.ts takes the steps between the installation and the gate. */
 const [, INSTALLING, TARGET, , MENDING, , GATING] = sectionsOf('docs/tutorial.md');
@@ -164,6 +170,7 @@ describe('the package', function () {
       writeFileSync(join(project, 'etcd.mts'), ETCD);
       writeFileSync(join(project, 'under-mocha.mts'), UNDER_MOCHA);
       writeFileSync(join(project, 'under-node.mts'), UNDER_NODE);
+      for (const { file, code } of PROGRAMS) writeFileSync(join(project, file), code);
       await succeed(project, process.execPath, command, 'init');
     });
 
@@ -188,6 +195,12 @@ describe('the package', function () {
         '[true,false,"function","function","function","function","function","register",true]',
       );
     });
+
+    for (const { file, code, printed } of PROGRAMS)
+      it(`should run an example of the primitives, of 20 lines at most: ${file}`, async () => {
+        assert.ok(code.trim().split('\n').length <= 20 && printed !== '');
+        assert.equal(await succeed(project, process.execPath, file), printed);
+      });
 
     it('should compile its examples, tests of users, and a program for the first release, and run that', async () => {
       writeFileSync(join(project, 'wrong-types.mts'), WRONG_TYPES);

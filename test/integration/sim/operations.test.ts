@@ -21,6 +21,8 @@ const RUN = { seed: 1, timeLimitMs: 5000, intervalMs: 1500, rate: 40 };
 /** Functions whose results a short run without faults cannot falsify, each with what judges it instead. */
 const JUDGED_OTHERWISE: Readonly<Record<string, Record<string, string>>> = {
   coordination: { touch: 'sessions, which catches the variant unconfirmed-heartbeat by it' },
+  mapreduce: { drain: 'progress, which needs it to succeed' },
+  dataflow: { drain: 'progress, which needs it to succeed' },
 };
 
 /** A node lists its requests when it is sent one that it does not know. */
