@@ -1,6 +1,6 @@
 /**
- * The client of the tests. Any node can serve a request, so a failure leads to another node. In the workload `records`
- * each key is a file. In `files` each key is a folder, and the operations name paths within it.
+ * The client of the tests. Any node can serve a request, so a failure leads to another node. In the workload `files`
+ * each key is a folder, and the operations name paths within it. In the others, each key is a file.
  */
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { ClientFactory } from '../../harness/client/client.ts';

@@ -6,7 +6,7 @@ import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { checked, logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { files } from '../workloads/files.ts';
-import { records } from '../workloads/records.ts';
+import { archive, records } from '../workloads/records.ts';
 import { client } from './client.ts';
 import { DEFAULTS } from './settings.ts';
 
@@ -50,7 +50,7 @@ export default defineTarget({
   // Most flipped bits land in chunks that are not read during the test, so bits are flipped on all nodes.
   nemesis: 'partition,kill,pause,bit-flip:running@all',
   client,
-  workloads: [records, files],
+  workloads: [records, files, archive],
   checkers: [chunkReplication, progress],
   claims: [
     // Integrity comes first: a failure is named after the first broken claim, and a corrupt record is also lost.

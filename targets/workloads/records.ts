@@ -8,6 +8,7 @@ import type { Workload } from '../../harness/run/target.ts';
 import { onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const APPEND_SHARE = 0.8;
+const ARCHIVE_APPEND_SHARE = 0.25;
 /** The most padding in a record. Records must fill a fair share of the disk, or a flipped bit rarely hits one. */
 const FILLING_MAX = 400;
 /** Few, because each read puts the whole file into the history. */
@@ -39,4 +40,18 @@ export const records: Workload = {
   progressGenerator: () => updateAndRead(fromFunction((index) => append('progress', index))),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [recordIntegrity, recordAppend],
+};
+
+/** `records` leaves its files behind, so damage to a disk mostly hits bytes that no client reads again. */
+export const archive: Workload = {
+  ...records,
+  name: 'archive',
+  summary: 'like records, but old files are read again and again; no damage to a disk reaches a reader',
+  generator: () =>
+    fromFunction((index, { random }) => {
+      const newest = Math.floor(index / OPERATIONS_PER_KEY);
+      return random.chance(ARCHIVE_APPEND_SHARE)
+        ? { ...append(newest, index, FILLING_MAX), key: newest }
+        : { f: 'read', value: null, key: random.int(newest + 1) };
+    }),
 };

@@ -8,8 +8,13 @@
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { NodeContext, NodeId, NodeStatus, NodeTimers } from '../../../harness/node/program.ts';
-import { NOTHING, type Command, type Outcome, type Query } from '../../lib/replicated-log/state-machine.ts';
-import type { StateMachine } from '../../lib/replicated-log/state-machine.ts';
+import {
+  NOTHING,
+  type Command,
+  type Outcome,
+  type Query,
+  type StateMachine,
+} from '../../lib/replicated-log/state-machine.ts';
 import { RaftNode } from '../../raft/raft.ts';
 import type { Storage } from '../../raft/storage.ts';
 import type { MasterCall, MasterReply } from '../messages.ts';

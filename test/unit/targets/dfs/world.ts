@@ -56,7 +56,7 @@ function toolsOf(world: StoryWorld) {
 
 export type Tools = ReturnType<typeof toolsOf>;
 
-/** Makes a test that has a cluster of its own. Unless `options` say otherwise, it has a lone master and large chunks. */
+/** Makes a test with a cluster of its own. By default, that has a lone master and large chunks. */
 export function story(
   tell: (tools: Tools) => Promise<void>,
   options = {},
