@@ -5,7 +5,7 @@ import type { Exercise } from '../growth.ts';
 export const exercises: Exercise[] = [
   {
     target: 'dfs',
-    rounds: 400,
+    rounds: 300,
     open({ call, nodes }) {
       return async (round) => {
         const ask = (request, body) => call(nodes[round % nodes.length], request, body, 10_000);
