@@ -66,7 +66,7 @@ describe('client of a replicated log', () => {
     );
   });
 
-  it('should follow the hint to a leader that joined later, also if the client has not heard that it joined', async () => {
+  it('should follow the hint to a leader that joined later, also if the client does not know it', async () => {
     const leaders = async (change: (members: string[]) => void): Promise<string[]> => {
       const { client, asked, members } = clientWith(DONE, refused('n4'), DONE);
       await write(client);
