@@ -3,7 +3,7 @@ import { progress } from '../../checkers/index.ts';
 import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
-import { CHANGE_MEMBERS, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { cached, cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS } from '../workloads/cached.ts';
 import { client } from './client.ts';
 import { membership } from './membership.ts';
@@ -27,7 +27,7 @@ const cachedValueReplaced: Need = {
 
 const keyChangedOwner: Need = {
   unmet: 'no key was served by two cache servers',
-  remedy: CHANGE_MEMBERS,
+  remedy: 'use --workload expiring, with membership in --nemesis',
   isMet({ history }) {
     const served = history.filter(({ type, node }) => type === 'ok' && node !== STORE);
     const byKey = Map.groupBy(served, ({ key = null }) => canonical(key));

@@ -9,12 +9,14 @@ import { timeToLive } from '../../checkers/caching/time-to-live.ts';
 import { boundedStaleness, durability } from '../../checkers/index.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import {
+  delay,
   eachThread,
   fromFunction,
   onKey,
   op,
   phases,
   repeat,
+  reserve,
   sequence,
   sleep,
   type Generator,
@@ -73,6 +75,25 @@ const changing = fromFunction((index, { random }) => {
   return random.chance(1 / 2) ? { f: 'write', value: index } : { f: 'delete', value: null };
 });
 
+/** Keys that many clients use for a short time. Every second one is written only once. */
+const passing = (concurrency: number): Generator =>
+  onManyKeys(
+    concurrency,
+    (index) => ({ updates: index % 2 === 0 ? steady : changing, reads: repeat(op('get')) }),
+    {
+      keyOf: (index) => [{ ttlMs: TTLS_MS[index % TTLS_MS.length] }, index],
+      operations: OPERATIONS_PER_KEY,
+    },
+  );
+
+/** One client uses a few keys for so long that they move to another server and back. */
+const LASTING = { keys: 12, operations: 1000, gapMs: 20 };
+const lasting = fromFunction((index, { random }) => {
+  // With this name, five of the first keys go to n6 when it joins.
+  const key = ['long', Math.floor(index / LASTING.operations), random.int(LASTING.keys)];
+  return random.chance(CHANGE_SHARE) ? { f: 'write', key, value: index } : { ...GET, key };
+});
+
 const cache = { store: 'n1', ttlOf, leaseMs: LEASE_MS, maxStalenessMs: MAX_STALENESS_MS };
 
 export const expiring: Workload = {
@@ -84,15 +105,7 @@ export const expiring: Workload = {
     get: '{ key } is a read that fails unless the cache gives the value or a token',
     delete: '{ key } removes the value',
   },
-  generator: ({ concurrency }) =>
-    onManyKeys(
-      concurrency,
-      (index) => ({ updates: index % 2 === 0 ? steady : changing, reads: repeat(op('get')) }),
-      {
-        keyOf: (index) => [{ ttlMs: TTLS_MS[index % TTLS_MS.length] }, index],
-        operations: OPERATIONS_PER_KEY,
-      },
-    ),
+  generator: ({ concurrency }) => reserve([[1, delay(LASTING.gapMs, lasting)]], passing(concurrency - 1)),
   finalGenerator: ({ keys }) =>
     phases(
       readInTheEnd(keys),
