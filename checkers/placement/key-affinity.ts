@@ -60,7 +60,7 @@ function misplaced({ value: key, balancer, owner, backend }: Bound): Problem {
   return {
     title: `Key ${show(key)} went to ${backend}, and not to ${owner}`,
     kind: 'request passed its owner',
-    sentence: `Balancer ${balancer} sent key ${show(key)} to ${backend}, though its owner ${owner} was up and had room.`,
+    sentence: `Balancer ${balancer} sent key ${show(key)} to ${backend}, though its owner ${owner} had room.`,
     explanation: `By the log of ${balancer}, one more request would have kept ${owner} within the bound.`,
     mismatch: { expected: owner, got: backend },
     nodes: [balancer],
