@@ -75,6 +75,16 @@ describe('sagas with own steps', () => {
     assert.match(calls().at(-1), /^undo 0\/s\/a: after ,/);
   });
 
+  it('should be busy with 1,000 sagas, and take more when they end', async () => {
+    const start = (id: number) => nodes.call('n1', 'start', { id: `${id}`, plan: step('a', 'hang') }, 1000);
+    const replies = await Promise.all(Array.from({ length: 1001 }, (_, id) => start(id)));
+    assert.deepEqual(
+      replies.flatMap(({ error }) => error?.split(':')[0] ?? []),
+      ['busy'],
+    );
+    assert.equal((await run(step('a'))).state, 'done');
+  });
+
   it('should reject an unknown step at once, and a dead node when the time is up', async () => {
     await assert.rejects(run({ step: 'constructor' }), /must be one of scripted/);
     assert.deepEqual(await sagas.outcome('s'), { state: 'unknown' });
