@@ -5,13 +5,13 @@
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
-import type { Problem, Verdict } from '../../harness/history/checker.ts';
-import type { Call } from '../../harness/history/operation.ts';
+import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { blame } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
 import { returnOf } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
-import { workloadChecker, type WorkloadChecker } from '../common/known-functions.ts';
+import { workloadChecker } from '../common/known-functions.ts';
 
 interface Account {
   /** The account's name. */
@@ -67,11 +67,20 @@ function judge(calls: readonly Call[], opening: number): Verdict {
   );
 }
 
+/** Whether a read succeeded that began after a transfer had committed. */
+function applies(history: History): boolean {
+  const done = pairCalls(history).filter((call) => returnOf(call) < Infinity);
+  const read = done.findLast(({ invoke }) => invoke.f === 'read');
+  return (
+    read !== undefined &&
+    done.some((call) => call.invoke.f === 'transfer' && returnOf(call) < read.invoke.index)
+  );
+}
+
 /** @param opening the balance with which each account begins */
-export function transfers(opening: number): WorkloadChecker {
-  return workloadChecker({
-    name: 'transfers',
-    functions: ['transfer', 'read'],
-    judge: (calls) => judge(calls, opening),
-  });
+export function transfers(opening: number): Checker {
+  const functions = ['transfer', 'read'];
+  const rules = { name: 'transfers', functions, harmless: ['in-doubt'] };
+  const checker: Checker = workloadChecker({ ...rules, judge: (calls) => judge(calls, opening) });
+  return { name: checker.name, applies, check: (history, context) => checker.check(history, context) };
 }

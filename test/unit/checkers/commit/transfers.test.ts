@@ -25,7 +25,10 @@ describe('transfers', () => {
     );
   });
 
-  it('should have no verdict without a read', () => {
+  it('should have no verdict, and not apply, without a read after a committed transfer', () => {
+    const [read, done] = [alone(2, 'read', null, { a: 100, b: 100 }), transfer(0, 'ok', 10)];
+    assert.equal(transfers(100).applies(history(...read, ...done)), false);
+    assert.equal(transfers(100).applies(history(...done, ...read)), true);
     assert.equal(transfers(100).check(history(...transfer(0, 'ok', 10)), {}).valid, 'unknown');
   });
 });
