@@ -89,16 +89,24 @@ describe('requests for transactions', () => {
     await transact({ steps: [['delete', 'big', null]] });
   });
 
-  it('should commit concurrent large writes that together would overflow a link', async () => {
-    const write = () =>
-      transact({
-        steps: [
-          ['w', 'big', text(1_500_000)],
-          ['delete', 'big', null],
-        ],
-      });
-    const replies = await Promise.all(Array.from({ length: 12 }, write));
-    assert.deepEqual(new Set(replies.map(({ kind }) => kind)), new Set(['answer']));
+  it('should run large transactions in turn, so that they cannot overflow a link, and small ones at once', async () => {
+    const eventsOf = async (bytes) => {
+      const from = world.cluster.log('n1').length;
+      await Promise.all(
+        [1, 2].map((key) =>
+          transact({
+            steps: [
+              ['w', key, text(bytes)],
+              ['delete', key, null],
+            ],
+          }),
+        ),
+      );
+      const lines = world.cluster.log('n1').slice(from).trim().split('\n');
+      return lines.map((line) => JSON.parse(line)).map(({ event, decision }) => decision ?? event);
+    };
+    assert.deepEqual(await eventsOf(1_100_000), ['began', 'commit', 'began', 'commit']);
+    assert.deepEqual(await eventsOf(1000), ['began', 'began', 'commit', 'commit']);
   });
 
   it('should change nothing if one step is impossible', async () => {
