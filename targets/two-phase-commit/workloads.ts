@@ -20,15 +20,17 @@ import { bank, listAppend, rwRegister } from '../workloads/index.ts';
 import { onManyKeys } from '../workloads/keys.ts';
 import { drawSteps, keyIn, readAll } from '../workloads/transactions.ts';
 
-/** Shares of the transactions that are interactive, and of those that clients abort or abandon. */
-const SHARES = { interactive: 0.7, abort: 0.15, abandon: 0.02 };
+/** Shares of the transactions that are interactive, and of those in which clients think, abort or abandon. */
+const SHARES = { interactive: 0.7, think: 0.15, abort: 0.15, abandon: 0.02 };
+/** Long enough for a participant to restart meanwhile, and shorter than the targets' `idleMs`. */
+const THINK_MS_MAX = 300;
 
 function perhapsInteractive(steps: readonly Json[], random: Random): readonly Json[] {
   if (!random.chance(SHARES.interactive)) return steps;
   const draw = random.next();
   const ending: Ending =
     draw < SHARES.abandon ? 'abandon' : draw < SHARES.abandon + SHARES.abort ? 'abort' : 'commit';
-  return [['begin'], ...steps, [ending]];
+  return [['begin'], ...steps, random.chance(SHARES.think) ? [ending, random.int(THINK_MS_MAX)] : [ending]];
 }
 
 /** The checker sees only transactions, and of an interactive one only the steps. */
@@ -40,7 +42,7 @@ function onSteps({ name, prefixClosed = false, ...checker }: Checker): Checker {
   return { name, prefixClosed, check: (history, context) => checker.check(stepsOnly(history), context) };
 }
 
-const SCRIPT = 'steps between ["begin"] and ["commit"], ["abort"] or ["abandon"] are sent one by one';
+const SCRIPT = 'steps between ["begin"] and ["commit" | "abort" | "abandon", after ms] are sent one by one';
 
 const interactive: Workload = {
   ...listAppend,

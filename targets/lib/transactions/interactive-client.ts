@@ -13,7 +13,9 @@ import type { Step } from './steps.ts';
 /** A client that abandons its transaction sends nothing more. */
 export type Ending = 'commit' | 'abort' | 'abandon';
 
-type Script = readonly [readonly ['begin'], ...Step[], readonly [Ending]];
+/** The client holds its locks for `thinkMs` before it ends the transaction. */
+type End = readonly [Ending] | readonly [Ending, thinkMs: number];
+type Script = readonly [readonly ['begin'], ...Step[], End];
 type Ask = (path: string, body?: JsonObject) => Promise<Completion>;
 
 export function isScript(value: Json): value is Script {
@@ -51,11 +53,13 @@ export async function interact(
     }
     done.push(step[0] === 'r' ? ['r', step[1], (answer.value as JsonObject)['value']] : step);
   }
-  const [ending] = script[script.length - 1] as readonly [Ending];
+  const end = script[script.length - 1] as End;
+  const [ending, thinkMs = 0] = end;
+  if (thinkMs > 0) await context.sleep(Math.max(0, Math.min(thinkMs, deadline - context.now())));
   if (ending === 'abandon') return failed(endedBy(ending));
   const ended = await ask(ending);
   if (ending === 'abort') return failed(ended.type === 'ok' ? endedBy(ending) : ended.error);
-  return ended.type === 'ok' ? { ...ended, value: [['begin'], ...done, [ending]] } : ended;
+  return ended.type === 'ok' ? { ...ended, value: [['begin'], ...done, end] } : ended;
 }
 
 async function perform([f, key, value]: Step, ask: Ask): Promise<Completion> {

@@ -49,7 +49,7 @@ describe('locks', () => {
     assert.deepEqual(await settled(), { 4: true, 5: true, 6: false });
   });
 
-  it('should give a holder its locks again at once, and a stronger one only if no other reader has the key', async () => {
+  it('should give a holder its locks again at once, and a stronger one only without other readers', async () => {
     const table = new LockTable();
     await table.acquire(claim(5, { x: READ, y: READ }));
     await table.acquire(claim(4, { y: READ }));
