@@ -16,7 +16,6 @@ import {
   type DecisionCause,
   type Outcome,
   type Transaction,
-  type Votes,
 } from '../lib/transactions/coordinator.ts';
 
 export class TwoPhaseCoordinator extends Coordinator {
