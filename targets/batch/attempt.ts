@@ -4,7 +4,7 @@
  * (task/io.ts), and the attempt reads or writes for it.
  */
 import { formatDuration } from '../../harness/base/time.ts';
-import type { NodeContext, NodeFunctions } from '../../harness/node/program.ts';
+import type { FunctionOutcome, NodeContext, NodeFunctions } from '../../harness/node/program.ts';
 import type { DataFile } from '../lib/batch-jobs/api.ts';
 import { pausedName } from './functions.ts';
 import {
@@ -88,7 +88,7 @@ export class Attempt {
     }
   }
 
-  #call(given: readonly Given[], replay: Replay | undefined): ReturnType<NodeFunctions['run']> {
+  async #call(given: readonly Given[], replay: Replay | undefined): Promise<FunctionOutcome> {
     const { job, action, stage, task, attempt, deadlineMs } = this.#assignment;
     const value: TaskCall = {
       ...{ job, action, stage, task, attempt, isPaused: this.#pause !== undefined },
@@ -98,7 +98,7 @@ export class Attempt {
     };
     const patience = this.#worker.interrupted.has(`${stage}/${task}`) ? PATIENCE : 1;
     const limitMs = (deadlineMs ?? Infinity) * patience * (this.#stopped === undefined ? 1 : 2);
-    return this.#worker.functions.run(
+    return await this.#worker.functions.run(
       'task',
       { value, blocks: given.flatMap(({ blocks }) => blocks) },
       limitMs,
