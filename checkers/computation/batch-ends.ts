@@ -1,6 +1,6 @@
 /**
- * Checks that a batch job ends in one way, whoever asks, and that a cancelled job has no output. The key of an operation
- * names the job, and batch-result.ts describes `submit` and `result`.
+ * Checks that a batch job ends in one way, whoever asks, and that a cancelled job has no output. The key of an
+ * operation names the job, and batch-result.ts describes `submit` and `result`.
  *
  * - `cancel` returns `{ state }`: how the job has ended, `running` if that is not decided yet, or `unknown`.
  * - `events` returns the states that the system has announced for the job, in order. The first ones may be missing.

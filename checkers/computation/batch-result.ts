@@ -14,14 +14,22 @@ import type { CheckContext, Checker, Problem } from '../../harness/history/check
 import { weighed } from '../../harness/history/examined.ts';
 import { jobsIn, type Job } from './jobs.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
-import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { canonical, equal, type Json } from '../../harness/base/json.ts';
+import {
+  expectedOf,
+  flawOf,
+  type Flaw,
+  type Result,
+  type SequentialJob,
+  type Submission,
+} from './batch-flaws.ts';
 import { pictureOf } from './batch-picture.ts';
 import { entriesOf } from '../common/calls.ts';
 import { labelledCalls } from '../common/blame.ts';
 import { answered, callsOf, type Answered } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 
-/** The most wrong lines, or calls, that a problem shows. */
+/** The most calls that a problem shows. */
 const SHOWN = 3;
 
 const TITLES = {
@@ -43,39 +51,14 @@ const SENTENCES: Readonly<Record<keyof typeof TITLES, string>> = {
   unexpected: 'has a result, but no submission of it can have succeeded',
 };
 
-/** A sequential version of a job, with which the results of that job are compared. */
-export interface SequentialJob {
-  /** Throws if the job must fail on this input. */
-  sequential(lines: Iterable<string>, parameters: JsonObject): { lines: string[]; counters: JsonObject };
-  /** Whether the order of the lines is a part of the result. */
-  readonly ordered: boolean;
-}
-
-type Submission = {
-  readonly name: string;
-  readonly lines: readonly string[];
-  readonly parameters?: JsonObject;
-};
-type Part = { readonly partition: number; readonly file: string; readonly lines: readonly string[] };
-type Result = {
-  readonly state: 'succeeded' | 'failed' | 'cancelled' | 'unknown';
-  readonly parts?: readonly Part[];
-  readonly counters?: JsonObject;
-  readonly error?: string;
-};
-
 /** Whether the system may have forgotten a job by the end of a read. */
 type MayForget = (submit: Call, read: Answered) => boolean;
 
-interface Flaw {
+type Found = Omit<Flaw, 'kind'> & {
   readonly kind: keyof typeof TITLES;
-  readonly explanation: string;
-  readonly mismatch?: Problem['mismatch'];
-  /** The part of the output that was committed twice. */
-  readonly partition?: number;
-}
-
-type Found = Flaw & { readonly value: Json; readonly calls: readonly Call[] };
+  readonly value: Json;
+  readonly calls: readonly Call[];
+};
 
 /**
  * False if the result of a batch job differs from that of its sequential reference. The system may forget a job once
@@ -198,85 +181,6 @@ function judge(
 /** Only the parts are left of a forgotten job. */
 function isSame(a: Result, b: Result): boolean {
   return a.state === 'unknown' || b.state === 'unknown' ? equal(a.parts ?? [], b.parts ?? []) : equal(a, b);
-}
-
-/** Undefined if the job must fail. */
-function expectedOf(
-  { lines, parameters = {} }: Submission,
-  job: SequentialJob,
-): ReturnType<SequentialJob['sequential']> | undefined {
-  try {
-    return job.sequential(lines, parameters);
-  } catch {
-    return undefined;
-  }
-}
-
-function flawOf(result: Result, submission: Submission, job: SequentialJob): Flaw | undefined {
-  const { name } = submission;
-  if (result.state === 'cancelled')
-    return { kind: 'failed', explanation: 'The job was cancelled, but no client had asked for that.' };
-  const expected = expectedOf(submission, job);
-  if (expected === undefined)
-    return result.state === 'failed'
-      ? undefined
-      : { kind: 'wrong', explanation: `A sequential ${name} fails, but the job did not.` };
-  if (result.state === 'failed')
-    return {
-      kind: 'failed',
-      explanation: `A sequential ${name} succeeds, but the job failed: ${result.error}.`,
-    };
-  const { parts = [], counters = {} } = result;
-  for (const [partition, own] of Map.groupBy(parts, (part) => part.partition)) {
-    if (own.length === 1) continue;
-    const files = own.map(({ file }) => file).join(' and ');
-    const explanation = `Partition ${partition} of the output has the files ${files}.`;
-    return {
-      kind: 'committed twice',
-      explanation,
-      partition,
-      mismatch: { expected: `1 file for partition ${partition}`, got: String(own.length) },
-    };
-  }
-  const difference = differenceOf(
-    expected.lines,
-    parts.flatMap((part) => part.lines),
-    job.ordered,
-  );
-  if (difference !== undefined)
-    return {
-      kind: 'wrong',
-      explanation: `Compared with a sequential ${name}, the output ${difference}.`,
-      mismatch: { expected: `the output of a sequential ${name}`, got: `one that ${difference}` },
-    };
-  if (result.state === 'unknown' || equal(counters, expected.counters)) return undefined;
-  const [right, wrong] = [expected.counters, counters].map(canonical);
-  const explanation = `A sequential ${name} counts ${right}, but the job counted ${wrong}.`;
-  return { kind: 'miscounted', explanation, mismatch: { expected: right, got: wrong } };
-}
-
-/** How the output differs from the reference, in words that complete "The output …". */
-function differenceOf(
-  expected: readonly string[],
-  got: readonly string[],
-  ordered: boolean,
-): string | undefined {
-  const surplus = new Map<string, number>();
-  for (const line of got) surplus.set(line, (surplus.get(line) ?? 0) + 1);
-  for (const line of expected) surplus.set(line, (surplus.get(line) ?? 0) - 1);
-  const words = (verb: string, sign: number): string[] => {
-    const lines = [...surplus]
-      .filter(([, count]) => Math.sign(count) === sign)
-      .map(([line]) => canonical(line));
-    const more = lines.length > SHOWN ? ` and ${lines.length - SHOWN} more` : '';
-    return lines.length === 0 ? [] : [`${verb} ${lines.slice(0, SHOWN).join(', ')}${more}`];
-  };
-  const differences = [...words('lacks', -1), ...words('has an extra', 1)];
-  if (differences.length > 0) return differences.join(', and ');
-  const at = ordered ? got.findIndex((line, place) => line !== expected[place]) : -1;
-  return at < 0
-    ? undefined
-    : `has ${canonical(got[at])} in line ${at + 1}, where ${canonical(expected[at])} belongs`;
 }
 
 /** `job` has the job's stages and attempts, if the logs show them. */

@@ -1,8 +1,8 @@
 /**
- * Map output on a worker's own disk, and how other workers fetch it. An attempt's output is one or more files, each with
- * a block for each partition. It has no replica, and its index is only in memory: computing it again is cheaper than
- * keeping it safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as lost
- * too. The spills of an attempt are kept in the same way.
+ * Map output on a worker's own disk, and how other workers fetch it. An attempt's output is one or more files, each
+ * with a block for each partition. It has no replica, and its index is only in memory: computing it again is cheaper
+ * than keeping it safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as
+ * lost too. The spills of an attempt are kept in the same way.
  */
 import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
 import { WithBytes, type Calls } from '../lib/calls.ts';

@@ -18,7 +18,7 @@ import { CAPACITY_BYTES, findPartition, keepPartition } from './cache.ts';
 /** A stage's name lists at most this many of its operations. */
 const NAMED_MAX = 5;
 const JOIN_STRAIN =
-  'a partition of the right side of a join does not fit into memory: swap the sides, because the left can have any size';
+  'a partition of the right side of a join does not fit into memory: put the larger dataset on the left';
 
 export interface Lineage {
   readonly operation: string;

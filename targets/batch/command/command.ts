@@ -13,7 +13,8 @@ Examples:
   splitbrain job run page-rank links.txt --engine dataflow --set iterations=10
   splitbrain job run lengths book.txt --module ./jobs.ts        the job that jobs.ts exports as "lengths"
 
-Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted or cancelled, 254 bad usage or input, 255 the cluster failed.`;
+Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted or cancelled, 254 bad usage or input,
+255 the cluster failed.`;
 
 const WATCH_EXAMPLES = `
 The master is n1: the first address that splitbrain up or splitbrain test prints. The command ends with Ctrl-C, or when

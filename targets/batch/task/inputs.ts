@@ -1,6 +1,6 @@
 /**
- * Reads the inputs of an attempt for its task (io.ts): splits, spills, and map output. Map output can be of any size, so
- * it comes in parts. The first piece of a block tells its size, and only first pieces are fetched ahead.
+ * Reads the inputs of an attempt for its task (io.ts): splits, spills, and map output. Map output can be of any size,
+ * so it comes in parts. The first piece of a block tells its size, and only first pieces are fetched ahead.
  */
 import type { FileSystem } from '../../dfs/file-system.ts';
 import type { Calls, WithBytes } from '../../lib/calls.ts';

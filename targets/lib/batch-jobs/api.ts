@@ -118,7 +118,10 @@ export interface Dataset<out T> {
   ): Pairs<K, S>;
   /** Sorts within and across partitions. It begins with an action, which takes a sample of the keys. */
   sortByKey<K extends Key, V>(this: Pairs<K, V>, partitions?: number): Pairs<K, V>;
-  /** An inner join. It shuffles only a side that is not partitioned by key, and holds partitions of `other` in memory. */
+  /**
+   * An inner join. It shuffles only a side that is not partitioned by key already. Each partition of `other` must fit
+   * into memory.
+   */
   join<K extends Key, V, W>(this: Pairs<K, V>, other: Pairs<K, W>): Pairs<K, readonly [V, W]>;
   /** A round of MapReduce, with the same output as on that engine. */
   mapReduce<K extends Key, V extends Json, S = unknown>(

@@ -2,7 +2,7 @@
  * What the example jobs have in common. Each has a sequential program beside its drivers, which uses no engine.
  * They compute with whole numbers, so that the order of additions cannot change a result.
  */
-import type { SequentialJob } from '../../../checkers/computation/batch-result.ts';
+import type { SequentialJob } from '../../../checkers/computation/batch-flaws.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Random } from '../../../harness/base/random.ts';
 import type { DataflowJob, MapReduceJob } from './api.ts';

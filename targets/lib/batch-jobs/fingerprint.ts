@@ -1,6 +1,6 @@
 /**
- * Counts the lines of each key, and hashes them in their order. No combiner can do that, so all lines of a key go to one
- * task. The task folds them one by one, and so a key can be larger than its memory.
+ * Counts the lines of each key, and hashes them in their order. No combiner can do that, so all lines of a key go to
+ * one task. The task folds them one by one, and so a key can be larger than its memory.
  */
 import { fnv1a } from '../../../harness/base/fnv.ts';
 import type { Pair } from './api.ts';

@@ -8,21 +8,21 @@ const JOBS = { mapreduce: ['fingerprint'], dataflow: ['page-rank', 'reachable'] 
 
 export const exercises: Exercise[] = Object.entries(JOBS).map(([target, names]) => ({
   target,
-  rounds: 60,
+  rounds: 120,
   open(context) {
     const ask = async (request: string, body: JsonObject): Promise<JsonObject> => {
       const reply = await context.call('n1', request, body, 10_000);
       return reply.kind === 'answer' ? (reply.body as JsonObject) : assert.fail(reply.error);
     };
     return async (round) => {
-      if (round === 0) await ask('write', { path: '/input', text: TEXT });
+      await ask('write', { path: '/job/input', text: TEXT });
       const [id, name] = [`job-${round}`, names[round % names.length]];
       const parameters = target === 'dataflow' ? { iterations: 2 } : {};
       const settings = { parameters, partitions: 2, spillBytes: 300, deadlineMs: null };
-      await ask('submit', { id, name, input: '/input', output: '/output', ...settings });
+      await ask('submit', { id, name, input: '/job/input', output: '/job/output', ...settings });
       if (round % 5 === 4) await ask('cancel', { id });
       else assert.equal((await ask('job', { id, waitMs: 9000 })).state, 'succeeded');
-      await ask('remove', { path: '/output' });
+      await ask('remove', { path: '/job' });
       await context.sleep(300);
     };
   },

@@ -41,7 +41,7 @@ async function race(settings) {
 
 const MISTAKES = {
   throws:
-    /^\/input\/\S+:2: function map .*threw TypeError: Cannot read .*, on record "bad" \(stage 0, task 0, attempt 3 on n\d\)$/,
+    /^\S+:2: function map .*threw TypeError: Cannot read .*, on record "bad" \(stage 0, task 0, attempt 3 on n\d\)$/,
   spins: /:2: function map .*did not end within 200 ms, on record "bad" .*attempt 3/,
   returnsNothing: /:2: function map .*returned <undefined> instead of a list of records, on record "bad"/,
   returnsWords: /:2: function map .*returned "word" instead of a pair .*, on record "bad"/,
