@@ -4,7 +4,7 @@ import type { JsonObject } from '../../../../harness/base/json.ts';
 import type { Exercise } from '../growth.ts';
 
 const TEXT = '1 2\n2 3\n3 1\n1 4\n4 5\n5 6\n';
-const JOBS = { mapreduce: ['fingerprint'], dataflow: ['page-rank', 'reachable'] };
+const JOBS = { mapreduce: ['fingerprint', 'page-rank'], dataflow: ['page-rank', 'reachable'] };
 
 export const exercises: Exercise[] = Object.entries(JOBS).map(([target, names]) => ({
   target,
@@ -17,7 +17,7 @@ export const exercises: Exercise[] = Object.entries(JOBS).map(([target, names]) 
     return async (round) => {
       await ask('write', { path: '/job/input', text: TEXT });
       const [id, name] = [`job-${round}`, names[round % names.length]];
-      const parameters = target === 'dataflow' ? { iterations: 2 } : {};
+      const parameters = name === 'fingerprint' ? {} : { iterations: 2 };
       const settings = { parameters, partitions: 2, spillBytes: 300, deadlineMs: null };
       await ask('submit', { id, name, input: '/job/input', output: '/job/output', ...settings });
       if (round % 5 === 4) await ask('cancel', { id });
