@@ -8,6 +8,7 @@ import type { Json } from '../../harness/base/json.ts';
 import {
   any,
   concurrentKeys,
+  defer,
   fromFunction,
   limit,
   onKey,
@@ -19,7 +20,7 @@ import {
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { large } from '../lib/large-values.ts';
-import { onManyKeys } from './keys.ts';
+import { onManyKeys, retried } from './keys.ts';
 import { readsAndWrites } from './read-write.ts';
 
 export const siblings: Workload = {
@@ -78,8 +79,9 @@ export const strictQuorums: Workload = {
   checkers: [...deletes.checkers, freshReads(isStrictKey)],
 };
 
-/** Together they exceed a message between nodes. */
-const BURST = { values: 9, bytes: 1_900_000 };
+const LARGE_BYTES = 1_900_000;
+/** Values in a burst. Three exceed an answer. Nine exceed a message between nodes, and are rarer because they cost. */
+const BURSTS = [3, 3, 3, 3, 9];
 /** Time before the burst, and time for which its siblings stay. */
 const PAUSE_MS = 1000;
 const LARGE_KEY = 'large';
@@ -89,18 +91,16 @@ export function isBlindWrite(value: Json): boolean {
   return typeof value === 'string';
 }
 
-const largeWrites = fromFunction((index) => ({ f: 'write', value: large(index, BURST.bytes) }));
+const largeWrites = fromFunction((index) => ({ f: 'write', value: large(index, LARGE_BYTES) }));
+const burst = defer(({ random }) => onKey(LARGE_KEY, limit(random.pick(BURSTS), largeWrites)));
 /** One client reads all siblings, and replaces them by a small value. */
-const merge = concurrentKeys(1, [LARGE_KEY], () => sequence(untilOk(repeat(op('read'))), op('write', 0)));
+const merge = concurrentKeys(1, [LARGE_KEY], () => sequence(retried(repeat(op('read'))), op('write', 0)));
 
 export const largeSiblings: Workload = {
   ...siblings,
   name: 'large-siblings',
   summary:
-    'like siblings, and one key gets more siblings than fit into a message, until a client merges them',
+    'like siblings, and one key gets more siblings than fit into an answer, until a client merges them',
   generator: (options) =>
-    any(
-      sequence(sleep(PAUSE_MS), onKey(LARGE_KEY, limit(BURST.values, largeWrites)), sleep(PAUSE_MS), merge),
-      siblings.generator(options),
-    ),
+    any(sequence(sleep(PAUSE_MS), burst, sleep(PAUSE_MS), merge), siblings.generator(options)),
 };

@@ -6,16 +6,14 @@ import dynamo from '../../../targets/dynamo-kv/linearizable.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const PAGE = readFileSync(join(ROOT, 'docs/primitives/dynamo-kv.md'), 'utf8');
-/** Short runs with several seeds. About every second one shows it. */
-const SHORT = ['--seed', '1', '--test-count', '10', '--fail-fast', '--time-limit', '2s'];
 
 describe('dynamo-kv with a promise that it cannot keep', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
 
   it('should not be linearizable, though nothing fails', async () => {
-    const [, args] = /npx splitbrain (test \S*linearizable.ts .*)/.exec(PAGE) ?? assert.fail();
-    const { code, stdout } = await splitbrain([...args.split(/\s+/), ...SHORT, '--out', scratch.path]);
+    const [, args] = /npx splitbrain (test \S*linearizable.ts [^#]*)#/.exec(PAGE) ?? assert.fail();
+    const { code, stdout } = await splitbrain([...args.trim().split(/[\s\\]+/), '--out', scratch.path]);
     assert.equal(code, 1, stdout);
     const [{ property }] = dynamo.claims;
     const [, broken] =
