@@ -13,7 +13,7 @@ describe('rounds of dynamo-kv', () => {
   let fabric: Fabric;
   const up = async (spares = 0, options = {}) =>
     (fabric = await Fabric.up({ nodes: 5 + spares, spares, program, options: { forgetAt: 1, ...options } }));
-  const ask = (node: string, f: string, body = {}): Promise<any> => fabric.ask(node, f, { key, ...body });
+  const ask = (node: string, f: string, body = {}) => fabric.ask(node, f, { key, ...body });
   const live = (): string[] => fabric.ids.filter((id) => fabric.isUp(id));
   const total = (field: string): number =>
     live().reduce((sum, id) => sum + Number(fabric.status(id)[field]), 0);
