@@ -64,7 +64,7 @@ function endsIn(calls: readonly Call[]): { readonly call: Answered; readonly sta
     .flatMap((f) => answered(calls, f))
     .flatMap((call) => {
       const { value } = call.completion;
-      const states = isJsonObject(value) ? [value.state] : ([value].flat() as Json[]);
+      const states = isJsonObject(value) ? [value.state] : Array.isArray(value) ? (value as Json[]) : [value];
       return states
         .filter((state) => state !== 'running' && state !== 'unknown')
         .map((state) => ({ call, state }));

@@ -28,7 +28,7 @@ export const client: ClientFactory = (context) => {
   return {
     async invoke(invocation, timeoutMs): Promise<Completion> {
       const { f, key, value } = invocation;
-      if (!OWN.includes(f)) return (await files).invoke(invocation, timeoutMs);
+      if (!OWN.includes(f)) return files.invoke(invocation, timeoutMs);
       const deadline = context.now() + timeoutMs;
       const call: Call = (path, body) => callWhenUp(context, master, path, body, deadline - context.now());
       const id = key as string;

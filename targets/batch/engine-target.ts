@@ -1,6 +1,6 @@
 /** The part of the target that MapReduce and dataflow share: cluster, workloads and claims. */
 import { progress } from '../../checkers/index.ts';
-import { canonical, equal } from '../../harness/base/json.ts';
+import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
 import type { Need, Target, Workload } from '../../harness/run/target.ts';
 import { logged, noNodeFails, progressOf, safe, succeeded } from '../lib/claims.ts';
 import { batch, JOBS_KEPT } from '../workloads/batch.ts';
@@ -19,10 +19,13 @@ const taskRepeated: Need = {
   },
 };
 
+/** Applies only to a workload that asks for spills. */
 const taskSpilled: Need = {
   unmet: 'no task spilled to its disk',
   remedy: 'run longer',
-  isMet: (run) => logged(run, 'spilled').length > 0,
+  isMet: (run) =>
+    logged(run, 'spilled').length > 0 ||
+    !run.history.some(({ value }) => isJsonObject(value) && 'spillBytes' in value),
 };
 
 const jobCancelled: Need = {
@@ -45,10 +48,13 @@ export function engineTarget(spilling: Workload): Omit<Target, 'name' | 'summary
     workloads: [batch, spilling, records, files],
     checkers: [progress],
     claims: [
-      safe('a result equals that of a sequential run, and is committed once', 'batch-result', taskRepeated),
+      safe(
+        'a result equals that of a sequential run, and is committed once',
+        'batch-result',
+        taskRepeated,
+        taskSpilled,
+      ),
       safe('a result equals that of a sequential run', 'batch-result'),
-      safe('a result equals that of a sequential run, although tasks spill', 'spilled-result', taskSpilled),
-      safe('a job that is not cancelled gives the result of a sequential run', 'spilled-result'),
       safe('a cancelled job has no output', 'batch-ends', jobCancelled),
       safe('all answers agree on how a job ended', 'batch-ends'),
       safe('a read has only whole records that were appended', 'record-integrity'),

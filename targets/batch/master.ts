@@ -249,7 +249,14 @@ export class Master {
     const { files } = this.#parts;
     for (;;) {
       await pause(this.#context.timers, SWEEP_MS);
-      const left = await files.list(SCRATCH).catch(() => []);
+      // The file system refuses to list too many files. The folders of the jobs that ended can be removed anyway.
+      const left = await files
+        .list(SCRATCH)
+        .catch((error: unknown) =>
+          error instanceof Refusal
+            ? Array.from(this.#ended.values(), ({ serial }) => ({ path: `${SCRATCH}/${serial}` }))
+            : [],
+        );
       const folders = new Set(left.map(({ path }) => path.split('/', 3).join('/')));
       for (const serial of this.#serials()) folders.delete(`${SCRATCH}/${serial}`);
       await Promise.allSettled([...folders].map((folder) => files.remove(folder)));

@@ -54,8 +54,8 @@ export function idIn({ id }: JsonObject): string {
  * Refuses a submission that may be a late copy of a forgotten job's. Every job that was accepted after the client had
  * seen `since` has a higher serial number. So if none of those is forgotten, an unknown id is really new.
  */
-export function requireRecent({ since }: JsonObject, newestForgotten: number): void {
-  if (since === undefined) return;
+export function requireRecent({ since = null }: JsonObject, newestForgotten: number): void {
+  if (since === null) return;
   if (typeof since !== 'number' || !Number.isInteger(since) || since < 0)
     throw new Refusal('since: expected the number "accepted" from the status of the master');
   if (since < newestForgotten)
