@@ -56,7 +56,7 @@ export { checkTwoAtomicity } from './weaker/two-atomicity.ts';
 export { models } from './models/index.ts';
 export { Choice, defineModel, oneOf } from './models/model.ts';
 
-export type { SequentialJob } from './computation/batch-result.ts';
+export type { SequentialJob } from './computation/batch-flaws.ts';
 export type { KeyPlaces, Locator, Move, MoveStep } from './placement/key-moves.ts';
 export type { DurabilityOptions } from './durability/checker.ts';
 export type { StalenessBound } from './replication/bounded-staleness.ts';

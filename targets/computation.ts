@@ -8,10 +8,12 @@ export { default as scheduler } from './scheduler/target.ts';
 
 export type {
   Accumulator,
+  AnyRound,
   DataflowJob,
   Dataset,
   Files,
   Flow,
+  FoldingRound,
   Key,
   MapReduceJob,
   Pair,

@@ -31,6 +31,11 @@ async function sections(): Promise<Section[]> {
       summary: mistake,
     })),
   );
+  // Some workloads need the client of one target, so only that target lists them.
+  const workloads = Map.groupBy(
+    [registry, ...targets].flatMap((each) => each.workloads),
+    ({ name }) => name,
+  );
   const faults = registry.faults.map(({ name, summary, kinds }) => ({
     name,
     summary: `${summary} (kinds: ${Object.keys(kinds).join(', ')})`,
@@ -38,7 +43,7 @@ async function sections(): Promise<Section[]> {
   return [
     { title: 'Targets', option: 'splitbrain test <target>', entries: targets },
     { title: 'Broken variants', option: '--variant', entries: variants },
-    { title: 'Workloads', option: '--workload', entries: registry.workloads },
+    { title: 'Workloads', option: '--workload', entries: [...workloads.values()].map(([first]) => first) },
     { title: 'Faults', option: '--nemesis', entries: faults },
     { title: 'Runtimes', option: '--runtime', entries: registry.runtimes },
     { title: 'Models', option: 'splitbrain check --model', entries: Object.values(registry.models) },

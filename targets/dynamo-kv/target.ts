@@ -45,13 +45,13 @@ const keysHandedOver: Need = {
 
 const valueDeleted: Need = {
   unmet: 'no value was deleted',
-  remedy: 'use --workload deletes',
+  remedy: 'use --workload sibling-deletes',
   isMet: (run) => succeeded(run, 'delete').some(({ value }) => Array.isArray(value) && value.length > 0),
 };
 
 const tombstoneForgotten: Need = {
   unmet: 'no tombstone was forgotten',
-  remedy: 'use --workload deletes, or run longer',
+  remedy: 'use --workload sibling-deletes, or run longer',
   isMet: (run) => logged(run, 'forgot-tombstones').length > 0,
 };
 

@@ -51,7 +51,7 @@ const updates = fromFunction((index, { random }) => {
 
 export const deletes: Workload = {
   ...siblings,
-  name: 'deletes',
+  name: 'sibling-deletes',
   summary: 'read, write and delete keys with concurrent values; no deleted value may come back',
   operations: {
     ...siblings.operations,

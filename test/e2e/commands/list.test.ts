@@ -14,6 +14,13 @@ describe('splitbrain list <name>', () => {
     );
   });
 
+  it('should show a workload that belongs to one target', async () => {
+    assert.match(
+      (await splitbrain(['list', 'job-control'])).stdout,
+      /^job-control \(--workload\): [^]*\n {2}cancel /,
+    );
+  });
+
   it('should suggest the name that was probably meant', async () => {
     const { code, stderr } = await splitbrain(['list', 'regster']);
     assert.equal(code, 254);
