@@ -26,6 +26,7 @@ const LAYERS = {
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',
   'targets/coordination': 'recipes',
+  'targets/dfs': 'master',
   'targets/lib': 'storage',
 };
 

@@ -2,7 +2,7 @@
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { count, optionsOf, positive, type Setting } from '../lib/replicated-log/options.ts';
+import { count, optionsOf, positive, type Setting } from '../lib/options.ts';
 import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 
 export const MIB = 1024 * 1024;

@@ -4,7 +4,7 @@
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
-import { count, flag, optionsOf, type Setting } from '../lib/replicated-log/options.ts';
+import { count, flag, optionsOf, type Setting } from '../lib/options.ts';
 
 export interface DynamoOptions {
   /** Number of owners of each key. */

@@ -2,14 +2,8 @@
  * Options of a Fast Paxos node.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
-import {
-  flag,
-  LOG_DEFAULTS,
-  LOG_SETTINGS,
-  optionsOf,
-  positive,
-  type LogOptions,
-} from '../lib/replicated-log/options.ts';
+import { flag, optionsOf, positive } from '../lib/options.ts';
+import { LOG_DEFAULTS, LOG_SETTINGS, type LogOptions } from '../lib/replicated-log/options.ts';
 
 /** All times are in milliseconds. */
 export interface FastPaxosOptions extends Omit<LogOptions, 'maxInflight'> {

@@ -2,13 +2,8 @@
  * Options of a Multi-Paxos node: those that all logs with a leader share, and leases for reads.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
-import {
-  flag,
-  LOG_DEFAULTS,
-  LOG_SETTINGS,
-  optionsOf,
-  type LogOptions,
-} from '../lib/replicated-log/options.ts';
+import { flag, optionsOf } from '../lib/options.ts';
+import { LOG_DEFAULTS, LOG_SETTINGS, type LogOptions } from '../lib/replicated-log/options.ts';
 
 export interface PaxosOptions extends LogOptions {
   /**

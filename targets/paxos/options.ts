@@ -2,7 +2,8 @@
  * Options of a Paxos node.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
-import { count, optionsOf, positive, range, STORE_BYTES_DEFAULT } from '../lib/replicated-log/options.ts';
+import { count, optionsOf, positive, range } from '../lib/options.ts';
+import { STORE_BYTES_DEFAULT } from '../lib/replicated-log/options.ts';
 
 /** All times are in milliseconds. */
 export type PaxosOptions = {

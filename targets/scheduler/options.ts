@@ -1,6 +1,7 @@
 /** The options of a scheduler besides Raft's. All nodes need the same, because they decide what a command does. */
 import type { JsonObject } from '../../harness/base/json.ts';
-import { count, flag, LOG_SETTINGS, optionsOf } from '../lib/replicated-log/options.ts';
+import { count, flag, optionsOf } from '../lib/options.ts';
+import { LOG_SETTINGS } from '../lib/replicated-log/options.ts';
 
 export const DEFAULTS = {
   /** How many of the jobs that are done or cancelled the queue remembers. */

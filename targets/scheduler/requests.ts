@@ -5,7 +5,7 @@
 import type { Spec } from '../../checkers/computation/scheduler/records.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal } from '../../harness/node/program.ts';
-import { count, flag, natural, type Setting } from '../lib/replicated-log/options.ts';
+import { count, flag, natural, type Setting } from '../lib/options.ts';
 import type { QueueCommand } from './commands.ts';
 import { nextOccurrence } from './cron.ts';
 import type { QueueQuery } from './machine.ts';

@@ -5,7 +5,7 @@
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeStatus, RequestHandler } from '../../harness/node/program.ts';
 import { RaftNode } from '../raft/raft.ts';
-import { natural } from '../lib/replicated-log/options.ts';
+import { natural } from '../lib/options.ts';
 import type { Outcome } from '../lib/replicated-log/state-machine.ts';
 import { QueueClock } from './clock.ts';
 import type { QueueCommand } from './commands.ts';

@@ -1,6 +1,6 @@
 /** Options of the sharded store. Those of the Raft groups are given as a whole, and Raft checks them. */
 import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
-import { count, natural, optionsOf } from '../lib/replicated-log/options.ts';
+import { count, natural, optionsOf } from '../lib/options.ts';
 
 export interface ShardedOptions {
   readonly shards: number;

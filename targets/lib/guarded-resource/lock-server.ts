@@ -22,7 +22,7 @@ import {
 } from '../../../harness/node/program.ts';
 import { CorruptFileError } from '../storage/record.ts';
 import { DurableState } from '../storage/durable-state.ts';
-import { count, optionsOf } from '../replicated-log/options.ts';
+import { count, optionsOf } from '../options.ts';
 import { keyOf, numberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
 

@@ -5,7 +5,7 @@
  */
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { fits, KEY_BYTES_MAX } from '../sizes.ts';
-import { count } from './options.ts';
+import { count } from '../options.ts';
 
 /** An operation that changes the store. */
 export type Update = { readonly f: UpdateName; readonly key: Json; readonly value: Json };

@@ -12,7 +12,7 @@ import {
   type RunningNode,
 } from '../../../harness/node/program.ts';
 import { Calls, pause } from '../calls.ts';
-import { optionsOf, positive } from '../replicated-log/options.ts';
+import { optionsOf, positive } from '../options.ts';
 import { PIECE_BYTES_MAX, withinLimits } from '../sizes.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import { transactionIn, voteIn, type Attempt, type Branch, type Decision, type Vote } from './branch.ts';

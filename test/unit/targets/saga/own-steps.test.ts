@@ -5,7 +5,7 @@ import { sagaNode } from '../../../../targets/saga/program.ts';
 import { sagaClient, type SagaClient } from '../../../../targets/saga/saga-client.ts';
 import { simulated, type Simulated } from '../../../support/targets/simulated.ts';
 
-const nodeModule = moduleBeside(import.meta.url, './scripted-steps');
+const nodeModule = moduleBeside(import.meta.url, '../../../fixtures/nodes/scripted-steps');
 
 /** A step whose attempts behave as the words say, and then succeed. */
 const step = (name: string, run = '', more = {}, compensate = '') => ({
