@@ -37,9 +37,6 @@ export const range: Setting = {
   },
 };
 
-/** With up to six bytes for each character, a chunk of this length still fits into a message. */
-const CHUNK_MAX = 2 ** 20;
-
 /** The options of every target that elects a leader. */
 type Timing = { readonly heartbeatMs?: number; readonly electionTimeoutMs?: readonly [number, number] };
 

@@ -1,6 +1,9 @@
 /** The options that all replicated logs share. Their defaults suit a local cluster. */
 import { count, natural, positive, range, type Setting } from '../options.ts';
 
+/** With up to six bytes for each character, a chunk of this length still fits into a message. */
+const CHUNK_MAX = 2 ** 20;
+
 /** Options that all logs with a leader share. */
 export interface LogOptions {
   /** Election timeouts are drawn from [low, high], in milliseconds. */
