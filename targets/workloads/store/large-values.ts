@@ -30,7 +30,7 @@ interface Sizes {
   readonly appended: readonly number[];
 }
 
-const USUAL: Sizes = { written: [600_000, 600_000, VALUE_BYTES_MAX + 1], appended: [100_000] };
+const USUAL: Sizes = { written: [80_000, 80_000, VALUE_BYTES_MAX + 1], appended: [20_000] };
 /** These writes exceed the 16 MiB of a message even without the first, which may travel alone. */
 const FLOOD: Sizes = { written: Array<number>(10).fill(1_900_000), appended: [1_100_000, 1_100_000] };
 /** The first burst comes at a random time in this range, so that it meets different faults. */

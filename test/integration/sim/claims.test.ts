@@ -1,6 +1,6 @@
 /**
- * The default faults and workload of each target put its claims to the test. A run of a single operation meets no need.
- * For events that nearly meet a need, see test/unit/targets/needs.test.ts.
+ * The default faults and workload of each target put its claims to the test, or else the remedy that a need names. A
+ * run of a single operation meets no need. For events that nearly meet a need, see test/unit/targets/needs.test.ts.
  */
 import assert from 'node:assert/strict';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
@@ -40,19 +40,28 @@ async function claimsOf(name: string, options, more: Partial<Scenario> = {}) {
     .filter((claim) => checks.some(({ checker }) => checker === claim.checker));
 }
 
+/** The options that a remedy such as `use --workload plans` asks for. */
+function optionsIn(remedy = '') {
+  const workload = /--workload ([\w-]+)/.exec(remedy)?.[1];
+  if (workload !== undefined) return { ...LONGER, workload };
+  return remedy.startsWith('add membership') ? { ...LONGER, nemesis: 'membership' } : {};
+}
+
 /** Returns the claims that runs have tested. They include the main one, and those with needs. */
 async function tested(name: string) {
   const size = SLOW.includes(name) ? LONGER : BRIEF;
   const held = new Map();
-  for (let seed = 1; ; seed++) {
-    const claims = await claimsOf(name, { ...size, seed });
+  const wanted = new Map();
+  for (let seed = 1, remedy = {}; ; seed++) {
+    const claims = await claimsOf(name, { ...size, ...remedy, seed });
     for (const claim of claims)
       if (claim.valid === true && claim.claimed === 'yes') held.set(claim.property, claim);
-    const open = claims.filter(
-      ({ property, isMain, need }) => (isMain || (need && !MAIN_ONLY.includes(name))) && !held.has(property),
-    );
+    for (const claim of claims)
+      if (claim.isMain || (claim.need && !MAIN_ONLY.includes(name))) wanted.set(claim.property, claim);
+    const open = [...wanted.values()].filter(({ property }) => !held.has(property));
     if (open.length === 0) return [...held.values()];
     assert.ok(seed < SEEDS_MAX, JSON.stringify(open));
+    remedy = open[0].isMain ? {} : optionsIn(open[0].need.remedy);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Needs tell their event from what only resembles it. test/integration/sim/claims.test.ts has whole runs. */
 import assert from 'node:assert/strict';
-import { engineTarget } from '../../../targets/batch/engine-target.ts';
+import mapreduce from '../../../targets/mapreduce/target.ts';
 import cache from '../../../targets/cache/target.ts';
 import { dataMoved, membersChanged } from '../../../targets/lib/claims.ts';
 import dfs from '../../../targets/dfs/target.ts';
@@ -107,7 +107,7 @@ describe('the needs of claims', () => {
   });
 
   it('should see a second attempt of the same task', () => {
-    const need = needOf(engineTarget, 'committed once');
+    const need = needOf(mapreduce, 'committed once');
     const attempt = (task, state = 'running') => ({ event: 'attempt', job: 'a', stage: 0, task, state });
     assert.equal(inLog(need, attempt(0), attempt(0)), true);
     assert.equal(inLog(need, attempt(0), attempt(0, 'committed'), attempt(1)), false);
