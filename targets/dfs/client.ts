@@ -1,6 +1,9 @@
 /**
  * The client of the tests. Any node can serve a request, so a failure leads to another node. In the workload `files`
  * each key is a folder, and the operations name paths within it. In the others, each key is a file.
+ *
+ * So all clients can gather at the one node that had no fault. If that node fails while they are idle, each would lose
+ * its next operation there. A client that has been idle therefore first checks that its node still reaches the master.
  */
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { ClientFactory } from '../../harness/client/client.ts';
@@ -11,6 +14,8 @@ import type { Moves } from './messages.ts';
 
 /** Pause after a failure. Without it, dead nodes would fill the history. */
 const PAUSE_MS = 100;
+/** After so long without an operation, a client checks its node. The check may take this share of the timeout. */
+const CHECK = { idleMs: 1000, share: 0.25 };
 /** The refusals that tell something about the files. An upload that the master has given up tells nothing. */
 const ANSWERS = /^(?:exists|conflict|missing(?=: there is no file))/;
 
@@ -18,15 +23,23 @@ type Call = (request: string, body: JsonObject) => Promise<Reply>;
 
 export const client: ClientFactory = withLargeValues((context) => {
   let { node } = context;
+  let idleSince = context.now();
+  const checkNode = async (timeoutMs: number): Promise<void> => {
+    const reply = await context.call(node, 'list', { path: '/unused' }, timeoutMs);
+    const others = (context.near ?? context.nodes).filter((other) => other !== node);
+    if (reply.kind !== 'answer' && others.length > 0) node = context.random.pick(others);
+  };
   return {
     async invoke({ f, key = null, value }, timeoutMs) {
       const deadline = context.now() + timeoutMs;
+      if (context.now() - idleSince >= CHECK.idleMs) await checkNode(CHECK.share * timeoutMs);
       const call: Call = (request, body) =>
         context.call(node, request, body, Math.max(1, deadline - context.now()));
       const name = typeof key === 'string' ? key : canonical(key);
       const reply = await (isJsonObject(value)
         ? onFiles(call, f, `/files/${name}`, value)
         : onRecords(call, f, `/records/${name}`, value));
+      idleSince = context.now();
       if (reply.kind === 'answer') return { type: 'ok', value: reply.body, node };
       const asked = node;
       node = context.random.pick(context.near ?? context.nodes);

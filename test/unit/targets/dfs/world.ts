@@ -15,6 +15,13 @@ export function sample(length: number): Buffer {
   return Buffer.from(words.buffer, 0, length);
 }
 
+/** The links between a node and the others, in both directions. */
+export const between = (node: string, others: readonly string[]) =>
+  others.flatMap((other) => [
+    { from: node, to: other },
+    { from: other, to: node },
+  ]);
+
 function toolsOf(world: StoryWorld) {
   const { cluster } = world;
   const at = (node: string) => new RemoteFiles((path, body) => cluster.call(node, path, body, 30_000));

@@ -1,15 +1,10 @@
 /** The file system through changes of its master. */
 import assert from 'node:assert/strict';
 import target from '../../../../../targets/dfs/target.ts';
-import { story, type Tools } from '../world.ts';
+import { between, story, type Tools } from '../world.ts';
 
 const ALL = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const replicated = (tell: (tools: Tools) => Promise<void>) => story(tell, target.options);
-const between = (node: string, others: readonly string[]) =>
-  others.flatMap((other) => [
-    { from: node, to: other },
-    { from: other, to: node },
-  ]);
 
 describe('dfs: the replicas of the master', () => {
   it(
