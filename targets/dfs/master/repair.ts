@@ -75,8 +75,9 @@ export class Repair {
     busy.add(id);
     // The copy of a growing chunk would miss records.
     await this.#leases.revoke(needy);
-    await namespace.durable();
+    // The end of a lease during the wait would not be durable, and the next master could find another length.
     const chunk = namespace.chunks.get(id);
+    await namespace.durable();
     if (chunk !== undefined && chunk.lease === undefined) await this.#copy(chunk, target);
     busy.delete(id);
     await pause(context.timers, needy.length / BYTES_PER_MS);
