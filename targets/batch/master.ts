@@ -6,6 +6,7 @@
  */
 import { textBytes, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeStatus } from '../../harness/node/program.ts';
+import { JOURNAL_SLACK_BYTES } from '../dfs/settings.ts';
 import { Calls, pause } from '../lib/calls.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
@@ -55,7 +56,7 @@ export class Master {
   constructor(context: NodeContext, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    this.#journal = new DurableState(context.disk, 'jobs', () => this.#image());
+    this.#journal = new DurableState(context.disk, 'jobs', () => this.#image(), JOURNAL_SLACK_BYTES);
     const [jobsKept, eventsKept] = Object.entries(KEPT).map(([name, usual]) =>
       Math.max(1, Math.ceil(Number(context.options[name] ?? usual))),
     );

@@ -17,7 +17,7 @@ import { Namespace } from './master/namespace.ts';
 import { Peers } from './peers.ts';
 import { Replicas } from './replicas.ts';
 import { requestsFor } from './requests.ts';
-import { settingsOf } from './settings.ts';
+import { JOURNAL_SLACK_BYTES, settingsOf } from './settings.ts';
 
 const CORRECT = { Namespace, Replicas };
 
@@ -53,7 +53,9 @@ async function startMaster(
 ): Promise<Master | MasterReplica> {
   const { masters, others } = settingsOf(context);
   if (masters.length === 1) {
-    const namespace = new NamespaceClass((image) => new DurableState(context.disk, 'namespace', image));
+    const namespace = new NamespaceClass(
+      (image) => new DurableState(context.disk, 'namespace', image, JOURNAL_SLACK_BYTES),
+    );
     const master = new Master(context, peers, namespace);
     await master.start();
     return master;

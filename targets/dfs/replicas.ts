@@ -10,6 +10,7 @@ import type { ByteRange, NodeContext } from '../../harness/node/program.ts';
 import { crc32 } from '../lib/storage/checksum.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import type { Chunk, ChunkId, Request } from './messages.ts';
+import { JOURNAL_SLACK_BYTES } from './settings.ts';
 
 const BLOCK_BYTES = 64 * 1024;
 const TOMBSTONES_MAX = 32;
@@ -52,11 +53,12 @@ export class Replicas {
 
   constructor(context: NodeContext) {
     this.#context = context;
-    this.#state = new DurableState(context.disk, 'replicas', () => [
+    const image = (): Entry[] => [
       { forgotten: this.#forgotten },
       ...Array.from(this.#tombstones, ([id, removed]) => ({ id, removed })),
       ...this.#index.values(),
-    ]);
+    ];
+    this.#state = new DurableState(context.disk, 'replicas', image, JOURNAL_SLACK_BYTES);
   }
 
   get index(): ReadonlyMap<ChunkId, Replica> {

@@ -8,6 +8,8 @@ import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 export const MIB = 1024 * 1024;
 export const RECORD_BYTES_MAX = MIB / 4;
 export const HEARTBEAT_MS = 500;
+/** A journal that has doubled is compacted after so few bytes, because short-lived files fill it with dead entries. */
+export const JOURNAL_SLACK_BYTES = 16 * 1024;
 /** The most chunks in one list of a heartbeat or of its answer. The others follow with the next. */
 const REPORT_MAX = 50_000;
 

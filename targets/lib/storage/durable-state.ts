@@ -15,13 +15,18 @@ export class DurableState {
   readonly #disk: NodeDisk;
   readonly #files: JournalFiles;
   readonly #journal: Journal;
+  readonly #bytesMore: number;
   /** The number of records after the last rewrite, and the number added since. */
   #shortest = 0;
   #added = 0;
 
-  /** @param image the records that rebuild the current state */
-  constructor(disk: NodeDisk, file: string, image: () => Iterable<Json>) {
+  /**
+   * @param image the records that rebuild the current state
+   * @param bytesMore the journal is also rewritten once it has doubled, and grown by this many bytes
+   */
+  constructor(disk: NodeDisk, file: string, image: () => Iterable<Json>, bytesMore = BYTES_MORE) {
     this.#disk = disk;
+    this.#bytesMore = bytesMore;
     this.#files = { log: file, snapshot: `${file}.snapshot` };
     this.#journal = new Journal(disk, this.#files, () => {
       const records = [...image()];
@@ -43,7 +48,7 @@ export class DurableState {
 
   record(record: Json): void {
     this.#journal.record(record);
-    if (++this.#added === this.#shortest + RECORDS_MORE || this.#journal.hasGrownBy(BYTES_MORE))
+    if (++this.#added === this.#shortest + RECORDS_MORE || this.#journal.hasGrownBy(this.#bytesMore))
       this.#journal.shorten();
   }
 

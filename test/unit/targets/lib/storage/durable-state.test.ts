@@ -7,9 +7,9 @@ const FILE = 'state';
 const LIFE = { isAlive: () => true, after: (_ms, run) => void setImmediate(run) };
 
 /** A number that is stored with each change. */
-async function open(disk) {
+async function open(disk, bytesMore?: number) {
   let value = 0;
-  const state = new DurableState(disk.forLife(LIFE), FILE, () => [value]);
+  const state = new DurableState(disk.forLife(LIFE), FILE, () => [value], bytesMore);
   await state.recover((record) => (value = record));
   return {
     value: () => value,
@@ -37,4 +37,21 @@ describe('durable state', () => {
       assert.equal((await open(disk)).value(), changes);
     });
   }
+
+  it('should shorten the journal early only if it is told to', async () => {
+    const bytesAfterChanges = async (bytesMore?: number) => {
+      const disk = new CrashingDisk();
+      const state = await open(disk, bytesMore);
+      for (let value = 1; value <= 200; value++) {
+        state.set(value);
+        await state.durable();
+      }
+      disk.crash();
+      const { length } = disk.get(FILE) ?? assert.fail('no journal');
+      assert.equal((await open(disk)).value(), 200);
+      return length;
+    };
+    assert.ok((await bytesAfterChanges(500)) < 600);
+    assert.ok((await bytesAfterChanges()) > 1500);
+  });
 });
