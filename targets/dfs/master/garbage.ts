@@ -19,7 +19,8 @@ export class Garbage {
   readonly #master: MasterState;
   /** The new chunks that are in no file yet, each with its time, the oldest first. A new master has none. */
   readonly #reserved = new Map<ChunkId, number>();
-  readonly #uploads = new WeakMap<File, { readonly chunks: number; readonly since: number }>();
+  /** The uploads at the last tick, each with the time since which it has not grown. */
+  #uploads = new Map<File, { readonly chunks: number; readonly since: number }>();
   readonly #review: ReadonlyMap<NodeId, Set<ChunkId>>;
   /** The servers that have reported all their replicas to this master. */
   readonly #surveyed = new Set<NodeId>();
@@ -64,12 +65,13 @@ export class Garbage {
       if (now - since < this.#abandonedMs) break;
       this.#reserved.delete(id);
     }
+    const earlier = this.#uploads;
+    this.#uploads = new Map();
     for (const file of namespace.under(UPLOADS)) {
-      const seen = this.#uploads.get(file);
-      if (seen?.chunks !== file.chunks.length)
-        this.#uploads.set(file, { chunks: file.chunks.length, since: now });
-      else if (now - seen.since > this.#abandonedMs)
-        namespace.log({ change: { f: 'remove', path: file.path } });
+      const seen = earlier.get(file);
+      const since = seen?.chunks === file.chunks.length ? seen.since : now;
+      if (now - since > this.#abandonedMs) namespace.log({ change: { f: 'remove', path: file.path } });
+      else this.#uploads.set(file, { chunks: file.chunks.length, since });
     }
   }
 
