@@ -79,9 +79,15 @@ export const strictQuorums: Workload = {
   checkers: [...deletes.checkers, freshReads(isStrictKey)],
 };
 
-const LARGE_BYTES = 1_900_000;
-/** Values in a burst. Three exceed an answer. Nine exceed a message between nodes, and are rarer because they cost. */
-const BURSTS = [3, 3, 3, 3, 9];
+/** The kinds of bursts, each for so many runs of 16. The larger ones are rarer, because they take long to simulate. */
+const BURSTS = [
+  // Values of this size take turns on a link, and a read has to ask for them.
+  { runs: 10, values: 9, bytes: 40_000 },
+  // These exceed an answer.
+  { runs: 5, values: 3, bytes: 1_400_000 },
+  // These exceed a message between nodes.
+  { runs: 1, values: 9, bytes: 1_900_000 },
+].flatMap((kind) => Array.from({ length: kind.runs }, () => kind));
 /** Time before the burst, and time for which its siblings stay. */
 const PAUSE_MS = 1000;
 const LARGE_KEY = 'large';
@@ -91,8 +97,11 @@ export function isBlindWrite(value: Json): boolean {
   return typeof value === 'string';
 }
 
-const largeWrites = fromFunction((index) => ({ f: 'write', value: large(index, LARGE_BYTES) }));
-const burst = defer(({ random }) => onKey(LARGE_KEY, limit(random.pick(BURSTS), largeWrites)));
+const burst = defer(({ random }) => {
+  const { values, bytes } = random.pick(BURSTS);
+  const writes = fromFunction((index) => ({ f: 'write', value: large(index, bytes) }));
+  return onKey(LARGE_KEY, limit(values, writes));
+});
 /** One client reads all siblings, and replaces them by a small value. */
 const merge = concurrentKeys(1, [LARGE_KEY], () => sequence(retried(repeat(op('read'))), op('write', 0)));
 
@@ -100,7 +109,7 @@ export const largeSiblings: Workload = {
   ...siblings,
   name: 'large-siblings',
   summary:
-    'like siblings, and one key gets more siblings than fit into an answer, until a client merges them',
+    'like siblings, and one key gets large siblings, in some runs more than an answer holds, until they are merged',
   generator: (options) =>
     any(sequence(sleep(PAUSE_MS), burst, sleep(PAUSE_MS), merge), siblings.generator(options)),
 };
