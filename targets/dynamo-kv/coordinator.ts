@@ -11,7 +11,7 @@ import { Refusal, type NodeContext, type NodeId } from '../../harness/node/progr
 import { askUntil } from '../lib/quorum.ts';
 import { malformed } from '../lib/requests.ts';
 import { pastIn, rangesIn, type Seen } from './contexts.ts';
-import { eraOf, nameIn, type Dot, type Dots } from './dots.ts';
+import { dotsOf, eraOf, has, nameIn, union, type Dot, type Dots } from './dots.ts';
 import type { Exchange, Exchanged } from './messages.ts';
 import type { DynamoOptions } from './options.ts';
 import type { Peers } from './peers.ts';
@@ -69,7 +69,12 @@ export class Coordinator {
     const { r } = this.deps.options;
     const copies = await this.#askOwners({ ...this.#request(access), ...(except && { except }) }, r);
     if (copies === undefined) throw new Refusal(`fewer than ${r} nodes have answered`);
-    const all = this.#joined(copies);
+    const replaced = union(copies.flatMap((copy) => copy.replaced ?? []));
+    const joined = this.#joined(copies);
+    const all = joined.filter(({ dot }) => !has(replaced, dot));
+    // An answer without versions would not bring the client any further.
+    if (all.length === 0 && joined.length > 0)
+      return this.read(access, union([except ?? {}, ...joined.map(({ dot }) => dotsOf(dot))]));
     const versions = pieceOf(all);
     return { versions, more: versions.length < all.length || copies.some(({ more }) => more) };
   }

@@ -40,17 +40,16 @@ export function dotsOf([coordinator, count]: Dot): Dots {
 }
 
 export function union(sets: readonly Dots[]): Dots {
-  const byName = Map.groupBy(
-    sets.flatMap((dots) => Object.entries(dots)),
-    ([name]) => name,
-  );
-  return Object.fromEntries(
-    [...byName].map(([name, parts]) => [name, joined(parts.flatMap(([, own]) => own))]),
-  );
+  // Plain loops, because every join of copies runs them.
+  const all: Record<string, Range[]> = {};
+  for (const dots of sets)
+    for (const name in dots) for (const range of dots[name]) (all[name] ??= []).push(range);
+  for (const name in all) if (all[name].length > 1) all[name] = joined(all[name]);
+  return all;
 }
 
 /** Joins ranges that overlap or touch. */
-function joined(ranges: readonly Range[]): readonly Range[] {
+function joined(ranges: readonly Range[]): Range[] {
   const result: Range[] = [];
   for (const [first, last] of ranges.toSorted(([a], [b]) => a - b)) {
     const before = result.at(-1);

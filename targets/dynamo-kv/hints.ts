@@ -43,9 +43,10 @@ export class Hints {
 
   /** All hinted versions of a key, for any owner. */
   held(key: string): Versions {
-    return [...this.#hints.values()]
-      .filter((hint) => hint.key === key)
-      .reduce<Versions>((all, { versions }) => this.#join(all, versions), []);
+    const { id, peers } = this.#context;
+    return [id, ...peers]
+      .map((owner) => this.#hints.get(placeOf(owner, key))?.versions ?? [])
+      .reduce(this.#join);
   }
 
   hold(owner: NodeId, key: string, versions: Versions): void {
@@ -104,7 +105,7 @@ export class Hints {
   }
 
   #apply({ owner, key, versions: added, gone }: Change): void {
-    const [place, names] = [`${owner} ${key}`, new Set(gone)];
+    const [place, names] = [placeOf(owner, key), new Set(gone)];
     const all = this.#join(this.#hints.get(place)?.versions ?? [], added);
     const versions = all.filter((version) => !names.has(nameOf(version)));
     if (versions.length > 0) this.#hints.set(place, { owner, key, versions });
@@ -115,6 +116,10 @@ export class Hints {
     for (const hint of this.#hints.values())
       for (const versions of piecesOf(hint.versions)) yield { ...hint, versions };
   }
+}
+
+function placeOf(owner: NodeId, key: string): string {
+  return `${owner} ${key}`;
 }
 
 export type HintsClass = new (context: NodeContext, join: Join) => Hints;

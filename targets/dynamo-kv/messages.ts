@@ -29,6 +29,8 @@ export type Exchanged = {
   readonly versions: Versions;
   /** Whether versions were left out because of their size. */
   readonly more: boolean;
+  /** What the versions after this piece replace. Another owner may still have that. */
+  readonly replaced?: Dots;
 };
 
 /** Compares a part of the Merkle tree of the keys that both nodes own. */

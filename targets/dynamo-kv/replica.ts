@@ -120,6 +120,8 @@ export class Replica {
 
   /** Merges a view into this node's own. */
   learn(other: View): void {
+    // Every message brings a view, and nearly always the same one.
+    if (equal(other, this.#view)) return;
     const view = merged(this.#view, other);
     if (equal(view, this.#view)) return;
     const before = this.#deleted.size;

@@ -10,7 +10,7 @@ import type { Hints } from './hints.ts';
 import type { DynamoOptions } from './options.ts';
 import type { Replica } from './replica.ts';
 import { digestOf, joinOf, pieceOf, type Version } from './versions.ts';
-import { isSettled, leaversOf, toggled } from './view.ts';
+import { isSettled, joinersOf, leaversOf, toggled } from './view.ts';
 
 interface Node {
   readonly context: NodeContext;
@@ -88,11 +88,15 @@ async function changeMembers({ context, options, replica }: Node, body: JsonObje
   return answer;
 }
 
-/** `pending`: keys are moving. `leaving`: the removed nodes that should stay up. `epoch`: the number of changes. */
+/**
+ * `pending`: keys are moving. `joining`: the added nodes that still fetch theirs. `leaving`: the removed nodes that
+ * should stay up. `epoch`: the number of changes.
+ */
 export function membersOf({ view, ring }: Replica): JsonObject {
   return {
     members: ring.nodes.toSorted(inOrder),
     pending: !isSettled(view),
+    joining: joinersOf(view, ring),
     leaving: leaversOf(view, ring),
     epoch: Object.values(view.changes).reduce((sum, count) => sum + count, 0),
   };

@@ -57,16 +57,22 @@ const tombstoneForgotten: Need = {
 
 const ANSWER_MS = 500;
 
-/** A node is a member as soon as it is added. A removal is pending until the node may be shut down. */
+/**
+ * A node is a member as soon as it is added. A removal is pending until the node may be shut down, and that waits for
+ * all members. But the nemesis starts only the members of a view that is not pending. So while an added node is down,
+ * the view is not pending, and has all nodes that should be up.
+ */
 const membership: Membership = {
   // No leader decides about the members, so the nemesis cannot set two leaders against each other.
   permanent: [],
   async view(cluster, node) {
     const reply = await cluster.call(node, 'members', {}, ANSWER_MS);
     if (reply.kind !== 'answer' || !isJsonObject(reply.body)) return undefined;
-    const { members, leaving, epoch } = reply.body;
-    const pending = (leaving as readonly NodeId[]).length > 0;
-    return { members: members as readonly NodeId[], pending, epoch: Number(epoch) };
+    const { members, joining, leaving } = reply.body as Readonly<Record<string, readonly NodeId[]>>;
+    const epoch = Number(reply.body['epoch']);
+    const states = await Promise.all(joining.map((joiner) => cluster.state(joiner)));
+    if (states.includes('down')) return { members: [...members, ...leaving], pending: false, epoch };
+    return { members, pending: leaving.length > 0, epoch };
   },
   request: (cluster, at, { change, node }) => cluster.call(at, 'members', { [change]: node }, ANSWER_MS),
 };

@@ -5,7 +5,7 @@
  *
  * Nothing limits the siblings of a key, because their writers may not know of each other. So copies travel in pieces.
  */
-import type { Json } from '../../harness/base/json.ts';
+import { equal, type Json } from '../../harness/base/json.ts';
 import { hash32 } from '../lib/rings/ring.ts';
 import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import { has, union, type Dot, type Dots } from './dots.ts';
@@ -42,6 +42,8 @@ export type Join = (a: Versions, b: Versions) => Versions;
 
 /** Keeps all versions that no other one replaces. */
 export const joinSiblings: Join = (a, b) => {
+  // Most joins are of equal copies.
+  if (a.length === b.length && a.every(({ dot }, at) => equal(dot, b[at].dot))) return a;
   const all = together(a, b);
   if (all.length < 2) return all;
   const replaced = union(all.map(({ past }) => past));

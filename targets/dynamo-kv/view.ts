@@ -61,9 +61,18 @@ export function ringOf({ id, peers, spares }: NodeContext, { changes }: View): H
   return new HashRing([id, ...peers].filter(isMember));
 }
 
+/** Members that may not have their keys yet. */
+export function joinersOf(view: View, ring: HashRing): NodeId[] {
+  return unsettledIn(view).filter((node) => ring.nodes.includes(node));
+}
+
 /** Former members whose keys may not have reached the new owners yet. */
-export function leaversOf({ changes, settled }: View, ring: HashRing): NodeId[] {
+export function leaversOf(view: View, ring: HashRing): NodeId[] {
+  return unsettledIn(view).filter((node) => !ring.nodes.includes(node));
+}
+
+function unsettledIn({ changes, settled }: View): NodeId[] {
   return Object.keys(changes)
-    .filter((node) => !ring.nodes.includes(node) && changes[node] > countOf(settled, node))
+    .filter((node) => changes[node] > countOf(settled, node))
     .toSorted(inOrder);
 }

@@ -115,6 +115,48 @@ describe('rounds of dynamo-kv', () => {
     assert.deepEqual((await ask('n1', 'read')).values, [2]);
   });
 
+  it('should not count the copy of a removed node, which may be shut down, for a write', async () => {
+    await up(0, { sloppy: true });
+    fabric.isolate('n3');
+    await ask('n1', 'members', { remove: 'n3' });
+    await fabric.until(() => !fabric.status('n2').pending, LIMIT_MS, 'the change');
+    fabric.heal();
+    fabric.partition(['n3'], ['n1', 'n4', 'n5']);
+    await assert.rejects(ask('n3', 'write', { value: 1 }), /fewer than 2 nodes/);
+    fabric.heal();
+    await ask('n3', 'write', { value: 2 });
+  });
+
+  it('should give a hint to all owners during a change, because its other copy may leave', async () => {
+    await up(0, { sloppy: true });
+    // Only n3 and the hint of one other node get the write.
+    fabric.intercept = (_from, _to, { request }) => request === undefined || request.for === 'n1';
+    await ask('n3', 'write', { value: 1 });
+    fabric.crash('n3');
+    // The hint stays where it is until the owners have compared their keys.
+    fabric.intercept = (_from, _to, { request }) => request?.f !== 'exchange';
+    await ask('n1', 'members', { remove: 'n3' });
+    await fabric.run(200);
+    fabric.intercept = (_from, _to, { request }) => request?.f !== 'compare';
+    await fabric.until(() => !fabric.status('n1').pending, LIMIT_MS, 'the change');
+    assert.equal(total('keys'), 3);
+  });
+
+  it('should not forget a change in a crash after it has let another node compare keys', async () => {
+    await up(1);
+    fabric.delay = [0, 0];
+    fabric.intercept = (from, _to, { request, answer }) => {
+      if (from === 'n2' && answer?.view.changes.n6 === 1 && fabric.isUp('n2')) fabric.crash('n2');
+      return request?.f !== 'gossip';
+    };
+    await ask('n1', 'members', { add: 'n6' });
+    await fabric.until(() => !fabric.isUp('n2'), LIMIT_MS, 'the comparison');
+    fabric.isolate('n2');
+    await fabric.start('n2');
+    // Otherwise it would confirm strict writes for the old owners, which the new ones never fetch.
+    assert.equal(fabric.status('n2').pending, true);
+  });
+
   it('should not go on without both nodes that may have confirmed a write', async () => {
     await up();
     for (const node of ['n2', 'n3']) fabric.crash(node);
