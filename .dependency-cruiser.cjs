@@ -83,7 +83,7 @@ module.exports = {
         '^checkers/',
         '^nemesis/',
         '^harness/(history|generator)/',
-        '^harness/(client/client|cluster/(access|call|cluster|membership)|node/program|outside/client|run/target)\\.ts',
+        '^harness/(client/(client|connection)|cluster/(access|cluster|membership)|node/program|outside/client|run/target)\\.ts',
         '^harness/base/(json|random|fnv|errors|module-url|time|words|searching)\\.ts',
       ],
     ),

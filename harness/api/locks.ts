@@ -5,7 +5,7 @@
 import { Line } from '../../targets/coordination/line.ts';
 import { Session } from '../../targets/coordination/session.ts';
 import { LeaseLockService } from '../../targets/lease-lock/service.ts';
-import { connect, type Addresses } from '../../targets/lib/connection.ts';
+import { connect, type Addresses } from '../client/connection.ts';
 import type { Grant, LockService } from '../../targets/lib/guarded-resource/lock-service.ts';
 import { Redlock } from '../../targets/redlock/service.ts';
 import { UsageError } from '../base/errors.ts';

@@ -2,7 +2,7 @@
 export { connectFiles } from '../../targets/dfs/connect.ts';
 export type { FileInfo } from '../../targets/dfs/file-system.ts';
 export type { RemoteFiles } from '../../targets/dfs/remote.ts';
-export type { Addresses } from '../../targets/lib/connection.ts';
+export type { Addresses } from '../client/connection.ts';
 export { BoundedLoads } from '../../targets/lib/rings/bounded-loads.ts';
 export { jumpHash } from '../../targets/lib/rings/jump.ts';
 export { ketamaRing, type KetamaOptions } from '../../targets/lib/rings/ketama.ts';

@@ -35,7 +35,7 @@ export function upCommand(): Command {
     .option(
       '--option <name=value>',
       "a setting of the target's nodes; can be repeated",
-      (one, all: string[] = []) => [...all, one],
+      (one, all?: string[]) => [...(all ?? []), one],
     )
     .option('--variant <name>', 'a broken version of the target')
     .addHelpText('after', EXAMPLES)

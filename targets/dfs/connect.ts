@@ -5,7 +5,7 @@
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { ClientContext } from '../../harness/client/client.ts';
 import type { Reply } from '../../harness/cluster/cluster.ts';
-import { connect, type Addresses } from '../lib/connection.ts';
+import { connect, type Addresses } from '../../harness/client/connection.ts';
 import { waryCalls } from '../lib/wary-calls.ts';
 import { RemoteFiles } from './remote.ts';
 

@@ -69,7 +69,7 @@ export class Coordinator {
     const { r } = this.deps.options;
     const copies = await this.#askOwners({ ...this.#request(access), ...(except && { except }) }, r);
     if (copies === undefined) throw new Refusal(`fewer than ${r} nodes have answered`);
-    const replaced = union(copies.flatMap((copy) => copy.replaced ?? []));
+    const replaced = union(copies.map((copy) => copy.replaced ?? {}));
     const joined = this.#joined(copies);
     const all = joined.filter(({ dot }) => !has(replaced, dot));
     // An answer without versions would not bring the client any further.

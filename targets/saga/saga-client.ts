@@ -5,7 +5,7 @@
 import type { Plan } from '../../checkers/commit/saga/plan.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { ClientContext } from '../../harness/client/client.ts';
-import { connect, type Addresses } from '../lib/connection.ts';
+import { connect, type Addresses } from '../../harness/client/connection.ts';
 import type { SagaOutcome } from './daemon.ts';
 import type { Step } from './request.ts';
 

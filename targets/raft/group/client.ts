@@ -3,7 +3,7 @@ import { UsageError } from '../../../harness/base/errors.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import { Refusal } from '../../../harness/node/program.ts';
-import { connect, type Addresses } from '../../lib/connection.ts';
+import { connect, type Addresses } from '../../../harness/client/connection.ts';
 import { LeaderSearch } from '../../lib/replicated-log/leader-search.ts';
 import { nonJsonPart } from '../../lib/user-values.ts';
 import { FAILED, type Machine } from './machine.ts';

@@ -4,7 +4,7 @@
  * they go to the cluster that `up` itself starts.
  */
 import assert from 'node:assert/strict';
-import { connect } from '../../../targets/lib/connection.ts';
+import { connect } from '../../../harness/client/connection.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { up } from '../../support/e2e/up.ts';
 import { PAGES, perform, sessionsOf, simulatedUp, type Session } from '../../support/targets/examples.ts';

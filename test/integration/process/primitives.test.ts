@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { acquireLock, startCluster } from '../../../harness/api/primitives.ts';
-import { connect } from '../../../targets/lib/connection.ts';
+import { connect } from '../../../harness/client/connection.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 
 describe('a cluster inside a program', () => {

@@ -1,11 +1,11 @@
-/** Lets a program outside a test use the targets' clients, on a cluster that runs somewhere. */
+/** Lets a program outside a test use a target's client, on a cluster that runs somewhere. */
 import { randomInt, randomUUID } from 'node:crypto';
-import { UsageError } from '../../harness/base/errors.ts';
-import { createRandom } from '../../harness/base/random.ts';
-import { sleep } from '../../harness/base/time.ts';
-import type { ClientContext } from '../../harness/client/client.ts';
-import { callNode } from '../../harness/cluster/call.ts';
-import type { NodeId } from '../../harness/node/program.ts';
+import { UsageError } from '../base/errors.ts';
+import { createRandom } from '../base/random.ts';
+import { sleep } from '../base/time.ts';
+import type { ClientContext } from './client.ts';
+import { callNode } from '../cluster/call.ts';
+import type { NodeId } from '../node/program.ts';
 
 /**
  * The client ports of a cluster's nodes, such as `http://127.0.0.1:41001`: by name, or as a list that begins with `n1`.
