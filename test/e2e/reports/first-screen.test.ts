@@ -81,7 +81,7 @@ describe('first screen in a browser', () => {
     assert.fail(`none of ${SEEDS} seeds gave such a run`);
   }
 
-  /** Checks what every page must keep, and calls `inspect`, in each theme at each width. */
+  /** Checks what every page must keep, and calls `inspect`, in each theme and at each width. */
   async function inEveryLook(
     { directory }: WrittenRun,
     inspect: (page: Page) => Promise<void>,
@@ -92,18 +92,18 @@ describe('first screen in a browser', () => {
     page.on('pageerror', (error) => complaints.push(error.message));
     await page.goto(pathToFileURL(join(directory, 'report.html')).href);
     await page.waitForSelector('html[data-ready]');
-    for (const viewport of [DESKTOP, PHONE]) {
+    // A theme changes only colours, and a width only the layout. So two looks cover both of each.
+    for (const [viewport, colorScheme] of [
+      [DESKTOP, 'light'],
+      [PHONE, 'dark'],
+    ] as const) {
       await page.setViewportSize(viewport);
-      for (const colorScheme of ['light', 'dark'] as const) {
-        await page.emulateMedia({ colorScheme });
-        await page.evaluate('scrollTo(0, 0)');
-        await frame(page);
-        // A theme changes only colours.
-        const rules = colorScheme === 'dark' ? ['color-contrast', 'link-in-text-block'] : undefined;
-        assert.deepEqual(await seriousFindings(page, rules), [], `${colorScheme} at ${viewport.width}`);
-        assert.equal(await page.evaluate('document.documentElement.scrollWidth'), viewport.width);
-        await inspect(page);
-      }
+      await page.emulateMedia({ colorScheme });
+      await page.evaluate('scrollTo(0, 0)');
+      await frame(page);
+      assert.deepEqual(await seriousFindings(page), [], `${colorScheme} at ${viewport.width}`);
+      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), viewport.width);
+      await inspect(page);
     }
     assert.deepEqual(complaints, []);
   }

@@ -10,6 +10,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import type { LogEntry } from '../../../harness/history/checker.ts';
+import { targets } from '../../../targets/index.ts';
 import {
   bound,
   isExpected,
@@ -129,6 +130,11 @@ describe('generated requests', function () {
   for (const session of PAGES.flatMap((page) => sessionsOf(page)))
     it(`should kill no node, and change nothing if refused, in ${session.page}: ${session.args.join(' ')}`, () =>
       check({ start: () => simulatedUp(session), examples: session.examples }));
+
+  it('should go to every target', () => {
+    const asked = PAGES.flatMap((page) => sessionsOf(page)).map(({ args: [, target] }) => target);
+    assert.deepEqual(new Set(asked), new Set(Object.keys(targets)));
+  });
 
   it('should find a node that dies, and a refusal with an effect', async () => {
     const lines = 'npx splitbrain up\nn1 write {"value":7} # {}\nn1 read {} # {"value":7}';
