@@ -36,7 +36,7 @@ export abstract class Acceptor extends Replica {
       this.postponeElection();
     } else if (after !== undefined) this.postponeElection();
     const [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
-    this.reply(from, { type: 'promise', ballot, base: this.log.base, accepted, ...piece });
+    this.reply(from, { type: 'promise', ballot, from: slot, base: this.log.base, accepted, ...piece });
   }
 
   protected acceptedFromSlot(slot: number): Report[] {

@@ -59,8 +59,10 @@ export abstract class Candidate extends Learner {
     this.promiseMyselfIfDue();
   }
 
-  protected onPromise(from: NodeId, { ballot, base, accepted, ...piece }: PromiseMessage): void {
+  protected onPromise(from: NodeId, { ballot, from: slot, base, accepted, ...piece }: PromiseMessage): void {
     if (this.role !== 'candidate' || ballot !== this.ballot) return;
+    // After a crash this node can stand in the same ballot, but know fewer slots. A late promise would omit them.
+    if (slot > this.applied + 1) return;
     if (base > this.applied) {
       // This acceptor has compacted slots that the candidate lacks. The candidate must learn them before it
       // can lead.

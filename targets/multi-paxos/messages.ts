@@ -26,12 +26,13 @@ export type Prepare = Pick<Piece, 'after'> & {
 };
 
 /**
- * Phase 1b: the acceptor ignores lower ballots from now on, and reports what it has accepted. It has
- * compacted the slots up to `base`.
+ * Phase 1b: the acceptor ignores lower ballots from now on, and reports what it has accepted from the slot `from` on.
+ * It has compacted the slots up to `base`.
  */
 export type Promise = Piece & {
   readonly type: 'promise';
   readonly ballot: Ballot;
+  readonly from: number;
   readonly base: number;
   readonly accepted: readonly Report[];
 };
@@ -100,7 +101,7 @@ export function areEntries(value: Json | undefined): value is readonly Accepted[
 
 export const isMessage = messageCheck<Message>({
   prepare: { ballot: natural, from: natural, after: PIECE_FIELDS.after },
-  promise: { ballot: natural, base: natural, accepted: listOf(isReport), ...PIECE_FIELDS },
+  promise: { ballot: natural, from: natural, base: natural, accepted: listOf(isReport), ...PIECE_FIELDS },
   accept: {
     ballot: natural,
     from: natural,

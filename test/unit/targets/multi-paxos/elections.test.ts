@@ -92,6 +92,33 @@ describe('multi-paxos phase 1', () => {
     assert.deepEqual(observer.check(fabric), []);
   });
 
+  it('should not lead by promises that answer its life before a crash, in which it knew more', async () => {
+    const observer = new Observer();
+    const options = { electionTimeoutMs: [300, 300] };
+    const fabric = new Fabric({ nodes: 3, program: observer.program, options });
+    setDisk(fabric, 'n1', 4, []);
+    for (const id of ['n2', 'n3']) setDisk(fabric, id, 4, [[1, 4, write(1)]]);
+    const late: [string, JsonObject][] = [];
+    fabric.intercept = (from, _to, message) => {
+      if (message.type === 'promise') late.push([from, message]);
+      return from === 'n1';
+    };
+    for (const id of ['n2', 'n3', 'n1']) await fabric.start(id);
+    // n1 learns slot 1, asks for promises from slot 2 on, and crashes before slot 1 is on its disk.
+    await fabric.run(299.99);
+    const entries = [{ ballot: 4, command: write(1) }];
+    fabric.deliver('n2', 'n1', { type: 'chosen', from: 1, entries, chosen: 1 });
+    await fabric.until(() => fabric.status('n1').role === 'candidate', 1);
+    fabric.crash('n1');
+    await fabric.start('n1');
+    await fabric.until(() => fabric.status('n1').role === 'candidate', 400);
+    assert.deepEqual([fabric.status('n1').lastIndex, late.length], [0, 2]);
+    for (const [from, promise] of late) fabric.deliver(from, 'n1', promise);
+    fabric.intercept = (from, _to, { type }) => from === 'n1' || type !== 'prepare';
+    await fabric.ask(await fabric.leader(['n1']), 'write', { key: 'x', value: 2 });
+    assert.deepEqual(observer.check(fabric), []);
+  });
+
   it('should ignore ballots below its promise, before and after a restart', async () => {
     const observer = new Observer();
     const fabric = new Fabric({ nodes: 3, program: observer.program });
@@ -120,7 +147,7 @@ describe('multi-paxos phase 1', () => {
     ]);
     fabric.deliver('n2', 'n1', { type: 'prepare', ballot: 101, from: 1 });
     await fabric.run(10);
-    assert.deepEqual(sent.slice(2), [{ type: 'promise', ballot: 101, base: 0, accepted: [] }]);
+    assert.deepEqual(sent.slice(2), [{ type: 'promise', ballot: 101, from: 1, base: 0, accepted: [] }]);
     fabric.crash('n1');
     await fabric.start('n1');
     fabric.deliver('n2', 'n1', { type: 'prepare', ballot: 100, from: 1 });

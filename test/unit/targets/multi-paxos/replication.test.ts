@@ -67,7 +67,7 @@ describe('multi-paxos replication', () => {
     const bad = [
       {},
       { type: 'prepare', ballot: '9' },
-      { type: 'promise', ballot: 1, base: 0, accepted: [[1]] },
+      { type: 'promise', ballot: 1, from: 1, base: 0, accepted: [[1]] },
     ];
     for (const message of bad) fabric.deliver(follower, leader, message);
     fabric.deliver('stranger', leader, { type: 'nack', ballot: 1, promised: 99 });
