@@ -26,6 +26,9 @@ export const FAILED = 'function-failed';
 /** The requests that every group serves. `then` would make a client look like a promise. */
 const TAKEN = ['open-session', 'members', 'transfer', 'then'];
 
+/** The state can have this many levels more than a client's value, which a command may store deep inside it. */
+const DEEPER = 448;
+
 /** Throws a UsageError that names the first mistake. */
 export function requireMachine<State>({ initial, commands, queries = {} }: Machine<State>): void {
   const flaw = nonJsonPart(initial);
@@ -66,16 +69,18 @@ export class MachineService<State> implements Service {
       if (!fits(result as Json)) return failed(`returned more than ${VALUE_BYTES_MAX} bytes`);
       return { ok: true, value: received(result as Json) };
     } catch (error) {
-      return error instanceof Refusal
-        ? { ok: false, error: error.message }
-        : failed(`threw: ${messageOf(error)}`);
+      if (!(error instanceof Refusal)) return failed(`threw: ${messageOf(error)}`);
+      // The bare words would make the client open one session after another.
+      const prefix = error.message === 'session-expired' ? `${f} refused: ` : '';
+      return { ok: false, error: prefix + error.message };
     }
   }
 
   /** Ends the node rather than write a snapshot that has lost a part of the state. */
   save(): Json {
     const flaw = nonJsonPart(this.#state);
-    if (flaw !== undefined) throw new Error(`the machine's state must be JSON, and holds ${flaw}`);
+    if (flaw !== undefined && nonJsonPart(this.#state, -DEEPER) !== undefined)
+      throw new Error(`the machine's state must be JSON, and holds ${flaw}`);
     return this.#state as Json;
   }
 

@@ -58,6 +58,21 @@ describe("a Raft group over a user's machine", () => {
     await assert.rejects(read(calls), { name: 'Refusal' });
   });
 
+  it('should not take a refusal of the machine for the end of its own session', async () => {
+    await using nodes = await group();
+    const refusal = { name: 'Refusal', message: 'append refused: session-expired' };
+    await assert.rejects(append(new GroupCalls(nodes, 2000), 'session-expired'), refusal);
+  });
+
+  it('should survive a snapshot of the deepest value that a client can send', async () => {
+    await using nodes = await group({ snapshotThreshold: 2 });
+    const calls = new GroupCalls(nodes, 2000);
+    const deep = JSON.parse('['.repeat(63) + ']'.repeat(63));
+    for (const value of [deep, 1, 2]) await append(calls, value);
+    assert.equal((await read(calls)).length, 3);
+    assert.match(nodes.cluster.log('n1'), /snapshot-taken/);
+  });
+
   it('should name the mistake in a machine', () => {
     const run = () => null;
     raftNode({ initial: [], commands: { run } });
