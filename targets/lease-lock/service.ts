@@ -11,6 +11,7 @@ import type { Reply } from '../../harness/cluster/cluster.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { lockClient } from '../lib/guarded-resource/lock-client.ts';
 import {
+  DRIFT,
   leaseEnd,
   TTL_MS,
   type Asked,
@@ -61,7 +62,8 @@ export class LeaseLockService implements LockService {
     const reply = await this.#call('acquire', { key: lock, owner, ttlMs: this.#ttlMs, waitMs }, deadline);
     const { token, waitedMs } = reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : {};
     if (typeof token !== 'number' || typeof waitedMs !== 'number') return [reply];
-    return [reply, { owner, token, validUntil: this.validUntil(asked + waitedMs) }];
+    // The server measured the wait on its own clock, which may be faster.
+    return [reply, { owner, token, validUntil: this.validUntil(asked + waitedMs * (1 - DRIFT)) }];
   }
 
   async renew(lock: Json, grant: Grant, deadline: number): Promise<Asked<Grant>> {

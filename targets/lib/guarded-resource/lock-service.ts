@@ -10,7 +10,7 @@ export const TTL_MS = 1000;
  * How much faster one clock may run than another (redlock-rb's CLOCK_DRIFT_FACTOR), and the resolution of a
  * clock in milliseconds.
  */
-const DRIFT = 0.01;
+export const DRIFT = 0.01;
 const TICK_MS = 2;
 
 /** A granted lock. Times are on the client's clock. */

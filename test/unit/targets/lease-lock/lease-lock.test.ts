@@ -2,6 +2,7 @@
  * Lease-lock in virtual time: its guarantees, and behaviour that looks wrong but is allowed.
  */
 import assert from 'node:assert/strict';
+import { LeaseLockService } from '../../../../targets/lease-lock/service.ts';
 import leaseLock from '../../../../targets/lease-lock/target.ts';
 import { simulated } from '../../../support/targets/simulated.ts';
 import { endOf, StoryWorld, valueOf } from '../../../support/targets/story-world.ts';
@@ -52,6 +53,13 @@ describe('lease-lock', () => {
     assert.ok(Number(untilMs) > 1900 && Number(untilMs) < 2000);
     assert.equal(endOf(await refused), 'fail: "held"');
     assert.equal(await world.verdict('mutual-exclusion'), true);
+  });
+
+  it("should end a lease in time after a wait in line, although the server's clock is 1% faster", async () => {
+    const call = async () => ({ kind: 'answer', body: { token: 1, waitedMs: 1500 } });
+    const service = new LeaseLockService({ nodes: ['n1', 'n2'], now: () => 0, call }, 500);
+    const { validUntil } = (await service.acquire('x', 'me', 3000)).value;
+    assert.ok(validUntil > 1950 && validUntil <= (1500 + 500) / 1.01, String(validUntil));
   });
 
   it('should renew a lease only for its holder, and only while it lasts', async () => {
