@@ -78,9 +78,11 @@ export function isTimeout(ms: unknown): ms is number {
 export async function persist({ clock, timers, log }: NodeContext, task: Task): Promise<Ending> {
   const { about, timeoutMs, mayAbandon, mayRefuse } = task;
   const begun = clock.monotonic();
+  // An attempt that cannot be abandoned gets twice the time after each time-out, so that a slow service gets to answer.
+  let patienceMs = task.keepsTime ? Infinity : timeoutMs;
   for (let factor = 1; ; factor *= 2) {
     const start = clock.monotonic();
-    const limitMs = mayAbandon ? Math.max(1, timeoutMs - (start - begun)) : patienceOf(task, factor);
+    const limitMs = mayAbandon ? Math.max(1, timeoutMs - (start - begun)) : patienceMs;
     try {
       return { is: 'done', result: resultOf(await within(timers, limitMs, task)) };
     } catch (thrown) {
@@ -91,14 +93,10 @@ export async function persist({ clock, timers, log }: NodeContext, task: Task): 
       const next = Math.max(now, start + Math.min(GAP_MS.first * factor, GAP_MS.longest));
       if (mayAbandon && (thrown === TIMED_OUT || next >= begun + timeoutMs))
         return { is: 'abandoned', why: `no answer: ${about.at}${thrown === TIMED_OUT ? '' : ` (${error})`}` };
+      if (thrown === TIMED_OUT) patienceMs = Math.min(2 * patienceMs, TIMEOUT_MS_MAX);
       if (next > now) await pause(timers, next - now);
     }
   }
-}
-
-/** The time of an attempt that cannot be abandoned. A short one doubles, so that a slow service gets to answer. */
-function patienceOf({ timeoutMs, keepsTime }: Task, factor: number): number {
-  return keepsTime ? Infinity : Math.min(timeoutMs * factor, Math.max(timeoutMs, TIMEOUT_MS));
 }
 
 /** One attempt. It rejects when its time is up, even if the function ignores the signal. */

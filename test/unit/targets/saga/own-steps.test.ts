@@ -65,6 +65,13 @@ describe('sagas with own steps', () => {
     assert.ok(!calls().some((call) => call.startsWith('undo')));
   });
 
+  it('should let a pivot and a compensation answer, however slow each attempt is', async () => {
+    const always = 'slow '.repeat(99);
+    const stateOf = async (id, ...sequence) => (await sagas.run({ id, plan: { sequence } }, 200_000)).state;
+    assert.equal(await stateOf('s', step('a', always, { pivot: true })), 'done');
+    assert.equal(await stateOf('t', step('a', '', {}, always), step('b', 'refuse')), 'compensated');
+  });
+
   it('should go on after a restart, with the results from its log', async () => {
     const saga = { id: 's', plan: { sequence: [step('a'), step('b', 'hang'), step('c', 'refuse')] } };
     assert.deepEqual(await sagas.run(saga, 200), { state: 'running' });
