@@ -64,7 +64,7 @@ export class Ledger {
   readonly #state: DurableState;
   /** The entries of each saga, by its key. */
   readonly #entries = new Map<string, Entry[]>();
-  /** For each id, the origins of the sagas that have entries. */
+  /** For each id, the origins of the sagas that have entries, in the order of their arrival. */
   readonly #origins = new Map<string, Set<NodeId>>();
   #amounts = new Map<string, Amount>();
   /** The key of the saga that has locked an item. */
@@ -138,8 +138,8 @@ export class Ledger {
 
   /** The origin of another saga with the same id, which reached this service first. */
   rivalOf({ saga, origin }: SagaName): NodeId | undefined {
-    const origins = [...(this.#origins.get(saga) ?? [])];
-    return origins.includes(origin) ? undefined : origins.at(0);
+    const first = [...(this.#origins.get(saga) ?? [])].at(0);
+    return first === origin ? undefined : first;
   }
 
   /** An item's current amount. A new item starts with the opening amount of its kind (`seat` for `seat/7`). */
@@ -162,10 +162,9 @@ export class Ledger {
 
   /** Forgets the sagas behind the origin's horizon. An older horizon changes nothing. */
   forget(origin: NodeId, horizon: Horizon): void {
-    const keys = this.#behind(origin, horizon);
-    if (keys.length === 0) return;
+    if (!isAhead(horizon, this.#horizons.get(origin) ?? NOTHING_FORGOTTEN)) return;
     const service = Object.keys(SERVICES).find((name) => SERVICES[name] === this.#context.id) ?? '';
-    for (const key of keys) {
+    for (const key of this.#behind(origin, horizon)) {
       const entries = (this.#entries.get(key) ?? []).filter(isEffect);
       if (entries.length > 0) this.#context.log.info('archived', { service, entries });
     }
@@ -175,8 +174,15 @@ export class Ledger {
   /** The keys of the sagas that are behind this horizon, and not behind the known one. */
   #behind(origin: NodeId, { below, except }: Horizon): string[] {
     const known = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
-    if (below < known.below) return [];
-    const passed = Array.from({ length: below - known.below }, (_, at) => known.below + at);
+    const length = below - known.below;
+    // The origin may have run many millions of sagas since it last used this service.
+    const passed =
+      length <= this.#entries.size
+        ? Array.from({ length }, (_, at) => known.below + at)
+        : [...this.#entries.values()]
+            .flatMap(([entry]) => (entry.origin === origin ? entry.number : []))
+            .filter((number) => known.below <= number && number < below)
+            .sort((a, b) => a - b);
     const kept = new Set(except);
     return [...known.except, ...passed].flatMap((number) =>
       kept.has(number) ? [] : keyOf({ origin, number }),
@@ -241,6 +247,10 @@ export class Ledger {
 
 export function keyOf({ origin, number }: Omit<SagaName, 'saga'>): string {
   return `${origin}/${number}`;
+}
+
+function isAhead({ below, except }: Horizon, known: Horizon): boolean {
+  return below === known.below ? except.length < known.except.length : below > known.below;
 }
 
 function isEffect({ kind }: Entry): boolean {

@@ -1,6 +1,8 @@
 /** Nodes forget old sagas, and a late copy of a request or a message has no second effect. */
 import assert from 'node:assert/strict';
 import type { JsonObject } from '../../../../harness/base/json.ts';
+import { Ledger } from '../../../../targets/saga/ledger.ts';
+import { CrashingDisk } from '../../../support/targets/crashing-disk.ts';
 import { endOf, valueOf, type StoryWorld } from '../../../support/targets/story-world.ts';
 import { buy, change, flight, others, room, up, violations } from './plans.ts';
 
@@ -62,6 +64,21 @@ describe('forgetting sagas', () => {
       state: 'done',
       results: { 'seat/1': 4, 'room/1': 2 },
     });
+  });
+});
+
+describe('a service that no saga has used for long', () => {
+  it('should forget its own sagas without counting through all others', async () => {
+    const disk = new CrashingDisk().forLife({ isAlive: () => true, after: (_, run) => setImmediate(run) });
+    const ledger = new Ledger({ id: 'n2', disk, options: {}, log: { info: () => undefined } });
+    await ledger.recover();
+    const names = [0, 1, 2 ** 40].map((number) => ({ saga: `${number}`, origin: 'n1', number }));
+    for (const name of names)
+      ledger.record({ entry: { ...name, kind: 'done', step: 'a', item: 'x', add: 0, left: 0, clock: 1 } });
+    ledger.forget('n1', { below: 2 ** 40, except: [1] });
+    await ledger.durable();
+    const states = names.map((name) => `${ledger.hasForgotten(name)} ${ledger.latest(name, 'a')?.kind}`);
+    assert.deepEqual(states, ['true undefined', 'false done', 'false done']);
   });
 });
 

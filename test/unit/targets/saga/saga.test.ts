@@ -125,6 +125,13 @@ describe('saga', () => {
     assert.equal(await left(world, 'hotels', 'room/1'), 2);
   });
 
+  it('should refuse every alternative of a saga whose id another node has used', async () => {
+    const plan = { first: [flight, change('flights', 'seat/2', -1)] };
+    assert.equal(endOf(await buy(world.actor(), 'a', [flight], { choreographed: true })), 'ok');
+    assert.match(endOf(await world.actor()('trip', { id: 'a', plan })), /belongs to a saga at n2/);
+    assert.equal(endOf(await world.actor()('trip', { id: 'b', plan })), 'ok');
+  });
+
   it('should try alternatives in their order, and compensate a whole part before the next', async () => {
     const plan = {
       sequence: [
