@@ -69,7 +69,7 @@ function implausibility(flawed: readonly Flawed[]): number {
   return flawed.reduce((sum, { flaw }) => sum + (flaw.kind === 'with a strange effect' ? MATCHES_MAX : 1), 0);
 }
 
-/** One saga for all copies of a request, unless each may have begun its own. Then no answer is known to be its own. */
+/** One saga for all copies of a request, unless each may have begun its own. Then any run can explain a success. */
 function sagasOf(copies: readonly Request[], runs: readonly Run[], isRemembered: boolean): Saga[] {
   const [{ id, plan, call, ticket }] = copies;
   const sagaOf = (effects: Run, answered: readonly Request[]): Saga => ({
@@ -81,7 +81,14 @@ function sagasOf(copies: readonly Request[], runs: readonly Run[], isRemembered:
   });
   const hasTicket = ticket !== null && copies.every((copy) => equal(copy.ticket, ticket));
   const isOne = isRemembered || hasTicket || copies.length === 1 || runs.length > copies.length;
-  return isOne ? [sagaOf(runs.flat(), copies)] : runs.map((run) => sagaOf(run, []));
+  if (isOne) return [sagaOf(runs.flat(), copies)];
+  const unexplained = copies
+    .filter((copy) => copy.call.completion?.type === 'ok')
+    .filter((copy) => runs.every((run) => flawOf(sagaOf(run, [copy])) !== undefined));
+  return [
+    ...runs.map((run) => sagaOf(run, [])),
+    ...unexplained.map((copy) => sagaOf(runs.at(0) ?? [], [copy])),
+  ];
 }
 
 function clash(saga: Saga, others: readonly Saga[]): Flaw | undefined {

@@ -56,6 +56,12 @@ describe('checker of sagas, with repeats', () => {
     assert.match(why(check([ticketed, ...between, ticketed], twice)), /^false.*took effect 2 times/);
   });
 
+  it('should reject a success without an effect, also if the id may have been forgotten', () => {
+    const calls = [ask('ok'), ...between, ask('fail')];
+    assert.match(why(check(calls, [])), /^false.*told that it is done/);
+    assert.equal(why(check(calls, taken('n1 0 x'))), 'valid');
+  });
+
   it('should reject one plan at two nodes, and two plans at one node', () => {
     const [elsewhere, other] = [{ choreographed: true }, { plan: take('y') }];
     assert.match(
