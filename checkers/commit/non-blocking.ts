@@ -7,8 +7,8 @@
  * crashed in doubt or decided sooner.
  *
  * The evidence is in the logs. The coordinator logs `began` and `decided`. A participant logs `voted` with the
- * `participants`, and `decided` with `inDoubtMs` by its monotonic clock, unless it crashed in between. A participant
- * that never decides is left to the checker `atomic-commitment`.
+ * `participants`, and `decided` with `inDoubtMs` by its monotonic clock, unless it crashed in between. It adds `why`
+ * if it made the decision itself. A participant that never decides is left to the checker `atomic-commitment`.
  */
 import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -28,6 +28,8 @@ interface Transaction {
   participants: number;
   yesVotes: number;
   readonly doubts: Doubt[];
+  /** Whether a participant in doubt made the decision itself. Wall clocks may be too wrong to show that. */
+  isLed?: true;
   /** When the coordinator came back, if it died before it had decided. */
   orphanedUntil?: number;
 }
@@ -42,7 +44,7 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
   const all = new Map<number, Transaction>();
   for (const [node, log] of Object.entries(logs)) {
     const running = new Set<Transaction>();
-    for (const { event, time, transaction: id, vote, participants, inDoubtMs } of log) {
+    for (const { event, time, transaction: id, vote, participants, inDoubtMs, why } of log) {
       if (event === 'started') {
         for (const orphan of running) orphan.orphanedUntil = time;
         running.clear();
@@ -56,7 +58,9 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
         transaction.participants = participants.length;
         transaction.yesVotes++;
       }
-      if (typeof inDoubtMs === 'number') transaction.doubts.push({ node, ms: inDoubtMs, until: time });
+      if (typeof inDoubtMs !== 'number') continue;
+      transaction.doubts.push({ node, ms: inDoubtMs, until: time });
+      if (typeof why === 'string') transaction.isLed = true;
     }
   }
   return [...all.values()];
@@ -73,9 +77,9 @@ function blockIn({ id, yesVotes, doubts }: Transaction, roundMs: number): Block[
 }
 
 /** Whether the participants decided where two-phase commit blocks: all had voted yes, and the coordinator was dead. */
-function wasDecidedAlone({ participants, yesVotes, doubts, orphanedUntil }: Transaction): boolean {
+function wasDecidedAlone({ participants, yesVotes, doubts, isLed, orphanedUntil }: Transaction): boolean {
   const isOrphan = orphanedUntil !== undefined && yesVotes === participants;
-  return isOrphan && doubts.length > 0 && doubts.every(({ until }) => until < orphanedUntil);
+  return isOrphan && isLed === true && doubts.every(({ until }) => until < orphanedUntil);
 }
 
 function explain({ node, ms, until, value, limitMs }: Block): Problem {

@@ -6,6 +6,7 @@ const ROUND_MS = 1000;
 const yes = { event: 'voted', time: 0, transaction: 7, vote: 'yes', participants: ['n2', 'n3'] };
 const decided = (time) => ({ event: 'decided', time, transaction: 7, decision: 'abort' });
 const waited = (ms) => [yes, { ...decided(ms), inDoubtMs: ms }];
+const led = (ms) => [yes, { ...decided(ms), inDoubtMs: ms, why: 'n1 was silent' }];
 const crashed = [yes, { event: 'started', time: 9000 }, decided(9000)];
 const began = { event: 'began', time: 0, transaction: 7 };
 const back = (time) => ({ event: 'started', time });
@@ -32,11 +33,16 @@ describe('non-blocking', () => {
   });
 
   it('should count only decisions after all votes, while the undecided coordinator was dead', () => {
-    const alone = (n1, n3 = waited(900)) => check({ n1, n2: waited(900), n3 }).details.decidedAlone;
+    const alone = (n1, n3 = waited(900)) => check({ n1, n2: led(900), n3 }).details.decidedAlone;
     assert.equal(alone([began, back(950)]), 1);
     assert.equal(alone([began, back(850)]), 0);
     assert.equal(alone([began]), 0);
     assert.equal(alone([began, decided(1), back(950)]), 0);
     assert.equal(alone([began, back(950)], [decided(800)]), 0);
+  });
+
+  it('should not count participants that were only told, even if their clocks are behind', () => {
+    const alone = (n2) => check({ n1: [began, back(950)], n2, n3: waited(900) }).details.decidedAlone;
+    assert.deepEqual([alone(waited(900)), alone(led(900))], [0, 1]);
   });
 });
