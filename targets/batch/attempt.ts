@@ -45,6 +45,7 @@ export class Attempt {
   readonly #written: DataFile[] = [];
   #shuffleFiles = 0;
   #spills = 0;
+  #pauses = 0;
   /** The task's latest pause. Undefined before the first. */
   #pause: Extract<TaskStep, { steps: number }> | undefined;
 
@@ -79,6 +80,7 @@ export class Attempt {
       if ('interrupted' in step) return { stopped: this.#interrupted(step.interrupted) };
       if ('steps' in step) {
         [this.#pause, given, replay] = [step, [], undefined];
+        this.#pauses++;
         if (this.#worker.hasEnded()) throw new Lost('the job has ended');
         if ('read' in step) given.push(await this.#inputs.read(step.read));
         else await this.#write(step.write, blocks);
@@ -91,7 +93,7 @@ export class Attempt {
   async #call(given: readonly Given[], replay: Replay | undefined): Promise<FunctionOutcome> {
     const { job, action, stage, task, attempt, deadlineMs } = this.#assignment;
     const value: TaskCall = {
-      ...{ job, action, stage, task, attempt, isPaused: this.#pause !== undefined },
+      ...{ job, action, stage, task, attempt, pauses: this.#pauses },
       given: given.map((each) => ({ ...each, blocks: each.blocks.length })),
       ...(replay && { replay }),
       ...(this.#stopped && { stopped: this.#stopped }),

@@ -15,7 +15,8 @@ interface RunningTask {
   readonly driver: Driver;
   readonly task: Task;
   readonly work: Work<TaskAnswer>;
-  isPaused?: boolean;
+  /** The number of the pause at which the task waits. Undefined while it runs. */
+  pause?: number | undefined;
 }
 
 /** The name of a paused task in the memory. */
@@ -36,10 +37,11 @@ export function functionsOf(
     const call = value as TaskCall;
     const rest = [...blocks];
     const given = call.given.map((each): Given => ({ ...each, blocks: rest.splice(0, each.blocks) }));
-    if (call.isPaused) {
+    if (call.pauses > 0) {
       const paused = scope.memory.get(pausedName(call)) as RunningTask | undefined;
       if (paused === undefined) return { value: { missing: 'state' } };
-      if (paused.isPaused !== true) return { value: { interrupted: paused.task.user.steps } };
+      // A call can also be stopped after it has reached the next pause. Going on would skip that read or write.
+      if (paused.pause !== call.pauses) return { value: { interrupted: paused.task.user.steps } };
       return advance(paused, call, given[0]);
     }
     let driver = scope.memory.get(`${call.job}/driver`) as Driver | undefined;
@@ -102,10 +104,10 @@ function begin(driver: Driver, call: TaskCall, given: readonly Given[], scope: F
 function advance(running: RunningTask, call: TaskCall, given: Given): TaskAnswer {
   const { driver, task, work } = running;
   driver.enter(task);
-  running.isPaused = false;
+  running.pause = undefined;
   const { done, value: next } = work.next(given);
   if (done === true) return next;
-  running.isPaused = true;
+  running.pause = call.pauses + 1;
   task.memory.set(pausedName(call), running);
   const { strain } = task.io;
   const state = { steps: task.user.steps, ...(strain !== undefined && { strain }) };

@@ -114,8 +114,8 @@ export type TaskFailure = Failure & { readonly place?: Place };
 /** The argument of the function `task`. `given` says how many of the call's blocks belong to each input. */
 export type TaskCall = TaskAddress & {
   readonly attempt: string;
-  /** Whether the call resumes the task, instead of starting it. */
-  readonly isPaused: boolean;
+  /** The number of the pause from which the call resumes the task, or 0 to start it. */
+  readonly pauses: number;
   readonly given: readonly { readonly input: Input; readonly blocks: number; readonly isPart: boolean }[];
   readonly replay?: Replay;
   /** Where and why an earlier call was stopped. If set, this call only finds the function and record to blame. */
