@@ -74,6 +74,10 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
       const mayForget = forgetting(all, jobsKept);
       const found = all.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
       const ended = all.filter((calls) => endsIn(calls).length > 0).length;
+      // A cancelled job has no result that could be wrong.
+      const judged = all.filter((calls) =>
+        endsIn(calls).some((read) => resultOf(read).state !== 'cancelled'),
+      );
       const open = all.filter(isOpen).length;
       const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
       const findings = Object.keys(TITLES).map((kind) =>
@@ -86,8 +90,8 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
       return weighed({
         ...verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open }),
         examined: {
-          judged: ended,
-          what: 'jobs that ended',
+          judged: judged.length,
+          what: 'jobs that succeeded or failed',
           leftOut: open === 0 ? [] : [{ f: 'submit', count: open, matters: found.length === 0 }],
           remedy: 'Read the "result" of every accepted job after all faults are healed.',
         },

@@ -45,8 +45,8 @@ describe('jobs that are cancelled or forgotten', () => {
     [
       checker,
       /no client had asked/,
-      [submit(), cancel('', 'fail'), cancelled()],
-      [submit(), cancel('', 'info'), cancelled()],
+      [...k, submit(), cancel('', 'fail'), cancelled()],
+      [...k, submit(), cancel('', 'info'), cancelled()],
     ],
     [
       forgetful,
@@ -106,6 +106,12 @@ describe('jobs that are cancelled or forgotten', () => {
       batchEnds.check(historyOf([cancel('running'), events('running'), result()])).valid,
       'unknown',
     );
+  });
+
+  it('should not pass for results if every job was cancelled', () => {
+    const calls = [submit(), cancel('cancelled'), cancelled()];
+    assert.equal(check(...calls).valid, 'unknown');
+    assert.equal(check(...k, ...calls).valid, true);
   });
 });
 
