@@ -131,7 +131,7 @@ export class Execution {
     const { id, spec, state, attempts, revivals, ended } = job;
     if (state !== 'dead' || ended === null) return `not-dead: ${JSON.stringify(id)} is ${state}`;
     if (this.isOlderThan(ended.index)) return OUTDATED;
-    const isWornOut = attempts.length + revivals.length + spec.attemptsMax > HISTORY_MAX;
+    const isWornOut = attempts.length + revivals.length + 1 + spec.attemptsMax > HISTORY_MAX;
     const obstacle = isWornOut ? 'it was sent back too often' : this.#jobs.obstacleOf(job);
     if (obstacle !== undefined) return `cannot-run: ${JSON.stringify(id)} stays dead, because ${obstacle}`;
     if (!this.#jobs.ledger.hasRoom) return FULL;

@@ -110,8 +110,9 @@ describe("the scheduler's state machine", () => {
   it('should not let a record grow for ever', () => {
     const { ask, work } = queueOf({}, false);
     ask('submit', { id: 'a', attemptsMax: 1 });
-    for (let count = 0; count < 150; count++) assert.ok(work('fail') && ask('retry', { id: 'a' }).moment);
+    for (let count = 0; count < 149; count++) assert.ok(work('fail') && ask('retry', { id: 'a' }).moment);
     work('fail');
+    // The record has 299 attempts and retries, and a retry would add two.
     assert.match(ask('retry', { id: 'a' }), /sent back too often/);
   });
 
