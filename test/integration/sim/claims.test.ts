@@ -43,8 +43,8 @@ async function claimsOf(name: string, options, more: Partial<Scenario> = {}) {
 /** The options that a remedy such as `use --workload plans` asks for. */
 function optionsIn(remedy = '') {
   const workload = /--workload ([\w-]+)/.exec(remedy)?.[1];
-  if (workload !== undefined) return { ...LONGER, workload };
-  return remedy.startsWith('add membership') ? { ...LONGER, nemesis: 'membership' } : {};
+  const faults = /^add membership|with membership/.test(remedy) ? { nemesis: 'membership' } : undefined;
+  return (workload ?? faults) === undefined ? {} : { ...LONGER, workload, ...faults };
 }
 
 /** Returns the claims that runs have tested. They include the main one, and those with needs. */
