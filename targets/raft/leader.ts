@@ -151,6 +151,8 @@ export abstract class Leader extends Follower {
   protected beginRound(): void {
     this.round += 1;
     this.starts.push({ round: this.round, at: this.context.clock.monotonic() });
+    const confirmed = this.confirmedRound();
+    if (this.starts[0].round < confirmed) this.starts = this.starts.filter(({ round }) => round >= confirmed);
     for (const [peer, progress] of this.progress) this.sendNext(peer, progress);
     this.leaderAdvanced();
   }
@@ -252,11 +254,9 @@ export abstract class Leader extends Follower {
   /** The last round that a majority answered. When that round began, no later leader had been elected. */
   protected confirmedRound(): number {
     const { id } = this.context;
-    const confirmed = this.electorate.reachedByQuorum((voter) =>
+    return this.electorate.reachedByQuorum((voter) =>
       voter === id ? this.round : (this.progress.get(voter)?.round ?? 0),
     );
-    if (this.starts[0].round < confirmed) this.starts = this.starts.filter(({ round }) => round >= confirmed);
-    return confirmed;
   }
 
   /** Sends the latest snapshot to a follower that needs compacted entries. */

@@ -55,7 +55,13 @@ interface Cell {
 
 type Change =
   | { readonly type: 'mark'; readonly key: string; readonly token: number; readonly shared: boolean }
-  | { readonly type: 'write'; readonly key: string; readonly value: Json; readonly effect: Effect };
+  | {
+      readonly type: 'write';
+      readonly key: string;
+      readonly value: Json;
+      readonly effect: Effect;
+      readonly earlier?: readonly Effect[];
+    };
 
 export class GuardedResource implements RunningNode {
   readonly #context: NodeContext;
@@ -147,7 +153,7 @@ export class GuardedResource implements RunningNode {
     this.#cells.set(change.key, cell);
     if (change.type === 'write') {
       cell.value = change.value;
-      if (cell.effects.push(change.effect) > EFFECTS_KEPT) cell.effects.shift();
+      if (cell.effects.push(...(change.earlier ?? []), change.effect) > EFFECTS_KEPT) cell.effects.shift();
     }
     const token = (change.type === 'write' ? change.effect.token : change.token) ?? 0;
     const shared = change.type === 'mark' && change.shared;
@@ -155,11 +161,11 @@ export class GuardedResource implements RunningNode {
     if (!shared) cell.exclusiveMark = Math.max(cell.exclusiveMark, token);
   }
 
-  /** The whole state as records: the latest writes, the last with the value, and the two greatest tokens. */
+  /** The whole state as records: each key's last write, which lists those before it, and the two greatest tokens. */
   *#image(): Iterable<Change> {
     for (const [key, { value, mark, exclusiveMark, effects }] of this.#cells) {
-      for (const effect of effects)
-        yield { type: 'write', key, value: effect === effects.at(-1) ? value : null, effect };
+      const effect = effects.at(-1);
+      if (effect !== undefined) yield { type: 'write', key, value, effect, earlier: effects.slice(0, -1) };
       yield { type: 'mark', key, token: mark, shared: true };
       yield { type: 'mark', key, token: exclusiveMark, shared: false };
     }
