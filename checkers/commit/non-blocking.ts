@@ -113,7 +113,7 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
  * False if a participant that stayed up was in doubt for too long. `details.decidedAlone` counts the transactions that
  * put the protocol to the test.
  *
- * @param roundMs the longest round of the termination protocol among so many participants
+ * @param roundMs gives the longest time that one round of the termination protocol takes, by number of participants
  */
 export function nonBlocking(roundMs: (participants: number) => number): Checker {
   return {

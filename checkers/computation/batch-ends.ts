@@ -1,5 +1,5 @@
 /**
- * Checks that a batch job ends in one way, whoever asks, and that a cancelled job has no output. The key of an
+ * Checks that all answers agree on how a batch job ended, and that a cancelled job has no output. The key of an
  * operation names the job, and batch-result.ts describes `submit` and `result`.
  *
  * - `cancel` returns `{ state }`: how the job has ended, `running` if that is not decided yet, or `unknown`.

@@ -98,7 +98,7 @@ export type Stored = 'shuffle' | 'file' | 'spill';
 /** What the function `task` returns, with the blocks to write. `state` is missing if a paused task is gone. */
 export type TaskStep =
   | { readonly missing: 'replay' | 'state' | readonly Input[] }
-  /** The call was stopped after so many steps of the task, and started again. A paused task cannot go back. */
+  /** The runner restarted the call, but a paused task cannot repeat its work. The number counts the task's steps. */
   | { readonly interrupted: number }
   | (({ readonly read: Input } | { readonly write: Stored }) & {
       readonly steps: number;

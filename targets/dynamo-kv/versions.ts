@@ -13,11 +13,12 @@ import type { DynamoOptions } from './options.ts';
 
 /** Versions up to this size travel without waiting for their turn (peers.ts). */
 const SMALL_BYTES_MAX = 32 * 1024;
-/** After so many eras, every owner has a version or one that replaces it. rounds.ts counts them. */
+/** The number of eras until every owner has a version or its replacement. rounds.ts explains the count. */
 const ERAS_TO_SPREAD = 4;
 /**
- * After so many eras, no node and no message has what a version replaced. A replaced version can be one era younger,
- * and a node that has left can hand it to a new owner just before it would have dropped it. That takes two more rounds.
+ * The number of eras until the versions that a write replaced are gone from all nodes and messages. A replaced version
+ * can be one era younger than the write. A node that has left can also hand that version to a new owner at the last
+ * moment, which takes two more rounds.
  */
 export const ERAS_TO_FORGET = ERAS_TO_SPREAD + 3;
 

@@ -1,13 +1,13 @@
 /**
  * Large values for workloads. The history holds only a short label, such as "17 (1500000 bytes)". The client sends a
  * text of that size in its place, and turns it back into the label if every byte returns. So checkers and reports stay
- * quick, and a damaged value is one that nobody wrote.
+ * quick. A damaged value gets another label, which checkers report because no client wrote it.
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { ClientFactory } from '../../harness/client/client.ts';
 
 const LABEL = /^\S{1,40} \((\d+) bytes\)/;
-/** Each label's text begins at one of so many places of the filler, so that pieces of two values differ. */
+/** The number of positions in the filler at which a value can begin, so that pieces of two values differ. */
 const OFFSETS = 997;
 
 /** The label of a value with this many bytes. */

@@ -37,7 +37,7 @@ export const readWrite: Workload = {
 const FUNCTIONS = ['read', 'read', 'write', 'write', 'delete'];
 /** Every delete leaves the same value, which makes a key harder to check. So keys are used more briefly. */
 const BRIEFLY = { operations: 40, processes: 10 };
-/** Large values take time, so only one of so many keys gets them. Its first writes have these sizes. */
+/** Large values take time, so only one key in `every` gets them. Its first writes have these sizes. */
 const LARGE = { every: 32, bytes: [VALUE_BYTES_MAX + 1, 1_500_000] };
 
 function withDeletes(key: number): Generator {

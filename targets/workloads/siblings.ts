@@ -79,7 +79,7 @@ export const strictQuorums: Workload = {
   checkers: [...deletes.checkers, freshReads(isStrictKey)],
 };
 
-/** The kinds of bursts, each for so many runs of 16. The larger ones are rarer, because they take long to simulate. */
+/** The kinds of bursts, each with its share of 16 runs. Larger ones are rarer, because they are slow to simulate. */
 const BURSTS = [
   // Values of this size take turns on a link, and a read has to ask for them.
   { runs: 10, values: 9, bytes: 40_000 },
