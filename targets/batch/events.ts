@@ -4,7 +4,7 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
-import { countFitting } from '../lib/sizes.ts';
+import { pageOf } from '../lib/sizes.ts';
 
 export class Events {
   readonly #context: NodeContext;
@@ -32,7 +32,7 @@ export class Events {
   after(cursor: Json | undefined, epoch: number): JsonObject {
     const [, from, count] = (typeof cursor === 'string' ? /^(\d+)\/(\d+)$/.exec(cursor) : null) ?? [];
     const rest = this.#latest.slice(Number(from) === epoch ? Math.max(0, Number(count) - this.#dropped) : 0);
-    const events = rest.slice(0, countFitting(rest));
+    const events = pageOf(rest);
     return {
       events,
       cursor: `${epoch}/${this.#dropped + this.#latest.length - rest.length + events.length}`,

@@ -9,7 +9,8 @@
 import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
-import { InFlight } from '../lib/in-flight.ts';
+import { Backlog } from '../lib/backlog.ts';
+import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import { optionalNumberOf } from '../lib/requests.ts';
 import type { Entries, Found } from './entries.ts';
 import type { Changes, Joined, Row, ServerRequest, Update } from './messages.ts';
@@ -32,7 +33,7 @@ export class CacheServer {
   readonly #calls: Calls;
   readonly #session: number;
   readonly #entries: Entries;
-  readonly #inFlight = new InFlight();
+  readonly #backlog = new Backlog(PIECE_BYTES_MAX);
   /** The writes that wait for the store. The oldest comes first. */
   readonly #open = new Set<number>();
   #placement: Placement;
@@ -60,7 +61,7 @@ export class CacheServer {
   /** Answers `write` and `delete`: passes the update on to the store, and keeps a copy of the result. */
   write(update: Update, ttlMs?: number): Promise<null> {
     const name = this.#own(update.name);
-    return this.#inFlight.admit(update, async () => {
+    return this.#backlog.admit(update, async () => {
       // The lease keeps this copy from replacing a later value that arrives during the write.
       const token = this.#entries.lease(name);
       const row = await this.writeToStore(update);

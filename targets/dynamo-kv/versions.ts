@@ -7,7 +7,7 @@
  */
 import { equal, type Json } from '../../harness/base/json.ts';
 import { hash32 } from '../lib/rings/ring.ts';
-import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
+import { firstPiece, inPieces } from '../lib/sizes.ts';
 import { has, union, type Dot, type Dots } from './dots.ts';
 import type { DynamoOptions } from './options.ts';
 
@@ -83,22 +83,12 @@ export function isSmall(versions: Versions): boolean {
 
 /** Splits versions into pieces that each fit into a message. A piece has at least one version. */
 export function piecesOf(versions: Versions): Versions[] {
-  const pieces: Version[][] = [];
-  let room = 0;
-  for (const version of versions) {
-    if (pieces.length === 0 || version.bytes > room) {
-      pieces.push([]);
-      room = PIECE_BYTES_MAX;
-    }
-    pieces[pieces.length - 1].push(version);
-    room -= version.bytes;
-  }
-  return pieces;
+  return inPieces(versions, ({ bytes }) => bytes);
 }
 
 /** The first versions, as far as they fit into a message. */
 export function pieceOf(versions: Versions): Versions {
-  return piecesOf(versions).at(0) ?? [];
+  return firstPiece(versions, ({ bytes }) => bytes).items;
 }
 
 export function hasSpread(madeIn: number, era: number): boolean {

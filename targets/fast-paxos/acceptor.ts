@@ -9,7 +9,8 @@
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
-import { batchesOf, batchOf, bytesOf, INFLIGHT_BYTES_MAX, isLarge } from '../lib/replicated-log/flow.ts';
+import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
+import { bytesOf, isLarge } from '../lib/sizes.ts';
 import { nextPiece } from '../lib/replicated-log/promises.ts';
 import type { Entry } from './entry.ts';
 import { Learner, votesIn, type OpenSlot } from './learner.ts';

@@ -11,7 +11,8 @@
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
-import { batchOf, bytesOf, transferMs } from '../lib/replicated-log/flow.ts';
+import { batchOf, transferMs } from '../lib/replicated-log/flow.ts';
+import { bytesOf } from '../lib/sizes.ts';
 import { mayFollow } from '../lib/replicated-log/pipeline.ts';
 import { PartialPromises } from '../lib/replicated-log/promises.ts';
 import { Acceptor, delaysOf } from './acceptor.ts';

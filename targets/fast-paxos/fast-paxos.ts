@@ -16,7 +16,7 @@ import {
   type RequestHandler,
 } from '../../harness/node/program.ts';
 import { DecisionLog, REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
-import { Backlog } from '../lib/replicated-log/flow.ts';
+import { Backlog } from '../lib/backlog.ts';
 import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
 import { storeHandlers, type LogService, type Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome, Query } from '../lib/replicated-log/state-machine.ts';

@@ -12,7 +12,8 @@
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Ballots } from '../lib/replicated-log/ballots.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
-import { batchOf, bytesOf, Repeats } from '../lib/replicated-log/flow.ts';
+import { batchOf, Repeats } from '../lib/replicated-log/flow.ts';
+import { bytesOf } from '../lib/sizes.ts';
 import { RecentAnswers } from '../lib/replicated-log/recent-answers.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
 import {

@@ -17,7 +17,7 @@ import { minorityOfOwners } from '../abd-register/owners.ts';
 import { Registers, type OwnerRequest } from '../abd-register/registers.ts';
 import type { Replica } from '../abd-register/replica.ts';
 import { askUntil } from '../lib/quorum.ts';
-import { countFitting, PIECE_BYTES_MAX } from '../lib/sizes.ts';
+import { inPieces, pageOf, PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import type { Placement } from './placement.ts';
 import { isView, type View } from './views.ts';
 
@@ -96,7 +96,7 @@ export class Store extends Registers {
     const after = typeof request['after'] === 'string' ? request['after'] : '';
     const moving = this.replica.keys().filter((key) => key > after && this.#placement.isMoving(key));
     const keys = moving.sort().map((key): Moving => [key, textBytesAtMost(this.replica.get(key).value)]);
-    const page = keys.slice(0, countFitting(keys));
+    const page = pageOf(keys);
     return Promise.resolve({ keys: page, isLast: page.length === keys.length });
   }
 
@@ -105,8 +105,8 @@ export class Store extends Registers {
     this.adopt(view);
     const keys = await this.#movingKeys(view);
     if (keys === undefined) return false;
-    for (const batch of batchesOf(keys)) {
-      await Promise.all(batch.map((key) => this.read(key)));
+    for (const batch of inPieces([...keys], ([, bytes]) => bytes, PIECE_BYTES_MAX, BATCH)) {
+      await Promise.all(batch.map(([key]) => this.read(key)));
       this.context.failPoint('keys-moved');
     }
     if (this.#placement.view.epoch !== view.epoch) return false;
@@ -142,18 +142,4 @@ export class Store extends Registers {
   override status(): NodeStatus {
     return { ...super.status(), view: this.#placement.view, moved: this.#moved };
   }
-}
-
-function* batchesOf(keys: Iterable<Moving>): Iterable<string[]> {
-  let batch: string[] = [];
-  let total = 0;
-  for (const [key, bytes] of keys) {
-    if (batch.length === BATCH || (batch.length > 0 && total + bytes > PIECE_BYTES_MAX)) {
-      yield batch;
-      [batch, total] = [[], 0];
-    }
-    batch.push(key);
-    total += bytes;
-  }
-  if (batch.length > 0) yield batch;
 }

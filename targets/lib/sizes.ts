@@ -16,6 +16,9 @@ export const KEY_BYTES_MAX = 1024;
 /** The most that a node gathers into one message or answer. One more value still fits the network. */
 export const PIECE_BYTES_MAX = 4 * MIB;
 
+/** Up to this size, a cheap upper bound stands in for the exact size. */
+const SMALL_BYTES = 4096;
+
 /** The fields of requests that hold a key, name or id. */
 const KEY_FIELDS: ReadonlySet<string> = new Set(['key', 'id', 'owner', 'holder', 'name', 'path']);
 
@@ -24,12 +27,55 @@ export function fits(value: Json, bytesMax = VALUE_BYTES_MAX): boolean {
   return textBytesAtMost(value) <= bytesMax || textBytes(value) <= bytesMax;
 }
 
-/** How many of the first items fit into one piece. At least one does, so that a transfer always advances. */
-export function countFitting(items: readonly Json[], bytesMax = PIECE_BYTES_MAX): number {
-  if (textBytesAtMost(items) <= bytesMax) return items.length;
-  let bytes = 0;
-  const first = items.findIndex((item) => (bytes += textBytes(item) + 1) > bytesMax);
-  return first === -1 ? items.length : Math.max(1, first);
+/** A large entry of a log is measured once, however many replicas it goes to. Entries never change. */
+const measured = new WeakMap<object, number>();
+
+/** The size of an entry as JSON. For a small entry it is an upper bound. */
+export function bytesOf(entry: Json): number {
+  const bound = textBytesAtMost(entry);
+  if (bound <= SMALL_BYTES) return bound;
+  if (typeof entry !== 'object' || entry === null) return textBytes(entry);
+  const bytes = measured.get(entry) ?? textBytes(entry);
+  measured.set(entry, bytes);
+  return bytes;
+}
+
+export function isLarge(entry: Json): boolean {
+  return bytesOf(entry) > SMALL_BYTES;
+}
+
+/** The first items that fit into one piece, and their size. At least one does, so that a transfer always advances. */
+export function firstPiece<T>(
+  all: Iterable<T>,
+  sizeOf: (item: T) => number,
+  bytesMax = PIECE_BYTES_MAX,
+): { items: T[]; bytes: number } {
+  const piece = { items: [] as T[], bytes: 0 };
+  for (const item of all) {
+    const bytes = piece.bytes + sizeOf(item);
+    if (bytes > bytesMax && piece.items.length > 0) break;
+    piece.items.push(item);
+    piece.bytes = bytes;
+  }
+  return piece;
+}
+
+/** All items, in as many pieces as they need. */
+export function inPieces<T>(
+  all: readonly T[],
+  sizeOf: (item: T) => number,
+  bytesMax = PIECE_BYTES_MAX,
+  countMax = Infinity,
+): T[][] {
+  const pieces: T[][] = [];
+  for (let at = 0; at < all.length; at += pieces[pieces.length - 1].length)
+    pieces.push(firstPiece(all.slice(at, at + countMax), sizeOf, bytesMax).items);
+  return pieces;
+}
+
+/** The first items of a list that fit into one answer. */
+export function pageOf<T extends Json>(all: readonly T[]): readonly T[] {
+  return textBytesAtMost(all) <= PIECE_BYTES_MAX ? all : firstPiece(all, (item) => textBytes(item) + 1).items;
 }
 
 type Handlers = Readonly<Record<string, RequestHandler>>;

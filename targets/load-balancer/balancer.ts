@@ -10,7 +10,8 @@
 import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
-import { InFlight } from '../lib/in-flight.ts';
+import { Backlog } from '../lib/backlog.ts';
+import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import { textOf } from '../lib/requests.ts';
 import type { BoundedLoads } from '../lib/rings/bounded-loads.ts';
 import { logPlacement } from '../lib/rings/placement-log.ts';
@@ -30,7 +31,7 @@ export class Balancer {
   readonly #calls: Calls;
   readonly #loads: BoundedLoads;
   readonly #down = new Set<NodeId>();
-  readonly #inFlight = new InFlight();
+  readonly #backlog = new Backlog(PIECE_BYTES_MAX);
   /** Unique to this start of the node, so that backends never mistake a new request for an old one. */
   readonly #incarnation: string;
   #members: Members = { epoch: 0, backends: [], leaving: [] };
@@ -64,7 +65,7 @@ export class Balancer {
 
   serve(request: JsonObject): Promise<JsonObject> {
     const work = { key: textOf(request, 'key'), ...('body' in request && { body: request.body }) };
-    return this.#inFlight.admit(work, () => this.#pass(work));
+    return this.#backlog.admit(work, () => this.#pass(work));
   }
 
   async #pass(work: Work): Promise<JsonObject> {

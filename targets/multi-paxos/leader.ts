@@ -8,7 +8,8 @@
  */
 import type { NodeId } from '../../harness/node/program.ts';
 import { REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
-import { batchesOf, batchOf, bytesOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
+import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
+import { bytesOf } from '../lib/sizes.ts';
 import { mayFollow } from '../lib/replicated-log/pipeline.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';

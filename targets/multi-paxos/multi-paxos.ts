@@ -4,7 +4,7 @@
 import type { Json } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { DecisionLog } from '../lib/replicated-log/decisions.ts';
-import { Backlog } from '../lib/replicated-log/flow.ts';
+import { Backlog } from '../lib/backlog.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import { storeHandlers } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome, Query } from '../lib/replicated-log/state-machine.ts';

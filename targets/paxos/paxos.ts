@@ -8,10 +8,10 @@
  */
 import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
-import { Backlog, isLarge } from '../lib/replicated-log/flow.ts';
+import { Backlog } from '../lib/backlog.ts';
 import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
 import { malformed } from '../lib/requests.ts';
-import { withinLimits } from '../lib/sizes.ts';
+import { isLarge, withinLimits } from '../lib/sizes.ts';
 import { isMessage, type Message, type Proposal } from './messages.ts';
 import { Proposer } from './proposer.ts';
 import type { Storage } from './storage.ts';

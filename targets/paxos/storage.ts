@@ -10,7 +10,7 @@ import { isJsonObject, type Json, type JsonObject } from '../../harness/base/jso
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
-import { bytesOf } from '../lib/replicated-log/flow.ts';
+import { bytesOf } from '../lib/sizes.ts';
 import { natural } from '../lib/replicated-log/messages.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { isProposal, type Proposal } from './messages.ts';

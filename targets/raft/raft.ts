@@ -4,7 +4,7 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
-import { Backlog } from '../lib/replicated-log/flow.ts';
+import { Backlog } from '../lib/backlog.ts';
 import { storeHandlers, type Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
 import { malformed } from '../lib/requests.ts';

@@ -8,7 +8,7 @@
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { optionalNumberOf } from '../lib/requests.ts';
-import { countFitting } from '../lib/sizes.ts';
+import { pageOf } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import type { Horizon, SagaEvent, SagaName } from './messages.ts';
@@ -112,8 +112,8 @@ export class Ledger {
     const allItems = [...this.#amounts]
       .slice(skip)
       .map(([item, amount]) => [item, { opening: this.#opening(item), ...amount }] as const);
-    const entries = allEntries.slice(0, countFitting(allEntries));
-    const items = allItems.slice(0, countFitting(allItems));
+    const entries = pageOf(allEntries);
+    const items = pageOf(allItems);
     const isWhole = entries.length === allEntries.length && items.length === allItems.length;
     const next = { after: entries.at(-1)?.clock ?? after, skip: skip + items.length };
     const totals = { clock: this.#clock, archived: this.#archived };

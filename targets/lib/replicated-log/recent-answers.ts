@@ -2,8 +2,7 @@
  * The answers that a replica keeps for retries, limited by number and by bytes: the answer of one transaction can have
  * megabytes. The oldest go first. What is kept depends only on the calls, so all replicas of a log keep the same.
  */
-import { PIECE_BYTES_MAX } from '../sizes.ts';
-import { bytesOf, isLarge } from './flow.ts';
+import { bytesOf, isLarge, PIECE_BYTES_MAX } from '../sizes.ts';
 import type { Outcome } from './state-machine.ts';
 
 const BYTES_MAX = 2 * PIECE_BYTES_MAX;

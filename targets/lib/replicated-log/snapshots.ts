@@ -9,8 +9,7 @@
  */
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
-import { PIECE_BYTES_MAX } from '../sizes.ts';
-import { bytesOf } from './flow.ts';
+import { bytesOf, PIECE_BYTES_MAX } from '../sizes.ts';
 import { flag, natural, string } from './messages.ts';
 import type { LogOptions } from './options.ts';
 import { CorruptFileError } from '../storage/record.ts';

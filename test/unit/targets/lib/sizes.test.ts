@@ -1,7 +1,13 @@
 /** The limits of requests, and the large values with which workloads reach them. */
 import assert from 'node:assert/strict';
 import { large, withLargeValues } from '../../../../targets/lib/large-values.ts';
-import { countFitting, VALUE_BYTES_MAX, withinLimits } from '../../../../targets/lib/sizes.ts';
+import {
+  firstPiece,
+  inPieces,
+  pageOf,
+  VALUE_BYTES_MAX,
+  withinLimits,
+} from '../../../../targets/lib/sizes.ts';
 
 const nested = (depth) => (depth === 0 ? 1 : [nested(depth - 1)]);
 
@@ -27,8 +33,19 @@ describe('the limits of requests', () => {
   });
 
   it('should fill a piece by bytes, with one item at least', () => {
-    const counts = [5, 12, 100].map((bytes) => countFitting(['abcde', 'f', 'g'], bytes));
-    assert.deepEqual(counts, [1, 2, 3]);
+    const pieces = [4, 6, 100].map((bytes) => firstPiece([5, 1, 1], (size) => size, bytes).items);
+    assert.deepEqual(pieces, [[5], [5, 1], [5, 1, 1]]);
+  });
+
+  it('should split a list by bytes and by count, and lose no item', () => {
+    assert.deepEqual(
+      inPieces([1, 1, 1, 9, 3, 2], (size) => size, 4, 2),
+      [[1, 1], [1], [9], [3], [2]],
+    );
+  });
+
+  it('should answer with a whole list if it fits, and else with its first items', () => {
+    assert.deepEqual([pageOf(['a', largest]).length, pageOf(['a', largest, largest]).length], [2, 2]);
   });
 });
 

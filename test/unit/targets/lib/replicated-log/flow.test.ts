@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import type { JsonObject } from '../../../../../harness/base/json.ts';
 import { node as fastPaxos } from '../../../../../targets/fast-paxos/node.ts';
-import { Backlog, batchesOf, Repeats } from '../../../../../targets/lib/replicated-log/flow.ts';
+import { Backlog } from '../../../../../targets/lib/backlog.ts';
+import { batchesOf, Repeats } from '../../../../../targets/lib/replicated-log/flow.ts';
 import { compactionDue } from '../../../../../targets/lib/replicated-log/snapshots.ts';
 import { node as multiPaxos } from '../../../../../targets/multi-paxos/node.ts';
 import { node as raft } from '../../../../../targets/raft/node.ts';
@@ -15,8 +16,7 @@ const LARGE = { value: valueOf('a') };
 
 describe('flow control', () => {
   it('should put small entries into one batch, and split large ones', () => {
-    const lengthsOf = (entries: JsonObject[]): number[] =>
-      [...batchesOf(entries)].map(({ length }) => length);
+    const lengthsOf = (entries: JsonObject[]): number[] => batchesOf(entries).map(({ length }) => length);
     assert.deepEqual(lengthsOf([{}, {}, {}]), [3]);
     assert.deepEqual(lengthsOf([{}, LARGE, LARGE, { value: 'v'.repeat(2 * MIB) }, {}]), [2, 1, 1, 1]);
   });
@@ -29,6 +29,12 @@ describe('flow control', () => {
     resolve(null);
     await promise;
     assert.equal(await backlog.admit(LARGE, () => Promise.resolve(1)), 1);
+  });
+
+  it('should admit a request above its limit only if it is alone', () => {
+    const backlog = new Backlog(1000);
+    void backlog.admit(LARGE, () => Promise.withResolvers().promise);
+    assert.throws(() => backlog.admit({}, () => assert.fail('passed on')), /busy/);
   });
 
   it('should repeat a large message only after a while, and a small one at once', () => {
