@@ -14,10 +14,26 @@ export interface Effort {
   readonly correctRuns: number;
   /** Tests in containers of a correct target. */
   readonly correctTests: number;
+  /** Whether a correct target with more workloads than that gets one such test for each. */
+  readonly everyWorkload: boolean;
 }
 
 /** For the tables. */
-export const FULL: Effort = { searches: 10, goal: 8, tests: 5, correctRuns: 50, correctTests: 3 };
+export const FULL: Effort = {
+  searches: 10,
+  goal: 8,
+  tests: 5,
+  correctRuns: 500,
+  correctTests: 3,
+  everyWorkload: true,
+};
 
 /** `--quick`. */
-export const QUICK: Effort = { searches: 1, goal: 1, tests: 1, correctRuns: 10, correctTests: 1 };
+export const QUICK: Effort = {
+  searches: 1,
+  goal: 1,
+  tests: 1,
+  correctRuns: 10,
+  correctTests: 1,
+  everyWorkload: false,
+};

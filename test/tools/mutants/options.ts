@@ -9,7 +9,8 @@ Tries to find every variant of every registered target, like a user would:
 - In the simulator: ten searches of a minute ("splitbrain explore", two cores). In eight of them, the checker that is
   meant to find the variant must find it.
 - In containers: up to five tests of a minute ("splitbrain test --runtime docker"), until one finds the variant.
-Correct targets must not fail in 50 simulated runs of a minute, nor in three tests of half a minute in containers.
+Correct targets must not fail in 500 simulated runs, nor in containers: half a minute for each workload, and three
+tests at least.
 
 Each measured row replaces its predecessor in test/tools/mutants/results.json at once. The tables in
 docs/broken-variants.md are made from that file. After an interruption, continue with "--missing".

@@ -17,7 +17,9 @@ export interface Try {
 /** A search for a variant has a limit in real time. */
 const SEARCH = ['--budget', '60s', '--jobs', '2', '--no-shrink'];
 /** A search of a correct target continues after a failure, so that it counts all failures. */
-const CORRECT_SEARCH = ['--time-limit', '60s', '--jobs', '2', '--no-shrink', '--keep-going'];
+const CORRECT_SEARCH = ['--jobs', '2', '--no-shrink', '--keep-going'];
+/** A tenth of its runs are long, because some workloads send their heaviest input only after the usual 20 s. */
+const LONG_RUNS = { share: 0.1, limit: ['--time-limit', '60s'] };
 const VARIANT_TEST_LIMIT = '60s';
 const CORRECT_TEST_LIMIT = '30s';
 /** The only way to find variants that are safe but stop making progress. */
@@ -28,13 +30,19 @@ const SEEDS_EACH = 100_000;
 /** `faultsOf` names the fault families for the nth test in containers, counted from 1. */
 export function triesOf(row: Row, effort: Effort, faultsOf: (nth: number) => readonly string[]): Try[] {
   const correct = nameOf(row).variant === CORRECT;
-  if (row.runtime === 'sim') return correct ? [correctSearch(row, effort)] : variantSearches(row, effort);
-  const count = correct ? effort.correctTests : effort.tests;
+  if (row.runtime === 'sim') return correct ? correctSearches(row, effort) : variantSearches(row, effort);
+  const workloads = effort.everyWorkload ? row.target.workloads.length : 0;
+  const count = correct ? Math.max(effort.correctTests, workloads) : effort.tests;
   return Array.from({ length: count }, (_, index) => containerTest(row, index + 1, faultsOf(index + 1)));
 }
 
-function correctSearch({ target }: Row, { correctRuns }: Effort): Try {
-  return { seed: 1, args: ['explore', target.name, '--seeds', String(correctRuns), ...CORRECT_SEARCH] };
+function correctSearches({ target }: Row, { correctRuns }: Effort): Try[] {
+  const long = Math.ceil(correctRuns * LONG_RUNS.share);
+  const search = (seed: number, last: number, limit: readonly string[]): Try => ({
+    seed,
+    args: ['explore', target.name, '--seeds', `${seed}..${last}`, ...limit, ...CORRECT_SEARCH],
+  });
+  return [search(1, long, LONG_RUNS.limit), search(long + 1, correctRuns, [])];
 }
 
 function variantSearches(row: Row, { searches }: Effort): Try[] {

@@ -30,9 +30,10 @@ describe('triesOf', () => {
     assert.deepEqual(searches.slice(0, 3).map(workloadOf), ['registers', 'lists', 'registers']);
   });
 
-  it('should count all failures of a correct target in one search', () => {
+  it('should count all failures of a correct target in long and usual runs', () => {
     assert.deepEqual(commands('correct', 'sim'), [
-      'explore store --seeds 50 --time-limit 60s --jobs 2 --no-shrink --keep-going',
+      'explore store --seeds 1..50 --time-limit 60s --jobs 2 --no-shrink --keep-going',
+      'explore store --seeds 51..500 --jobs 2 --no-shrink --keep-going',
     ]);
   });
 
@@ -59,5 +60,10 @@ describe('triesOf', () => {
     assert.deepEqual(tests.map(workloadOf), ['registers', 'locks', 'lists']);
     assert.match(tests[0] ?? '', /--time-limit 30s --seed 1 --progress-limit 10s$/);
     assert.match(tests[2] ?? '', /--time-limit 30s --seed 3$/, 'progress cannot be asked of lists');
+  });
+
+  it('should add tests of a correct target until each workload has one, but not for a quick look', () => {
+    assert.equal(commands('correct', 'docker', { ...FULL, correctTests: 2 }).length, 3);
+    assert.equal(commands('correct', 'docker', QUICK).length, 1);
   });
 });
