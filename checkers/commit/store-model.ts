@@ -8,12 +8,22 @@ import { defineModel } from '../models/model.ts';
 
 type Steps = readonly (readonly [f: 'r' | 'w' | 'append' | 'delete', key: Json, value: Json])[];
 
+/** Whether the answer has the steps of the request, in their order. Only the values of reads may differ. */
+function repeats(steps: Steps, answer: Json): boolean {
+  if (!Array.isArray(answer) || answer.length !== steps.length) return false;
+  return steps.every(([f, key, value], at) => {
+    const given = (answer as readonly Json[])[at];
+    return Array.isArray(given) && equal(given, [f, key, f === 'r' ? (given as readonly Json[])[2] : value]);
+  });
+}
+
 export const transactionalStore = defineModel<JsonObject>({
   name: 'transactional-store',
   summary: 'values and lists under keys, which transactions read, write, append to and delete',
   operations: { txn: 'takes steps with r, w, append and delete, gives them with the values read' },
   init: () => ({}),
   step(before, { argument, result }) {
+    if (result !== undefined && !repeats(argument as unknown as Steps, result)) return undefined;
     const values = { ...before };
     for (const [f, key, value] of (result ?? argument) as unknown as Steps) {
       const name = canonical(key);

@@ -6,8 +6,10 @@ import { alone, history } from '../histories.ts';
 
 const asked = (steps) => steps.map(([f, key, value]) => [f, key, f === 'r' ? null : value]);
 
-async function accepts(...steps) {
-  const calls = [[['w', 'x', ['old']]], steps].flatMap((own) => alone(0, 'txn', asked(own), own));
+const accepts = (...steps) => acceptsAnswer(asked(steps), steps);
+
+async function acceptsAnswer(request, answer) {
+  const calls = [...alone(0, 'txn', [['w', 'x', ['old']]]), ...alone(0, 'txn', request, answer)];
   return (await linearizable(transactionalStore).check(history(...calls), { logs: {}, timeoutMs: 10_000 }))
     .valid;
 }
@@ -22,6 +24,27 @@ describe('the model of a transactional store', () => {
       assert.equal(await accepts(step, ['r', 'x', step[2]]), true);
       assert.equal(await accepts(step, ['r', 'x', ['old']]), false);
     }
+  });
+
+  it('should reject an answer that drops, adds, alters or reorders steps', async () => {
+    const [read, write] = [
+      ['r', 'x', ['old']],
+      ['w', 'y', 1],
+    ];
+    const request = asked([read, write]);
+    assert.equal(await acceptsAnswer(request, [read, write]), true);
+    for (const answer of [
+      [read],
+      [read, write, write],
+      [write, read],
+      [read, ['w', 'y', 2]],
+      [read, ['append', 'y', 1]],
+      [['r', 'z', null], write],
+      [read, null],
+      {},
+      null,
+    ])
+      assert.equal(await acceptsAnswer(request, answer), false, JSON.stringify(answer));
   });
 
   it('should append only to a list, or to nothing', async () => {
