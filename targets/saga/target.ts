@@ -29,13 +29,13 @@ const latePivot: Need = {
 };
 
 const repeatedSaga: Need = {
-  unmet: 'no saga that was done was asked for again',
+  unmet: 'no saga that was done was asked for again and answered',
   remedy: 'use --workload plans',
-  isMet: ({ history }) =>
-    [...Map.groupBy(requestsIn(history), ({ id }) => id).values()].some(
-      ([first, ...copies]) =>
-        first.call.completion?.type === 'ok' && copies.some(({ content }) => content === first.content),
-    ),
+  isMet({ history }) {
+    // A copy that failed or got no answer may never have reached a node.
+    const done = requestsIn(history).filter(({ call }) => call.completion?.type === 'ok');
+    return new Set(done.map(({ id, content }) => canonical([id, content]))).size < done.length;
+  },
 };
 
 const readDuringTransfer: Need = {

@@ -12,6 +12,7 @@ import {
   writerWaited,
 } from '../../../targets/lib/guarded-resource/claims.ts';
 import balancer from '../../../targets/load-balancer/target.ts';
+import saga from '../../../targets/saga/target.ts';
 import { alone, history, TICK } from '../checkers/histories.ts';
 
 const meets = (need, run): boolean => need.isMet({ history: [], logs: {}, faults: [], checks: [], ...run });
@@ -76,6 +77,19 @@ describe('the needs of claims', () => {
     assert.equal(inLog(need, draining, list(2, 'n3')), true);
     assert.equal(inLog(need, draining, list(2, 'n3', 'n4'), list(3, 'n3', 'n4')), false);
     assert.equal(inLog(need, list(2, 'n3', 'n4'), list(3, 'n3')), false);
+  });
+
+  it('should see a repeated saga only if a node answered the copy', () => {
+    const request = { id: 'a', plan: { step: 'seat', at: 'flights', item: 'seat/1', add: -1 } };
+    const copyEnds = (...ending) =>
+      inHistory(needOf(saga, 'repeated'), alone(0, 'saga', request), [
+        [1, 'invoke', 'repeat', request],
+        ...ending,
+      ]);
+    assert.equal(copyEnds([1, 'ok', 'repeat']), true);
+    assert.equal(copyEnds([1, 'fail', 'repeat', request, { error: { notAdmitted: 'n1 is down' } }]), false);
+    assert.equal(copyEnds([1, 'info', 'repeat']), false);
+    assert.equal(copyEnds(), false);
   });
 
   it('should see corruption that was found or returned, and not a replica that is short', () => {
