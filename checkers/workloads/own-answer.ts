@@ -1,35 +1,70 @@
 /**
  * Each client gets the answer to its own request, through whatever passes both on. Every `send` has a value of its own,
  * and the server that does the work answers with that value.
+ *
+ * A balancer could return the value without asking any server. So the server logs `worked` before it answers, with the
+ * beginning of the value as `body`.
  */
-import { equal } from '../../harness/base/json.ts';
+import { equal, type Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
+import type { Checker, Problem } from '../../harness/history/checker.ts';
+import type { Call } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { blame } from '../common/blame.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { workloadChecker } from '../common/known-functions.ts';
 
-/** `own-answer`: false if a `send` returns another value than it took. */
-export const ownAnswer = workloadChecker({
-  name: 'own-answer',
-  functions: ['send'],
-  judge(calls) {
-    const answered = calls.flatMap((call) =>
-      call.completion?.type === 'ok' ? { call, value: call.invoke.value, got: call.completion.value } : [],
-    );
-    const wrong = answered.filter(({ value, got }) => !equal(value, got));
-    const found = finding('wrong', wrong, ({ call, value, got }) => ({
-      title: `Wrong answer to ${show(value)}`,
-      explanation: `Operation ${call.invoke.index} sent ${show(value)}, and its answer has ${show(got)}.`,
-      operations: [call.invoke.index],
-      ...blame('wrong answer', call, 'did not get the answer to its own request'),
-      mismatch: { expected: show(value), got: show(got) },
-    }));
-    return verdictOn(
-      plural(answered.length, 'answer'),
-      [found],
-      {},
-      { judged: answered.length, what: 'answers' },
-    );
-  },
+interface Answered {
+  readonly call: Call;
+  readonly value: Json;
+  readonly got: Json;
+}
+
+const wrongAnswer = ({ call, value, got }: Answered): Problem => ({
+  title: `Wrong answer to ${show(value)}`,
+  explanation: `Operation ${call.invoke.index} sent ${show(value)}, and its answer has ${show(got)}.`,
+  operations: [call.invoke.index],
+  ...blame('wrong answer', call, 'did not get the answer to its own request'),
+  mismatch: { expected: show(value), got: show(got) },
 });
+
+const notPassedOn = ({ call, value }: Answered): Problem => ({
+  title: `No server got ${show(value)}`,
+  explanation: `Operation ${call.invoke.index} was answered, but no node logged "worked" for ${show(value)}.`,
+  operations: [call.invoke.index],
+  ...blame('request not passed on', call, 'was answered, though no server worked on it'),
+});
+
+/** `own-answer`: false if a `send` returns another value than it took, or if no server logged that value. */
+export function ownAnswer(beginningOf: (value: Json) => string): Checker {
+  return workloadChecker({
+    name: 'own-answer',
+    functions: ['send'],
+    judge(calls, { logs }) {
+      const answered = calls.flatMap((call) =>
+        call.completion?.type === 'ok' ? { call, value: call.invoke.value, got: call.completion.value } : [],
+      );
+      const entries = Object.values(logs).flat();
+      const worked = new Set(entries.filter(({ event }) => event === 'worked').map((entry) => entry['body']));
+      const judged = entries.length === 0 ? [] : answered;
+      const findings = [
+        finding(
+          'wrong',
+          answered.filter(({ value, got }) => !equal(value, got)),
+          wrongAnswer,
+        ),
+        finding(
+          'not passed on',
+          judged.filter(({ value }) => !worked.has(beginningOf(value))),
+          notPassedOn,
+        ),
+      ];
+      const examined = {
+        judged: judged.length,
+        what: 'answers',
+        remedy: "Keep the nodes' logs, and run longer.",
+      };
+      return verdictOn(plural(answered.length, 'answer'), findings, {}, examined);
+    },
+  });
+}

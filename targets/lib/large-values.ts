@@ -3,16 +3,22 @@
  * text of that size in its place, and turns it back into the label if every byte returns. So checkers and reports stay
  * quick. A damaged value gets another label, which checkers report because no client wrote it.
  */
-import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { ClientFactory } from '../../harness/client/client.ts';
 
 const LABEL = /^\S{1,40} \((\d+) bytes\)/;
 /** The number of positions in the filler at which a value can begin, so that pieces of two values differ. */
 const OFFSETS = 997;
+const BEGINNING_LENGTH = 18;
 
 /** The label of a value with this many bytes. */
 export function large(id: number | string, bytes: number): string {
   return `${id} (${bytes} bytes)`;
+}
+
+/** Names a value in a log. A value of a megabyte or more has the same beginning as its label. */
+export function beginningOf(value: Json): string {
+  return canonical(value).slice(0, BEGINNING_LENGTH);
 }
 
 /** The same client, which sends the values that labels stand for. */

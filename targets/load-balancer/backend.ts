@@ -8,6 +8,7 @@
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { pause, type CallHandler } from '../lib/calls.ts';
+import { beginningOf } from '../lib/large-values.ts';
 
 /** How long a request takes if its key is cached, and if it is not. */
 const WORK_MS = { cached: 40, fresh: 100 };
@@ -17,7 +18,7 @@ export type Work = { readonly key: string; readonly body?: Json };
 /** A message from a balancer: a request to work on, or the question whether the backend is up. */
 type BackendCall = (Work & { readonly f: 'work'; readonly id: string }) | { readonly f: 'health' };
 
-export function backend({ timers, failPoint, options }: NodeContext): CallHandler {
+export function backend({ timers, failPoint, log, options }: NodeContext): CallHandler {
   /** The least recently used key comes first. */
   const cache = new Set<string>();
   const underWay = new Map<string, Promise<JsonObject>>();
@@ -29,7 +30,10 @@ export function backend({ timers, failPoint, options }: NodeContext): CallHandle
     const [leastRecentlyUsed] = cache.add(key);
     if (cache.size > Number(options.keysMax)) cache.delete(leastRecentlyUsed);
     underWay.delete(id);
-    return body === undefined ? { cached } : { cached, body };
+    if (body === undefined) return { cached };
+    // The checker `own-answer` takes this as the proof that the body reached a backend.
+    log.info('worked', { body: beginningOf(body) });
+    return { cached, body };
   };
   return (_from, request) => {
     const call = request as BackendCall;

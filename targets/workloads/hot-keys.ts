@@ -10,7 +10,7 @@ import { ownAnswer } from '../../checkers/workloads/own-answer.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { fromFunction, onKey, op, repeat } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { large } from '../lib/large-values.ts';
+import { beginningOf, large } from '../lib/large-values.ts';
 import { HashRing } from '../lib/rings/ring.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
 import { numbered, retried } from './keys.ts';
@@ -61,5 +61,5 @@ export const bodies: Workload = {
       return { f: 'send', key: keyOf(index, random), value: body };
     }),
   progressGenerator: () => onKey('progress', retried(numbered('send'))),
-  checkers: [...hotKeys.checkers, ownAnswer],
+  checkers: [...hotKeys.checkers, ownAnswer(beginningOf)],
 };

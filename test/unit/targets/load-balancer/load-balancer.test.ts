@@ -31,6 +31,7 @@ describe('load balancer', () => {
     const send = (body) => ask(world, 'n1', 'request', { key: 'x', body });
     const body = large(1, VALUE_BYTES_MAX - 2);
     assert.equal((await world.actor()('send', body)).value, body);
+    assert.equal(await world.verdict('own-answer'), true);
     assert.match(await send('x'.repeat(VALUE_BYTES_MAX - 1)), /"body" must have at most 2097152 bytes/);
     const both = await Promise.all(['a', 'b'].map((letter) => send(letter.repeat(VALUE_BYTES_MAX - 2))));
     assert.deepEqual(both.map((reply) => reply.body?.length ?? reply.slice(0, 4)).sort(), [
