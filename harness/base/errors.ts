@@ -19,8 +19,13 @@ export class HarnessError extends Error {
   override readonly name = 'HarnessError';
 }
 
+/** Never throws, although a user's code can throw anything, such as an object without a prototype. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  try {
+    return String(error instanceof Error ? error.message : error);
+  } catch {
+    return 'an object that has no text';
+  }
 }
 
 /**
