@@ -1,6 +1,6 @@
 /**
- * Checks that all answers agree on how a batch job ended, and that a cancelled job has no output. The key of an
- * operation names the job, and batch-result.ts describes `submit` and `result`.
+ * Checks that all answers agree on how a batch job ended, and that a cancelled or failed job has no output. The key of
+ * an operation names the job, and batch-result.ts describes `submit` and `result`.
  *
  * - `cancel` returns `{ state }`: how the job has ended, `running` if that is not decided yet, or `unknown`.
  * - `events` returns the states that the system has announced for the job, in order. The first ones may be missing.
@@ -18,6 +18,7 @@ import { finding, verdictOn } from '../common/findings.ts';
 const TITLES = {
   'ended twice': 'ended in two ways',
   'cancelled with output': 'was cancelled, but has output',
+  'failed with output': 'failed, but has output',
 } as const;
 
 interface Found {
@@ -27,7 +28,7 @@ interface Found {
   readonly calls: readonly Call[];
 }
 
-/** False if answers disagree about the end of a job, or if a cancelled job has output. */
+/** False if answers disagree about the end of a job, or if a cancelled or failed job has output. */
 export const batchEnds: Checker = {
   name: 'batch-ends',
   check(history) {
@@ -74,17 +75,19 @@ function endsIn(calls: readonly Call[]): { readonly call: Answered; readonly sta
 function judge(calls: readonly Call[]): Found | undefined {
   const value = calls[0].invoke.key ?? null;
   const ends = endsIn(calls);
-  const cancelled = ends.find(({ state }) => state === 'cancelled');
+  const stopped =
+    ends.find(({ state }) => state === 'cancelled') ?? ends.find(({ state }) => state === 'failed');
   const output = answered(calls, 'result').find(
     ({ completion: { value: result } }) => isJsonObject(result) && [result.parts ?? []].flat().length > 0,
   );
-  if (cancelled !== undefined && output !== undefined) {
-    const explanation = 'The system said that the job was cancelled, and its output folder has files.';
+  if (stopped !== undefined && output !== undefined) {
+    const hasFailed = stopped.state === 'failed';
+    const end = hasFailed ? 'failed' : 'was cancelled';
     return {
-      kind: 'cancelled with output',
+      kind: hasFailed ? 'failed with output' : 'cancelled with output',
       value,
-      explanation,
-      calls: [...new Set([cancelled.call, output])],
+      explanation: `The system said that the job ${end}, and its output folder has files.`,
+      calls: [...new Set([stopped.call, output])],
     };
   }
   const other = ends.find(({ state }) => state !== ends[0].state);

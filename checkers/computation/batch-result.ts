@@ -5,7 +5,7 @@
  * - `submit` takes `{ name, lines, parameters }`.
  * - `result` returns `{ state: 'succeeded', parts, counters }`, `{ state: 'failed', error }`, `{ state: 'cancelled' }`,
  *   or `{ state: 'unknown' }` if the system has no such job. Each part is `{ partition, file, lines }`. It fails while
- *   the job runs. A job that the system has forgotten is `unknown`, and still has its `parts`.
+ *   the job runs. A forgotten job is `unknown`. In every state, `parts` can show the job's output folder.
  * - `cancel` allows the job to end as `cancelled`. batch-ends.ts judges its answer.
  */
 import { UsageError } from '../../harness/base/errors.ts';

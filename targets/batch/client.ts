@@ -97,7 +97,6 @@ async function resultOf(call: Call, id: string, waitMs: number): Promise<JsonObj
   if (reply.kind !== 'answer') throw new Error(reply.error);
   const status = reply.body as JobStatus;
   if (status.state === 'running') throw new Error('the job is running');
-  if (status.state === 'failed') return status;
   return { ...status, parts: await partsOf(call, id) };
 }
 

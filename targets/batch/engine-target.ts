@@ -55,7 +55,7 @@ export function engineTarget(spilling: Workload): Omit<Target, 'name' | 'summary
         taskSpilled,
       ),
       safe('a result equals that of a sequential run', 'batch-result'),
-      safe('a cancelled job has no output', 'batch-ends', jobCancelled),
+      safe('a cancelled or failed job has no output', 'batch-ends', jobCancelled),
       safe('all answers agree on how a job ended', 'batch-ends'),
       safe('a read has only whole records that were appended', 'record-integrity'),
       safe('an acknowledged record is readable, whole and at its offset', 'record-append'),

@@ -70,7 +70,8 @@ export const batch: Workload = {
   summary: 'run word count, inverted index, sort, PageRank, a join and k-means on small inputs',
   operations: {
     submit: '{ key, value: { name, lines, parameters, … } } stores the lines, and starts the job',
-    result: '{ key } waits for the end of the job; returns { state, parts, counters } or { state, error }',
+    result:
+      '{ key } waits for the end of the job; returns { state, parts, counters } or { state, parts, error }',
     drain: 'succeeds if no job is running, or after 5 s of attempts if the oldest job ends',
   },
   generator: () =>

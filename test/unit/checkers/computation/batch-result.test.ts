@@ -39,6 +39,7 @@ describe('jobs that are cancelled or forgotten', () => {
   const cancel = (state, type = 'ok') => ['cancel', type, { state }];
   const cancelled = (parts = []) => ['result', 'ok', { state: 'cancelled', parts }];
   const forgotten = (parts = PARTS) => ['result', 'ok', { state: 'unknown', parts }];
+  const failed = (parts) => ['result', 'ok', { state: 'failed', error: 'map threw', parts }];
   const events = (...states) => ['events', 'ok', states];
   const [k, l] = ['k', 'l'].map((key) => [submit(), result()].map((call) => [...call, key]));
   const cases = [
@@ -78,6 +79,12 @@ describe('jobs that are cancelled or forgotten', () => {
       [cancel('cancelled'), cancelled([PARTS[0]])],
       [cancel('cancelled'), cancelled()],
     ],
+    [
+      batchEnds,
+      /job failed, and its/,
+      [events('failed'), failed([PARTS[0]])],
+      [events('failed'), failed([])],
+    ],
     [batchEnds, /folder has files/, [cancel('cancelled'), result()], [cancel('succeeded'), result()]],
     [
       batchEnds,
@@ -88,7 +95,7 @@ describe('jobs that are cancelled or forgotten', () => {
     [
       batchEnds,
       /"events" says "failed"/,
-      [events('running', 'failed'), result()],
+      [events('running', 'failed'), result([])],
       [events('running', 'succeeded'), result()],
     ],
   ];
