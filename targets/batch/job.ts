@@ -6,7 +6,7 @@
  * A cancellation counts only until the result of the last action is logged. After that the rename may be under way,
  * even from before a crash, so the job succeeds. A cancelled job therefore never has output.
  */
-import { equal, textBytes, type JsonObject } from '../../harness/base/json.ts';
+import { textBytes, type JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeFunctions, type NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { FileSystem } from '../dfs/file-system.ts';
@@ -26,6 +26,8 @@ import { Stages, type Slot } from './stages.ts';
 import type { Work } from './workers.ts';
 
 const RENAME_AGAIN_MS = 200;
+/** A rename is atomic, so all its paths must fit into one message. */
+const RENAME_BYTES_MAX = 15 * MIB;
 /** Cap on the wait for map output. It doubles with each stage attempt, so a slow link cannot fail them all. */
 const FETCH_MS_MAX = 6000;
 
@@ -161,16 +163,28 @@ export class Job {
   /** Rejects if the outcome is unknown. */
   async #rename(files: readonly DataFile[]): Promise<JobStatus> {
     const { output } = this.spec;
-    const paths = files.map(({ path }) => output + path.slice(path.lastIndexOf('/')));
+    const moves = files.map(({ path }) => [path, output + path.slice(path.lastIndexOf('/'))] as const);
+    if (textBytes(moves) > RENAME_BYTES_MAX)
+      return { state: 'failed', error: `the output has ${files.length} files: choose a shorter path for it` };
     try {
-      await this.#host.files.rename(files.map(({ path }, at) => [path, paths[at]]));
+      await this.#host.files.rename(moves);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      // An earlier try may have succeeded, even before a restart.
-      const present = (await this.#host.files.list(output)).map(({ path }) => path);
-      if (!equal(present, paths.toSorted()))
+      // An earlier try may have succeeded, even before a restart. It has moved all files or none, so one file tells.
+      if (!(await this.#exists(moves[0][1])))
         return { state: 'failed', error: `the output cannot be committed: ${error.message}` };
     }
     return { state: 'succeeded', counters: this.#commits.counters() };
+  }
+
+  /** Reads instead of listing, because a listing can be refused for its size. */
+  async #exists(path: string): Promise<boolean> {
+    try {
+      await this.#host.files.read(path, { offset: 0, length: 0 });
+      return true;
+    } catch (error) {
+      if (error instanceof Refusal) return false;
+      throw error;
+    }
   }
 }

@@ -46,6 +46,8 @@ export class Master {
   /** A job stays here until its end is durable, because workers and the sweep remove the files of all others. */
   readonly #running = new Map<string, Job>();
   readonly #waiting = new Set<{ readonly id: string; wake(): void }>();
+  /** For each submission that is being checked, the jobs that succeeded meanwhile. Its listing may lack their files. */
+  readonly #checking = new Set<JobSpec[]>();
   #workers: Workers | undefined;
   #epoch = 0;
   /** Serial numbers of jobs. A client may rely only on a durable one. */
@@ -136,9 +138,15 @@ export class Master {
     const id = idIn(body);
     const isNew = (): boolean => !this.#running.has(id) && !this.#ended.has(id);
     if (isNew()) {
-      const spec = await specOf(body, { ...this.#parts, workers: this.#context.peers.length });
-      // A duplicate of the request may have been accepted in the meantime.
-      if (isNew()) this.#accept({ ...spec, serial: this.#newest + 1 }, body);
+      const succeeded: JobSpec[] = [];
+      this.#checking.add(succeeded);
+      try {
+        const spec = await specOf(body, { ...this.#parts, workers: this.#context.peers.length });
+        // A duplicate of the request may have been accepted in the meantime.
+        if (isNew()) this.#accept({ ...spec, serial: this.#newest + 1 }, body, succeeded);
+      } finally {
+        this.#checking.delete(succeeded);
+      }
     }
     const newest = this.#newest;
     await this.#journal.durable();
@@ -147,14 +155,13 @@ export class Master {
     return { id };
   }
 
-  #accept(accepted: JobSpec, body: JsonObject): void {
+  #accept(accepted: JobSpec, body: JsonObject, succeeded: readonly JobSpec[]): void {
     requireRecent(body, this.#newestForgotten);
-    let bytes = textBytes(accepted);
-    for (const [id, { spec, specBytes }] of this.#running) {
-      bytes += specBytes;
-      if (overlap(spec.output, accepted.output))
-        throw new Refusal(`output: job ${id} writes to ${spec.output}; choose another folder`);
-    }
+    const running = [...this.#running.values()];
+    for (const { id, output } of [...running.map(({ spec }) => spec), ...succeeded])
+      if (overlap(output, accepted.output))
+        throw new Refusal(`output: job ${id} writes to ${output}; choose another folder`);
+    const bytes = running.reduce((sum, { specBytes }) => sum + specBytes, textBytes(accepted));
     if (this.#running.size >= RUNNING_MAX.jobs || bytes > RUNNING_MAX.bytes)
       throw new Refusal(`busy: ${this.#running.size} jobs are running; wait for some to end, or cancel them`);
     this.#journal.record({ accepted });
@@ -187,6 +194,7 @@ export class Master {
     this.#announce('job', { job: id, name, ...ended });
     await this.#journal.durable();
     this.#retire(id);
+    if (ended.state === 'succeeded') for (const succeeded of this.#checking) succeeded.push(job.spec);
     for (const waiter of this.#waiting) if (waiter.id === id) waiter.wake();
   }
 

@@ -1,4 +1,4 @@
-/** How the master cancels jobs, and how it forgets them. */
+/** How the master guards the output of jobs, cancels jobs, and forgets them. */
 import assert from 'node:assert/strict';
 import mapreduce from '../../../../targets/mapreduce/target.ts';
 import { actor, ask, logged, resultOf, run, submit, until, up, world } from './world.ts';
@@ -46,6 +46,48 @@ describe('the master of a batch engine', () => {
       assert.match((await ask('submit', first)).error, /^since: /);
     }
     assert.equal((await ask('_/status')).body.accepted, 3);
-    assert.equal((await ask('submit', { ...first, since: 3 })).kind, 'answer');
+    assert.match((await ask('submit', { ...first, since: '1' })).error, /^since: expected/);
+    assert.equal((await ask('submit', { ...first, since: 1 })).kind, 'answer');
+  });
+
+  it('should refuse an output folder that another job filled while the submission was checked', async () => {
+    await ask('write', { path: '/text', text: 'a\n' });
+    await ask('append', { path: '/log', text: 'b\n' });
+    const usual = { name: 'word-count', partitions: 1, deadlineMs: null };
+    const job = (id, input, output) => ask('submit', { ...usual, id, input, output });
+    await job('quick', '/text', '/out');
+    await until(() => logged({ stage: 1, state: 'committed' }).length > 0);
+    // A listing of /log waits for its primary, while that of /out ends before the rename.
+    await world.cluster.pause(logged({ event: 'lease-granted' })[0].lease.primary);
+    const slow = [job('same', '/log', '/out'), job('apart', '/log', '/other')];
+    assert.equal((await ask('job', { id: 'quick', waitMs: 4000 })).body.state, 'succeeded');
+    const [same, apart] = await Promise.all(slow);
+    assert.equal(same.kind, 'refused');
+    assert.match(same.error, /^output: job quick writes to \/out/);
+    assert.equal(apart.kind, 'answer');
+  });
+
+  it('should show batch-ends the output folder of a failed job', async () => {
+    await run('join', { lines: ['left,1'] });
+    await actor('events', null, 'join');
+    assert.equal(await world.verdict('batch-ends'), true);
+    await ask('write', { path: '/output/join/part-00000-1-1', text: 'a\n' });
+    await resultOf('join');
+    assert.equal(await world.verdict('batch-ends'), false);
+  });
+
+  it('should fail a job whose files cannot get their paths', async () => {
+    await ask('write', { path: '/text', text: 'a\n' });
+    await ask('submit', {
+      id: 'j',
+      name: 'sort',
+      input: '/text',
+      output: `/${'o'.repeat(1020)}`,
+      deadlineMs: null,
+    });
+    assert.match(
+      (await ask('job', { id: 'j', waitMs: 4000 })).body.error,
+      /cannot be committed: bad-request/,
+    );
   });
 });
