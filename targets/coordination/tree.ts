@@ -119,8 +119,7 @@ export class Tree implements StateMachine {
   }
 
   #update(command: Update, session: Session): Outcome {
-    if (command.f !== 'delete' && this.#bytes + sizeOf(command.path, command) > this.#bytesMax)
-      return failed('store-full');
+    if (command.f !== 'delete' && !this.#hasRoomFor(command)) return failed('store-full');
     switch (command.f) {
       case 'create':
         return this.#create(command, session);
@@ -129,6 +128,13 @@ export class Tree implements StateMachine {
       case 'delete':
         return this.#delete(command);
     }
+  }
+
+  /** A change that adds no bytes always fits, so that users can make room with it. */
+  #hasRoomFor({ f, path, data }: Update & { readonly f: 'create' | 'set' }): boolean {
+    const replaced = f === 'set' ? this.#nodes.get(path) : undefined;
+    const growth = sizeOf(path, { data }) - (replaced === undefined ? 0 : sizeOf(path, replaced));
+    return growth <= 0 || this.#bytes + growth <= this.#bytesMax;
   }
 
   #create(command: Update & { readonly f: 'create' }, session: Session): Outcome {

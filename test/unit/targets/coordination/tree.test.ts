@@ -112,6 +112,18 @@ describe('tree of the coordination service', () => {
     assert.equal(subject.set(session, '/b', 'x'.repeat(600)).ok, true);
   });
 
+  it('should take a set that adds no bytes, even when it is beyond its limit', () => {
+    subject.create(session, '/a');
+    subject.set(session, '/a', 'x'.repeat(1200));
+    const saved = subject.tree.save();
+    subject.tree = new Tree(1000);
+    subject.tree.restore(saved);
+    const errors = [1201, 1200, 1100, 600, 900, 1000].map((length) =>
+      errorOf(subject.set(session, '/a', 'y'.repeat(length))),
+    );
+    assert.deepEqual(errors, ['store-full', undefined, undefined, undefined, undefined, 'store-full']);
+  });
+
   it('should create nodes and their missing parents', () => {
     assert.deepEqual(valueOf(subject.create(session, '/a/b')), { path: '/a/b', zxid: 2 });
     assert.deepEqual(subject.get('/a'), { data: null, version: 0, czxid: 2, mzxid: 2, owner: null });
