@@ -9,8 +9,12 @@
  */
 import type { Attempt, Job, Moment, Spec } from '../../checkers/computation/scheduler/records.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { shortened } from '../lib/user-values.ts';
 import { Heap } from './heap.ts';
-import type { Ledger } from './ledger.ts';
+import { attemptsUsed, type Ledger } from './ledger.ts';
+
+/** A full queue keeps this many characters of an error. They fit into the room that the attempt has reserved. */
+const SHORT_ERROR_LENGTH = 50;
 
 /** A job's timer. It is stale if the job has changed since. */
 type Alarm = { readonly at: number; readonly job: Job };
@@ -157,6 +161,7 @@ export class Jobs {
     attempt.error = error;
     attempt.ended = now;
     if (attemptsUsed(job) < job.spec.attemptsMax) {
+      if (!this.ledger.hasRoom) attempt.error = shortened(error, SHORT_ERROR_LENGTH);
       // The queue can notice an expiry late. The pause still counts from the time-out.
       job.dueAt = Math.min(job.dueAt, now.time) + this.backoffMs(job);
       this.#move(job, 'delayed');
@@ -261,9 +266,4 @@ export class Jobs {
       ({ state }) => state === 'ready',
     );
   }
-}
-
-/** The number of attempts since the job was submitted or sent back. */
-function attemptsUsed({ attempts, revivals }: Job): number {
-  return attempts.length - (revivals.at(-1)?.attempts ?? 0);
 }

@@ -11,6 +11,11 @@ import type { Limits } from './options.ts';
 
 /** Covers the fields of a record that are not measured. */
 const FIXED_BYTES = 250;
+/**
+ * The room that an open job reserves for each attempt that has not ended. It covers a short token and a short error. A
+ * full queue cannot refuse attempts, because they are how it gets empty.
+ */
+const ATTEMPT_BYTES = 300;
 
 type End = { readonly ended: Moment; readonly job: Job };
 
@@ -40,7 +45,10 @@ export class Ledger {
     const { id, spec, state, attempts, revivals, effect, error, ended } = job;
     this.#uncount(job);
     const part = ended === null ? 'open' : 'ended';
-    const bytes = FIXED_BYTES + textBytes([id, spec, spec.after, attempts, revivals, effect, error]);
+    const attemptsLeft = spec.attemptsMax - attemptsUsed(job) + (state === 'running' ? 1 : 0);
+    const reserved = ended === null ? attemptsLeft * ATTEMPT_BYTES : 0;
+    const bytes =
+      FIXED_BYTES + reserved + textBytes([id, spec, spec.after, attempts, revivals, effect, error]);
     this.byId.set(id, job);
     this.#entries.set(job, { state, part, bytes });
     this.counts[state]++;
@@ -74,6 +82,11 @@ export class Ledger {
     this.#bytes[entry.part] -= entry.bytes;
     this.#entries.delete(job);
   }
+}
+
+/** The number of attempts since the job was submitted or sent back. */
+export function attemptsUsed({ attempts, revivals }: Job): number {
+  return attempts.length - (revivals.at(-1)?.attempts ?? 0);
 }
 
 function endHeap(): Heap<End> {

@@ -162,7 +162,7 @@ describe("the scheduler's state machine", () => {
   it('should refuse jobs and postpone occurrences while it is full, and forget by bytes', () => {
     const { ask, work, states, clock } = queueOf({ queueBytes: 2000 });
     const input = 'x'.repeat(1000);
-    for (const id of ['a', 'b']) ask('submit', { id, input });
+    for (const id of ['a', 'b']) ask('submit', { id, input, attemptsMax: 1 });
     ask('schedule', TICK);
     clock.time = 1000;
     assert.match(ask('submit', { id: 'c' }), /^queue-full/);
@@ -170,6 +170,35 @@ describe("the scheduler's state machine", () => {
     work('ack');
     work('ack');
     assert.deepEqual(states(), { b: 'done', 'tick@1970-01-01T00:00:01.000Z': 'ready' });
+  });
+
+  it('should keep open jobs within their room while their attempts fail', () => {
+    const [queueBytes, attemptsMax, error] = [30_000, 20, 'x'.repeat(1000)];
+    const { ask } = queueOf({ queueBytes }, false);
+    let count = 0;
+    while (ask('submit', { id: `${count}`, attemptsMax, backoffMs: 0, priority: count }).submitted) count++;
+    // Each job fails all its attempts but the last, which stays running.
+    for (let turn = 1; turn <= count * attemptsMax; turn++) {
+      const { id, attempt } = ask('take', { token: `worker/${turn}` }).job;
+      if (attempt < attemptsMax) ask('fail', { id, attempt, error });
+    }
+    const bytes = JSON.stringify(ask('jobs').jobs).length;
+    assert.ok(bytes > queueBytes / 2 && bytes < queueBytes * 1.25, `${bytes} bytes`);
+  });
+
+  it('should cut an error short only while it is full, and never that of a last attempt', () => {
+    const { ask } = queueOf({ queueBytes: 5000 });
+    const error = 'x'.repeat(1000);
+    const fail = () => ask('fail', { id: 'a', attempt: ask('take').job.attempt, error });
+    ask('submit', { id: 'a', backoffMs: 0 });
+    fail();
+    ask('submit', { id: 'large', input: 'x'.repeat(5000) });
+    fail();
+    fail();
+    assert.deepEqual(
+      ask('job', { id: 'a' }).job.attempts.map((attempt) => attempt.error),
+      [error, `${error.slice(0, 50)}…`, error],
+    );
   });
 
   it('should limit the schedules, and what one command makes of them after a year', () => {
