@@ -80,6 +80,12 @@ async function changeMembers({ context, options, replica }: Node, body: JsonObje
       const least = Math.max(options.r, options.w);
       if (field === 'remove' && members.length <= least)
         throw new Refusal(`a quorum needs ${least} members; add a node before you remove ${node}`);
+      // The members' rounds do not wait for other nodes. Such a node could add itself while it is cut off, confirm
+      // writes, and drop them as too old when it returns (rounds.ts).
+      if (field === 'add' && members.length > 0 && !members.includes(context.id))
+        throw new Refusal(
+          `${context.id} is no member; ask one of ${members.toSorted(inOrder).join(', ')} to add ${node}`,
+        );
       replica.learn(toggled(replica.view, node));
     }
   }

@@ -1,7 +1,7 @@
 /**
  * What a node knows about the cluster: the members, and how many rounds of transfers have ended (rounds.ts). Views
  * spread by gossip, as in section 4.8 of the paper: every message and every answer carries one. All numbers in a view
- * only grow, so the larger one wins a merge, and any node can take a change of members without asking the others.
+ * only grow, so the larger one wins a merge, and any member can take a change of members without asking the others.
  */
 import { equal } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';

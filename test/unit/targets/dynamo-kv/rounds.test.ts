@@ -104,6 +104,41 @@ describe('rounds of dynamo-kv', () => {
     for (const each of keys) assert.deepEqual((await ask('n6', 'read', { key: each })).values, [each]);
   });
 
+  it('should not let a node add itself, because the rounds go on without it while it is cut off', async () => {
+    await up(1, { n: 1, r: 1, w: 1, sloppy: true });
+    fabric.isolate('n6');
+    await assert.rejects(ask('n6', 'members', { add: 'n6' }), /n6 is no member; ask one of n1, n2/);
+    await assert.rejects(ask('n6', 'write', { value: 1 }), /fewer than 1 nodes/);
+  });
+
+  it('should keep the only copies of a node that is added again and cut off', async () => {
+    await up(0, { n: 1, r: 1, w: 1, sloppy: true });
+    await change({ remove: 'n2' });
+    await ask('n1', 'members', { add: 'n2' });
+    await fabric.until(() => fabric.status('n2').epoch === 2, LIMIT_MS, 'the gossip');
+    fabric.isolate('n2');
+    await ask('n2', 'write', { value: 1 });
+    // This tombstone asks for rounds.
+    const { context } = await ask('n1', 'write', { key: 'other', value: 1 });
+    await ask('n1', 'delete', { key: 'other', context });
+    await fabric.run(LONG_MS / 2);
+    fabric.heal();
+    await fabric.until(() => !fabric.status('n1').pending, LIMIT_MS, 'the change');
+    assert.deepEqual((await ask('n1', 'read')).values, [1]);
+  });
+
+  it('should let any node add a member when two have removed each other', async () => {
+    fabric = await Fabric.up({ nodes: 2, program, options: { n: 1, r: 1, w: 1 } });
+    await ask('n1', 'write', { value: 1 });
+    fabric.isolate('n1');
+    await ask('n1', 'members', { remove: 'n2' });
+    await ask('n2', 'members', { remove: 'n1' });
+    fabric.heal();
+    await fabric.until(() => fabric.status('n1').epoch === 2, LIMIT_MS, 'the gossip');
+    await change({ add: 'n1' });
+    assert.deepEqual((await ask('n1', 'read')).values, [1]);
+  });
+
   it('should refuse strict requests, and only these, while a change is pending', async () => {
     await up(1);
     fabric.crash('n5');
