@@ -73,7 +73,7 @@ export class LeaderSearch {
       // Every node would refuse a malformed request.
       if (reply.kind === 'refused' && reply.error.startsWith('bad-request'))
         return { kind: 'none', error, uncertain };
-      await this.#moveOn(reply, deadline);
+      await this.#moveOn(node, reply, deadline);
     }
   }
 
@@ -81,13 +81,14 @@ export class LeaderSearch {
    * Moves to the leader if the reply names it, otherwise to the next node. The pause prevents a busy loop. The leader
    * need not be in the client's list of members: a change of members whose answer was lost can still take effect.
    */
-  async #moveOn(reply: Reply, deadline: number): Promise<void> {
+  async #moveOn(asked: NodeId, reply: Reply, deadline: number): Promise<void> {
     const { random } = this.#context;
     const nodes = this.#nodes;
     const hint = reply.kind === 'refused' ? reply.details.leader : undefined;
-    const isNew = typeof hint === 'string' && hint !== this.#node && (this.#given?.includes(hint) ?? true);
+    const isNew = typeof hint === 'string' && hint !== asked && (this.#given?.includes(hint) ?? true);
     const leader = isNew ? hint : undefined;
-    this.#node = leader ?? nodes[(nodes.indexOf(this.#node) + 1) % nodes.length];
+    // A concurrent request may have moved on already. A second step could skip the leader.
+    if (this.#node === asked) this.#node = leader ?? nodes[(nodes.indexOf(asked) + 1) % nodes.length];
     if (reply.kind === 'lost') return;
     const pause = random.between(0, leader === undefined ? BACK_OFF_MS : BACK_OFF_MS / 10);
     await this.#context.sleep(Math.min(pause, Math.max(0, deadline - this.#context.now())));

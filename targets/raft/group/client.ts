@@ -1,12 +1,20 @@
 /** The client of a group from `raftNode`. It finds the leader, and repeats a request until it has an answer. */
 import { UsageError } from '../../../harness/base/errors.ts';
-import type { Json } from '../../../harness/base/json.ts';
+import { received, type Json } from '../../../harness/base/json.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import { Refusal } from '../../../harness/node/program.ts';
 import { connect, type Addresses } from '../../../harness/client/connection.ts';
 import { LeaderSearch } from '../../lib/replicated-log/leader-search.ts';
+import { malformed } from '../../lib/requests.ts';
+import { fits, VALUE_BYTES_MAX } from '../../lib/sizes.ts';
 import { nonJsonPart } from '../../lib/user-values.ts';
 import { FAILED, type Machine } from './machine.ts';
+
+/**
+ * The most calls that one client has under way. Thousands would time out, be repeated, and expire each other's
+ * sessions.
+ */
+const CALLS_MAX = 64;
 
 type Remote<Functions> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (
@@ -31,6 +39,7 @@ export function raftClient<Own extends Parts>(
   addresses: Addresses,
   { timeoutMs = 30_000 }: { readonly timeoutMs?: number } = {},
 ): RaftClient<Own> {
+  if (!(timeoutMs > 0)) throw new UsageError(`timeoutMs: expected a number above 0, got ${timeoutMs}`);
   const calls = new GroupCalls(connect(addresses), timeoutMs);
   const functions = Object.keys({ ...machine.commands, ...machine.queries }).map((f) => {
     const isCommand = Object.hasOwn(machine.commands, f);
@@ -48,6 +57,9 @@ export class GroupCalls {
   readonly #timeoutMs: number;
   /** A session has one command under way at a time, so concurrent commands each take their own. */
   readonly #idle: Session[] = [];
+  /** Each call waits for the last one in its lane. */
+  readonly #lanes = Array.from({ length: CALLS_MAX }, (): Promise<unknown> => Promise.resolve());
+  #calls = 0;
 
   constructor(context: ClientContext, timeoutMs: number) {
     this.#context = context;
@@ -58,7 +70,19 @@ export class GroupCalls {
   async call(f: string, input: Input, isCommand: boolean): Promise<Json> {
     const flaw = nonJsonPart(input);
     if (flaw !== undefined) throw new UsageError(`${f} takes JSON, and got ${flaw}`);
+    // The client port refuses a huge body without "bad-request", so the search would send it again and again.
+    for (const [field, part] of Object.entries(input))
+      if (!fits(part)) throw malformed(field, `must have at most ${VALUE_BYTES_MAX} bytes as JSON`);
     const deadline = this.#context.now() + this.#timeoutMs;
+    // The caller may change its value while the call waits or is repeated.
+    const copy = received(input) as Input;
+    const lane = this.#calls++ % CALLS_MAX;
+    const result = this.#lanes[lane].then(() => this.#send(f, copy, isCommand, deadline));
+    this.#lanes[lane] = result.catch(() => undefined);
+    return result;
+  }
+
+  async #send(f: string, input: Input, isCommand: boolean, deadline: number): Promise<Json> {
     for (;;) {
       const once = isCommand ? (this.#idle.pop() ?? (await this.#open(deadline))) : undefined;
       const attempts = await this.#leader.request(f, { ...input, ...once }, deadline);

@@ -35,6 +35,47 @@ describe("a Raft group over a user's machine", () => {
     assert.deepEqual([lost.size, (await read(calls)).sort()], [3, [1, 2, 3]]);
   });
 
+  for (const count of [1, 6])
+    it(`should pass a silent node once, and then find the leader, with a concurrency of ${count}`, async () => {
+      await using nodes = await group();
+      const asked = [];
+      const call = async (node) => {
+        asked.push(node);
+        await nodes.sleep(10);
+        if (node === 'n1') return { kind: 'lost', error: 'timeout' };
+        if (node === 'n2') return { kind: 'refused', error: 'not-leader', details: { leader: 'n3' } };
+        return { kind: 'answer', body: { value: 1 } };
+      };
+      const calls = new GroupCalls({ ...nodes, call }, 10_000);
+      await Promise.all(Array.from({ length: count }, () => read(calls)));
+      const each = nodes.nodes.flatMap((node) => Array(count).fill(node));
+      assert.deepEqual(asked, each);
+    });
+
+  it('should not expire its own sessions, however many commands it gets at once', async () => {
+    await using nodes = await group({ maxSessions: 100 });
+    let expired = 0;
+    const call = async (...request) => {
+      const reply = await nodes.call(...request);
+      if (reply.body?.error === 'session-expired') expired++;
+      return reply;
+    };
+    const calls = new GroupCalls({ ...nodes, call }, 10_000);
+    const values = Array.from({ length: 150 }, (_, value) => value);
+    await Promise.all(values.map((value) => append(calls, value)));
+    assert.deepEqual([expired, (await read(calls)).sort((a, b) => a - b)], [0, values]);
+  });
+
+  it('should send the value that it was called with, although the caller changes it', async () => {
+    await using nodes = await group();
+    const calls = new GroupCalls(nodes, 10_000);
+    const value = { seat: 1 };
+    const appending = append(calls, value);
+    value.seat = 2;
+    await appending;
+    assert.deepEqual(await read(calls), [{ seat: 1 }]);
+  });
+
   it('should open another session if its own has expired', async () => {
     await using nodes = await group({ maxSessions: 1 });
     const [one, other] = [new GroupCalls(nodes, 10_000), new GroupCalls(nodes, 10_000)];
@@ -52,6 +93,10 @@ describe("a Raft group over a user's machine", () => {
       message: /returned an instance of Set/,
     });
     await assert.rejects(append(calls, NaN), { name: 'UsageError', message: /takes JSON, and got NaN/ });
+    await assert.rejects(append(calls, 'x'.repeat(9e6)), {
+      name: 'Refusal',
+      message: /"value" must have at most/,
+    });
     assert.deepEqual(await read(calls), ['throw']);
     for (const node of nodes.nodes) await nodes.cluster.pause(node);
     await assert.rejects(append(calls, 1), { name: 'Error', message: /may or may not take effect/ });
