@@ -2,11 +2,12 @@
  * Locks for programs outside a test. The protocols are the clients that the targets' workloads use. This file adds what
  * a program needs around them: it waits for a lock, renews the lease, and says when the lock cannot be trusted.
  */
-import { Line } from '../../targets/coordination/line.ts';
+import { directoryOf, Line } from '../../targets/coordination/line.ts';
 import { Session } from '../../targets/coordination/session.ts';
 import { LeaseLockService } from '../../targets/lease-lock/service.ts';
 import { connect, type Addresses } from '../client/connection.ts';
 import type { Grant, LockService } from '../../targets/lib/guarded-resource/lock-service.ts';
+import { fits, KEY_BYTES_MAX } from '../../targets/lib/sizes.ts';
 import { Redlock } from '../../targets/redlock/service.ts';
 import { UsageError } from '../base/errors.ts';
 import { sleep, startTimer } from '../base/time.ts';
@@ -24,6 +25,8 @@ const ATTEMPT_MS = 3000;
 const RETRY_MS = 50;
 /** Shorter leases leave no time to renew them, and `coordination` grants no longer ones. */
 const TTL_MS = { least: 500, usual: 10_000, most: 60_000 };
+/** `coordination` makes a path of the name, and needs the rest of that path for the owner and its place in line. */
+const DIRECTORY_BYTES_MAX = KEY_BYTES_MAX - 100;
 
 /** The settings of `acquireLock`. */
 export interface LockSettings {
@@ -52,8 +55,10 @@ export async function acquireLock(name: string, settings: LockSettings): Promise
   const { service: kind, addresses, ttlMs = TTL_MS.usual, waitMs = 30_000 } = settings;
   if (!Object.hasOwn(SERVICES, kind))
     throw new UsageError(`service: expected one of ${Object.keys(SERVICES).join(', ')}, got "${kind}"`);
-  if (!(ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most))
+  if (!(Number.isFinite(ttlMs) && ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most))
     throw new UsageError(`ttlMs: expected ${TTL_MS.least} to ${TTL_MS.most}, got ${ttlMs}`);
+  if (!(waitMs >= 0)) throw new UsageError(`waitMs: expected a number from 0, got ${waitMs}`);
+  requireName(name, kind);
   const context = connect(addresses);
   if (context.nodes.length < 2)
     throw new UsageError('addresses: expected those of all nodes, the resource included');
@@ -69,10 +74,20 @@ export async function acquireLock(name: string, settings: LockSettings): Promise
     if (asked.kind === 'done' && context.now() < asked.value.validUntil)
       return held({ name, service, context }, asked.value);
     const error = asked.kind === 'done' ? 'the lease was over when the answer came' : asked.error;
-    if (context.now() >= until || error.startsWith('bad-request'))
-      throw new Refusal(`the lock "${name}" was not granted: ${error}`);
+    if (context.now() >= until) throw new Refusal(`the lock "${name}" was not granted: ${error}`);
     await context.sleep(RETRY_MS);
   }
+}
+
+/** The protocols take a server's refusal of a name for a lock that is held, and would ask until the time is over. */
+function requireName(name: unknown, kind: LockSettings['service']): void {
+  if (typeof name !== 'string') throw new UsageError(`name: expected a text, got ${typeof name}`);
+  if (kind === 'coordination' && directoryOf(name).length > DIRECTORY_BYTES_MAX)
+    throw new UsageError(
+      `name: expected at most ${DIRECTORY_BYTES_MAX} bytes as a URL-encoded path; shorten it`,
+    );
+  if (!fits(name, KEY_BYTES_MAX))
+    throw new UsageError(`name: expected at most ${KEY_BYTES_MAX} bytes as JSON; shorten it`);
 }
 
 interface Holder {
