@@ -7,6 +7,9 @@ import type { ClientContext } from './client.ts';
 import { callNode } from '../cluster/call.ts';
 import type { NodeId } from '../node/program.ts';
 
+/** A longer timer, such as `Infinity`, would fire at once. */
+const CALL_MS_MAX = 2 ** 31 - 1;
+
 /**
  * The client ports of a cluster's nodes, such as `http://127.0.0.1:41001`: by name, or as a list that begins with `n1`.
  */
@@ -35,7 +38,7 @@ export function connect(addresses: Addresses): ClientContext {
     sleep: (ms) => sleep(ms),
     async call(node, path, body, timeoutMs) {
       const origin = origins.get(node);
-      if (origin !== undefined) return callNode(origin, path, body, timeoutMs);
+      if (origin !== undefined) return callNode(origin, path, body, Math.min(timeoutMs, CALL_MS_MAX));
       return { kind: 'refused', error: `no address of ${node} was given`, details: {}, unreachable: true };
     },
   };

@@ -48,6 +48,8 @@ export async function startNode(program: NodeProgram, settings: NodeSettings): P
   if (hasFunctions(program))
     throw new UsageError('a program with functions needs a process of its own: start it with splitbrain up');
   if (!Object.hasOwn(nodes, id)) throw new UsageError(`nodes: expected an address for ${id} itself`);
+  // With 0, the system would choose a port, and the node's address would not name it.
+  if (!(clientPort > 0)) throw new UsageError(`clientPort: expected 1 to 65535, got ${clientPort}`);
   const { [id]: own, ...peers } = nodes;
   const { host, port: peerPort } = parseAddress(own, `nodes.${id}`);
   const seed = randomUUID();

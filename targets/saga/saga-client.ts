@@ -3,7 +3,7 @@
  * safe because every copy has the same id and ticket. The workload `plans` uses it too.
  */
 import type { Plan } from '../../checkers/commit/saga/plan.ts';
-import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { received, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { ClientContext } from '../../harness/client/client.ts';
 import { connect, type Addresses } from '../../harness/client/connection.ts';
 import type { SagaOutcome } from './daemon.ts';
@@ -69,15 +69,18 @@ export function sagaClient(context: ClientContext): SagaClient {
   }
 
   async function start(saga: NewSaga, deadline: number): Promise<void> {
+    // The caller may change its plan meanwhile. A plan that JSON cannot hold fails here, before a request is open.
+    const copy = received(saga) as JsonObject;
     const ticket = saga.ticket ?? (await ask<string>('ticket', {}, deadline));
-    await ask('start', { ...saga, ticket }, deadline);
+    await ask('start', { ...copy, ticket }, deadline);
   }
 
   return {
     async run(saga, timeoutMs) {
       const deadline = deadlineOf(timeoutMs);
+      const { id } = saga;
       await start(saga, deadline);
-      return ask<SagaOutcome>('outcome', { id: saga.id }, deadline, ({ state }) => state !== 'running');
+      return ask<SagaOutcome>('outcome', { id }, deadline, ({ state }) => state !== 'running');
     },
     start: (saga, timeoutMs) => start(saga, deadlineOf(timeoutMs)),
     outcome: (id, timeoutMs) => ask('outcome', { id }, deadlineOf(timeoutMs)),

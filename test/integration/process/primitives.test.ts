@@ -1,7 +1,13 @@
 /** What `splitbrain/primitives` adds to the targets: nodes inside a program, and locks that renew themselves. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { acquireLock, startCluster } from '../../../harness/api/primitives.ts';
+import {
+  acquireLock,
+  connectSagas,
+  sagaNode,
+  startCluster,
+  startNode,
+} from '../../../harness/api/primitives.ts';
 import { connect } from '../../../harness/client/connection.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 
@@ -24,7 +30,25 @@ describe('a cluster inside a program', () => {
 
   it('should name a wrong option, and a target that needs processes', async () => {
     await assert.rejects(startCluster('raft', { options: { maxBatch: 0 } }), /option "maxBatch" is 0/);
+    await assert.rejects(startCluster('raft', { nodes: 0 }), /nodes: expected a number from 1/);
     await assert.rejects(startCluster('scheduler'), /needs a process of its own/);
+  });
+
+  it('should refuse a client port that its address could not name', async () => {
+    await assert.rejects(
+      startNode({}, { id: 'n1', nodes: { n1: '' }, clientPort: 0 }),
+      /clientPort: expected/,
+    );
+  });
+
+  it('should run a saga as it was given, and without a time limit', async () => {
+    const run = async (input) => input;
+    const cluster = await startCluster(sagaNode({ echo: { run, compensate: run } }), { nodes: 1 });
+    const saga = { id: 'a', plan: { step: 'echo', input: 1 } };
+    const running = connectSagas(cluster.addresses).run(saga, Infinity);
+    saga.id = 'b';
+    saga.plan.input = 2;
+    assert.deepEqual((await running.finally(cluster.stop)).results, { echo: 1 });
   });
 
   it('should grant a free lock to a client that does not wait, although a real clock moves', async () => {
@@ -43,9 +67,11 @@ describe('acquireLock', () => {
     it(`should give a lock of ${service} to one holder after another`, async () => {
       cluster = await startCluster(service);
       const settings = { service, addresses: cluster.addresses, ttlMs: 60_000, waitMs: 100_000 };
+      const longest = 'b'.repeat(service === 'coordination' ? 917 : 1022);
+      await assert.rejects(acquireLock(`${longest}b`, settings), /name: expected at most/);
       const first = await acquireLock('a', settings);
       const [other] = await Promise.all([
-        acquireLock('b', settings),
+        acquireLock(longest, settings),
         assert.rejects(acquireLock('a', { ...settings, waitMs: 0 }), /the lock "a" was not granted/),
       ]);
       assert.equal(first.signal.aborted, false);
@@ -79,8 +105,11 @@ describe('acquireLock', () => {
     for (const [wrong, message] of [
       [{ service: 'raft' }, /service: expected one of/],
       [{ ttlMs: 1 }, /ttlMs: expected 500 to 60000/],
+      [{ ttlMs: '1000' }, /ttlMs: expected/],
+      [{ waitMs: NaN }, /waitMs: expected a number from 0/],
       [{ addresses: ['localhost:1'] }, /the address of n1 must be like/],
     ])
       await assert.rejects(acquireLock('a', { ...settings, ...wrong }), { name: 'UsageError', message });
+    await assert.rejects(acquireLock(undefined, settings), /name: expected a text, got undefined/);
   });
 });
