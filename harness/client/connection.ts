@@ -7,9 +7,6 @@ import type { ClientContext } from './client.ts';
 import { callNode } from '../cluster/call.ts';
 import type { NodeId } from '../node/program.ts';
 
-/** A longer timer, such as `Infinity`, would fire at once. */
-const CALL_MS_MAX = 2 ** 31 - 1;
-
 /**
  * The client ports of a cluster's nodes, such as `http://127.0.0.1:41001`: by name, or as a list that begins with `n1`.
  */
@@ -17,7 +14,7 @@ export type Addresses = Readonly<Record<NodeId, string>> | readonly string[];
 
 /** What a client needs to reach these nodes. It opens no connection yet, and idle ones do not keep a program alive. */
 export function connect(addresses: Addresses): ClientContext {
-  if (typeof addresses !== 'object' || Object.keys(addresses).length === 0)
+  if (Object(addresses) !== addresses || Object.keys(addresses).length === 0)
     throw new UsageError("expected the nodes' addresses, such as { n1: 'http://127.0.0.1:41001' }");
   const origins = new Map(
     Object.entries<string>(addresses).map(([key, address], at) => {
@@ -38,7 +35,7 @@ export function connect(addresses: Addresses): ClientContext {
     sleep: (ms) => sleep(ms),
     async call(node, path, body, timeoutMs) {
       const origin = origins.get(node);
-      if (origin !== undefined) return callNode(origin, path, body, Math.min(timeoutMs, CALL_MS_MAX));
+      if (origin !== undefined) return callNode(origin, path, body, timeoutMs);
       return { kind: 'refused', error: `no address of ${node} was given`, details: {}, unreachable: true };
     },
   };

@@ -8,6 +8,7 @@
 import type { Agent, ClientRequest } from 'node:http';
 import { messageOf } from '../base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
+import { startTimer } from '../base/time.ts';
 import type { HttpResponse } from './access.ts';
 import type { Reply } from './cluster.ts';
 
@@ -22,7 +23,7 @@ export function createCallAgent(): Agent {
 const sharedAgent = createCallAgent();
 
 /**
- * `POST <endpoint>/<path>` with a JSON body, bounded by `timeoutMs`. Never rejects.
+ * `POST <endpoint>/<path>` with a JSON body, bounded by `timeoutMs`. Rejects only if the body is not JSON.
  *
  * @param endpoint the node's client port: `http://127.0.0.1:41001`
  * @param agent the cluster's own connections; by default all clusters share theirs
@@ -35,8 +36,10 @@ export async function callNode(
   agent: Agent = sharedAgent,
 ): Promise<Reply> {
   const headers = { 'content-type': 'application/json' };
+  // A body that is not JSON must fail before a connection is open.
+  const text = JSON.stringify(body);
   const outgoing = http.request(`${endpoint}/${encodeURI(path)}`, { method: 'POST', agent, headers });
-  const outcome = await exchange(outgoing, JSON.stringify(body), timeoutMs);
+  const outcome = await exchange(outgoing, text, timeoutMs);
   if ('response' in outcome) return replyOf(outcome.response.status, outcome.response.text);
   const { isSent, error } = outcome;
   return isSent ? { kind: 'lost', error } : { kind: 'refused', error, details: {}, unreachable: true };
@@ -55,14 +58,14 @@ export function exchange(
   return new Promise((resolve) => {
     let isSent = false;
     const finish = (outcome: Exchange): void => {
-      clearTimeout(timer);
+      stopTimer();
       resolve(outcome);
     };
     const fail = (error: unknown): void => finish({ isSent, error: messageOf(error) });
-    const timer = setTimeout(() => {
+    const stopTimer = startTimer(timeoutMs, () => {
       fail(`no answer within ${timeoutMs} ms`);
       outgoing.destroy();
-    }, timeoutMs);
+    });
     onceConnected(outgoing, () => (isSent = true));
     outgoing.on('error', fail);
     outgoing.on('response', (response) => {

@@ -15,7 +15,7 @@ import type { NodeFaults } from './faults.ts';
 import { createLog } from './log.ts';
 import { startNetwork } from './network/network.ts';
 import type { NodeFunctions, NodeId, NodeLog, NodeProgram, NodeTimers } from './program.ts';
-import { hasFunctions, startProgram } from './start.ts';
+import { hasFunctions, isProgram, startProgram } from './start.ts';
 
 /** Where and how `startNode` runs a node. */
 export interface NodeSettings {
@@ -45,6 +45,7 @@ export interface EmbeddedNode {
 /** Starts a node inside this process. An error that the program does not catch is an uncaught exception of yours. */
 export async function startNode(program: NodeProgram, settings: NodeSettings): Promise<EmbeddedNode> {
   const { id, nodes, clientPort, directory, spares = [], options = {} } = settings;
+  if (!isProgram(program)) throw new UsageError('expected a node program, such as raftNode(machine) returns');
   if (hasFunctions(program))
     throw new UsageError('a program with functions needs a process of its own: start it with splitbrain up');
   if (!Object.hasOwn(nodes, id)) throw new UsageError(`nodes: expected an address for ${id} itself`);

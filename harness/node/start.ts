@@ -43,7 +43,7 @@ function atStart(program: NodeProgram): string {
   return atFunction(Reflect.get(program, 'start'));
 }
 
-function isProgram(value: unknown): value is NodeProgram {
+export function isProgram(value: unknown): value is NodeProgram {
   return typeof (value as Partial<NodeProgram> | null | undefined)?.start === 'function';
 }
 

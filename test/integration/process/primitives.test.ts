@@ -31,12 +31,14 @@ describe('a cluster inside a program', () => {
   it('should name a wrong option, and a target that needs processes', async () => {
     await assert.rejects(startCluster('raft', { options: { maxBatch: 0 } }), /option "maxBatch" is 0/);
     await assert.rejects(startCluster('raft', { nodes: 0 }), /nodes: expected a number from 1/);
+    await assert.rejects(startCluster({ commands: {} }), /expected a node program, such as raftNode/);
+    assert.throws(() => connectSagas(null), /expected the nodes' addresses/);
     await assert.rejects(startCluster('scheduler'), /needs a process of its own/);
   });
 
   it('should refuse a client port that its address could not name', async () => {
     await assert.rejects(
-      startNode({}, { id: 'n1', nodes: { n1: '' }, clientPort: 0 }),
+      startNode({ start() {} }, { id: 'n1', nodes: { n1: '' }, clientPort: 0 }),
       /clientPort: expected/,
     );
   });

@@ -41,6 +41,15 @@ describe('callNode', () => {
     assert.deepEqual(seen, ['POST', '/read', '{"key":"ä"}']);
   });
 
+  it('should wait for ever if told so, and open no connection for a body that is not JSON', async () => {
+    const endpoint = await answering((_request, response) => void setTimeout(() => response.end('1'), 20));
+    const agent = createCallAgent();
+    await assert.rejects(callNode(endpoint, 'write', { value: 1n }, 1000, agent), /BigInt/);
+    assert.equal(agent.totalSocketCount, 0);
+    assert.deepEqual(await callNode(endpoint, 'read', {}, Infinity, agent), { kind: 'answer', body: 1 });
+    agent.destroy();
+  });
+
   it('should count refusals of the node as refused, and its errors as lost', async () => {
     const answers: Record<string, [number, string]> = {
       '/refused': [409, '{"error":"not here","refused":true,"details":{"leader":"n2"}}'],
