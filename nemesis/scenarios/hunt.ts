@@ -141,6 +141,8 @@ class Hunt {
   #last: Leader | undefined;
   /** The node that is struck now, and when it comes back at the latest. */
   #held: { readonly strike: Strike; readonly untilNs: number } | undefined;
+  /** The strike before that one, until its node is back. If its restart fails, the healing must try again. */
+  #previous: Strike | undefined;
   #muted: readonly Link[] = [];
   /** Confirmation of the first strike. */
   #seen: Confirmation | undefined;
@@ -167,6 +169,7 @@ class Hunt {
   async stop(): Promise<Confirmation> {
     await this.#ongoing.stop();
     await this.#unmute();
+    await this.#releasePrevious();
     await this.#release();
     const { cluster } = this.#ledger;
     const nodes = this.#struck.size === 0 ? cluster.nodes : [...this.#struck];
@@ -199,8 +202,8 @@ class Hunt {
       await this.#ledger.cut(this.#muted);
       await pause(muteMs);
     }
-    const before = this.#held?.strike;
-    if (!alternates) await this.#release();
+    if (alternates) this.#previous = this.#held?.strike;
+    else await this.#release();
     const strike = STRIKES[by](node, this.#ledger);
     const { time } = this.#ledger.cluster;
     this.#held = { strike, untilNs: time.now() + holdMs * NANOS_PER_MS };
@@ -208,13 +211,18 @@ class Hunt {
     this.#struck.add(node);
     await strike.begin();
     await this.#unmute();
-    if (alternates) await before?.release();
+    if (alternates) await this.#releasePrevious();
     this.#seen ??= await strike.confirm();
   }
 
   async #unmute(): Promise<void> {
     await this.#ledger.uncut(this.#muted);
     this.#muted = [];
+  }
+
+  async #releasePrevious(): Promise<void> {
+    await this.#previous?.release();
+    this.#previous = undefined;
   }
 
   async #release(): Promise<void> {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { createRandom } from '../../../harness/base/random.ts';
+import { hunt } from '../../../nemesis/scenarios/hunt.ts';
 import { begin, familyOf, NODES, RAFT, settle, started } from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';
 
@@ -29,6 +30,22 @@ describe('faults that go on by themselves', () => {
     assert.ok(most <= 2, 'a cluster of three is not to lose all of them');
     assert.match((await fault.heal()).evidence, /; \d+ leaders were struck$/);
     assert.equal(cluster.checksum.length, 8);
+  });
+
+  it('should give every node back, even if the restart of an earlier leader failed', async () => {
+    const cluster = await started(RAFT);
+    await settle(cluster);
+    const ledger = createLedger(cluster);
+    const { restart } = ledger;
+    let restarts = 0;
+    ledger.restart = (node) => (restarts++ === 0 ? Promise.reject(new Error('too slow')) : restart(node));
+    const chases = [{ by: 'crash', afterMs: 0, muteMs: 0, keeps: 0, holdMs: 60_000 }];
+    const fault = hunt({ chases, order: NODES, alternates: true }, 'hunted', ledger);
+    await fault.inject();
+    await cluster.time.sleep(3000);
+    assert.equal(restarts, 1);
+    await fault.heal();
+    assert.deepEqual(ledger.healthy(), NODES);
   });
 
   it('should be repeatable by the seed, including what runs in the background', async () => {
