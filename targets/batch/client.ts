@@ -13,7 +13,7 @@ import { RemoteFiles } from '../dfs/remote.ts';
 import { inOrder } from '../lib/node-order.ts';
 import type { JobStatus } from './protocol.ts';
 
-/** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one ends. */
+/** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one advances. */
 const BACKLOG_MS = 5000;
 
 const OWN = ['submit', 'result', 'drain', 'cancel', 'events'];
@@ -24,7 +24,7 @@ export const client: ClientFactory = (context) => {
   const [master] = context.nodes.toSorted(inOrder);
   const files = filesClient(context);
   let inputs = 0;
-  let drainingSince: number | undefined;
+  const drain = drainer(() => context.now());
   return {
     async invoke(invocation, timeoutMs): Promise<Completion> {
       const { f, key, value } = invocation;
@@ -33,11 +33,7 @@ export const client: ClientFactory = (context) => {
       const call: Call = (path, body) => callWhenUp(context, master, path, body, deadline - context.now());
       const id = key as string;
       try {
-        if (f === 'drain') {
-          drainingSince ??= context.now();
-          const waitMs = context.now() - drainingSince < BACKLOG_MS ? 0 : timeoutMs / 2;
-          return { type: 'ok', value: await drain(call, waitMs), node: master };
-        }
+        if (f === 'drain') return { type: 'ok', value: await drain(call, timeoutMs / 2), node: master };
         if (f === 'result')
           return { type: 'ok', value: await resultOf(call, id, timeoutMs / 2), node: master };
         if (f === 'events') return { type: 'ok', value: await statesOf(call, id), node: master };
@@ -65,19 +61,29 @@ function outputOf(id: string): string {
 }
 
 /**
- * Returns null if no job is running. The backlog grows with the number of clients, so no fixed wait fits all of it. The
- * master runs the oldest job first, so if that job ends within `waitMs`, this returns the remaining jobs. Otherwise it
- * throws. A stuck job is still found, because it becomes the oldest and stays so.
+ * A drain returns null if no job is running. No fixed wait fits all jobs, because the backlog grows with the number of
+ * clients, and a job can have many stages. The master runs the oldest job first. So after a while it is enough that
+ * this job ends or begins a new stage, and the drain returns the jobs that are left. Otherwise it throws. A stuck job
+ * is still found, because it becomes the oldest and stays so.
  */
-async function drain(call: Call, waitMs: number): Promise<JsonObject | null> {
-  const reply = await call('_/status', {});
-  if (reply.kind !== 'answer') throw new Error(reply.error);
-  const { running } = reply.body as { running: string[] };
-  if (running.length === 0) return null;
-  const [id, ...left] = running;
-  const oldest = waitMs > 0 ? await call('job', { id, waitMs }) : undefined;
-  if (oldest?.kind === 'answer' && (oldest.body as JobStatus).state !== 'running') return { left };
-  throw new Error(`${id} is running`);
+function drainer(now: () => number): (call: Call, waitMs: number) => Promise<JsonObject | null> {
+  let since: number | undefined;
+  let seen: { readonly id: string; readonly stage: number } | undefined;
+  return async (call, waitMs) => {
+    since ??= now();
+    const isLate = now() - since >= BACKLOG_MS;
+    const reply = await call('_/status', {});
+    if (reply.kind !== 'answer') throw new Error(reply.error);
+    const { running, oldestStage: stage } = reply.body as { running: string[]; oldestStage: number };
+    if (running.length === 0) return null;
+    const [id, ...left] = running;
+    const hasAdvanced = seen?.id === id && stage > seen.stage;
+    seen = { id, stage };
+    if (isLate && hasAdvanced) return { left: running };
+    const oldest = isLate ? await call('job', { id, waitMs }) : undefined;
+    if (oldest?.kind === 'answer' && (oldest.body as JobStatus).state !== 'running') return { left };
+    throw new Error(`${id} is running`);
+  };
 }
 
 async function statesOf(call: Call, id: string): Promise<string[]> {

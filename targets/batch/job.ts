@@ -50,6 +50,8 @@ export class Job {
   readonly specBytes: number;
   /** Everything that the journal has about this job. */
   readonly changes: JobChange[] = [];
+  /** The highest stage that has begun. Unlike a count of attempts, it stands still if the job goes in circles. */
+  stage = 0;
   readonly #host: JobHost;
   readonly #commits: Commits;
   readonly #stages: Stages;
@@ -107,6 +109,7 @@ export class Job {
     const started = this.#stages.start(slot);
     if (started === undefined) return undefined;
     const { id, sources } = started;
+    this.stage = Math.max(this.stage, id.stage);
     const { serial, deadlineMs, spillBytes, fetchMs: firstMs } = this.spec;
     const fetchMs = Math.max(firstMs, Math.min(FETCH_MS_MAX, firstMs * 2 ** (id.stageAttempt - 1)));
     const address = { job: serial, action: this.#results.length, stage: id.stage, task: id.task };

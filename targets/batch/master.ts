@@ -98,6 +98,7 @@ export class Master {
       role: 'leader',
       epoch: this.#epoch,
       running: [...this.#running.keys()],
+      oldestStage: this.#running.values().next().value?.stage ?? null,
       accepted: this.#newestDurable,
       workers,
     };

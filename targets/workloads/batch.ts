@@ -72,7 +72,7 @@ export const batch: Workload = {
     submit: '{ key, value: { name, lines, parameters, … } } stores the lines, and starts the job',
     result:
       '{ key } waits for the end of the job; returns { state, parts, counters } or { state, parts, error }',
-    drain: 'succeeds if no job is running, or after 5 s of attempts if the oldest job ends',
+    drain: 'succeeds if no job is running, or after 5 s of attempts if the oldest job ends or advances',
   },
   generator: () =>
     delay(

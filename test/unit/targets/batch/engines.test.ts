@@ -194,6 +194,23 @@ describe('batch engines', () => {
       for (const worker of WORKERS) await world.cluster.resume(worker);
       assert.deepEqual(valueOf(await client('drain')), { left: ['b', 'c', 'd', 'e', 'f'] });
     });
+
+    it('should drain a long job once it begins a new stage, and not while it stands still', async () => {
+      await run('sort');
+      const job = { name: 'page-rank', input: '/output/sort', parameters: { iterations: 300 } };
+      await ask('submit', { ...job, id: 'long', output: '/long', partitions: 1, deadlineMs: null });
+      await until(() => logged({ job: 'long', stage: 2 }).length > 0);
+      for (const worker of WORKERS) await world.cluster.pause(worker);
+      await world.sleep(100);
+      const client = world.actor();
+      for (let turn = 0; turn < 3; turn++) {
+        assert.match(endOf(await client('drain')), /long is running/);
+        await world.sleep(3000);
+      }
+      for (const worker of WORKERS) await world.cluster.resume(worker);
+      await client('drain');
+      assert.deepEqual(valueOf(await client('drain')), { left: ['long'] });
+    });
   });
 
   describe('dataflow', () => {
