@@ -30,6 +30,8 @@ const RENAME_AGAIN_MS = 200;
 const RENAME_BYTES_MAX = 15 * MIB;
 /** Cap on the wait for map output. It doubles with each stage attempt, so a slow link cannot fail them all. */
 const FETCH_MS_MAX = 6000;
+/** Lost workers cost a few attempts. A stage that needs this many shows that the links are slow. */
+const SLOW_LINK_ATTEMPTS = 6;
 
 export type JobChange = CommitChange | { readonly result: ActionResult };
 
@@ -56,6 +58,8 @@ export class Job {
   readonly #commits: Commits;
   readonly #stages: Stages;
   readonly #results: ActionResult[] = [];
+  /** Later stages begin with this wait, because each failed fetch can cost the whole lineage. */
+  #slowFetchMs = 0;
   #isCancelled = false;
 
   constructor(spec: JobSpec, host: JobHost) {
@@ -111,7 +115,9 @@ export class Job {
     const { id, sources } = started;
     this.stage = Math.max(this.stage, id.stage);
     const { serial, deadlineMs, spillBytes, fetchMs: firstMs } = this.spec;
-    const fetchMs = Math.max(firstMs, Math.min(FETCH_MS_MAX, firstMs * 2 ** (id.stageAttempt - 1)));
+    const doubledMs = Math.min(FETCH_MS_MAX, firstMs * 2 ** (id.stageAttempt - 1));
+    const fetchMs = Math.max(firstMs, doubledMs, this.#slowFetchMs);
+    if (id.stageAttempt >= SLOW_LINK_ATTEMPTS) this.#slowFetchMs = fetchMs;
     const address = { job: serial, action: this.#results.length, stage: id.stage, task: id.task };
     return {
       assignment: {

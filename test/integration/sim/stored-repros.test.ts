@@ -18,7 +18,7 @@ describe('stored repros', () => {
       const { variant: _variant, ...mended } = scenario;
       const evaluator = evaluatorHere(await testbedOf(scenario.target));
       const broken = await evaluator.evaluate(scenario);
-      assert.deepEqual([broken.valid, broken.failure?.checker], [false, failure.checker]);
+      assert.deepEqual([broken.valid, broken.failure?.kind], [false, failure.kind]);
       assert.notEqual((await evaluator.evaluate(mended)).valid, false);
     });
 });

@@ -237,6 +237,14 @@ describe('batch engines', () => {
       assert.ok(calls.parse > 8);
     });
 
+    it('should learn only once for a job how long its links take', async () => {
+      await world.cluster.links.shape(allLinks(WORKERS), { delayMs: 12 });
+      assert.equal((await run('page-rank', { fetchMs: 1, backups: 'none' })).state, 'succeeded');
+      const stages = logged({ event: 'stage' });
+      const attemptsOf = (number) => stages.filter(({ stage }) => stage === number).length;
+      assert.deepEqual([attemptsOf(1) > 5, attemptsOf(4)], [true, 1]);
+    });
+
     it('should cut stages only at shuffles, and join datasets that are partitioned alike without one', async () => {
       await run('page-rank');
       assert.deepEqual(
