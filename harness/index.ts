@@ -37,6 +37,8 @@ export type {
   RunningNode,
 } from './node/program.ts';
 export { Refusal } from './node/program.ts';
+export { always, rarely, sometimes } from './node/assertions.ts';
+export type { OptionRange } from './run/search-options.ts';
 export type { Access, NodeAccess } from './cluster/access.ts';
 export { hostAndPort, HttpError, NeverSent } from './cluster/access.ts';
 export type { Call, Operations, Session } from './outside/client.ts';
@@ -46,6 +48,7 @@ export type { Random } from './base/random.ts';
 export type {
   Claim,
   Happenings,
+  Invariant,
   Need,
   OutsideTarget,
   Target,

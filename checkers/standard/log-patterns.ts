@@ -2,6 +2,7 @@
  * Looks through the nodes' logs for entries that should never appear, such as failed assertions and errors.
  */
 import { canonical } from '../../harness/base/json.ts';
+import { isAssertion } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
 
@@ -65,6 +66,8 @@ interface Match {
 
 function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
   const found = log.flatMap((entry, position): Match[] => {
+    // These have a checker of their own, which decides under other faults.
+    if (isAssertion(entry)) return [];
     const pattern = patterns.find((candidate) => matches(candidate, entry));
     return pattern === undefined ? [] : [{ line: position + 1, pattern, entry }];
   });

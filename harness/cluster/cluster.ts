@@ -11,7 +11,7 @@
  * A method resolves when its action is complete. Probes (probe.ts) tell whether the action had its effect.
  */
 import type { Json, JsonObject } from '../base/json.ts';
-import type { NodeId } from '../node/program.ts';
+import type { NodeId, NodeStatus } from '../node/program.ts';
 import type { ClockSkew, CrashPoint, DiskTrouble } from '../node/fault-state.ts';
 import type { SystemAccess } from './access.ts';
 import type { ClusterTime } from '../base/time.ts';
@@ -189,6 +189,8 @@ export interface ClusterPlan {
   readonly abilities?: ReadonlySet<Ability>;
   /** Every node gets these as `NodeContext.options`. */
   readonly options: JsonObject;
+  /** The share of the program's `rarely` points that are open; default: none. */
+  readonly rarePaths?: number;
   /** Seeds the nodes' randomness. */
   readonly seed: string;
   /** Settings for this runtime, which checks them itself. */
@@ -197,6 +199,13 @@ export interface ClusterPlan {
   readonly directory: string;
   /** Reports progress to the user, a line at a time: "building the base image". */
   readonly progress: (line: string) => void;
+}
+
+/** The inside of the nodes that are up, at one moment. */
+export interface Inspection {
+  readonly statuses: Readonly<Record<NodeId, NodeStatus>>;
+  /** The first `always` that failed, for each node that has one. */
+  readonly failures: Readonly<Record<NodeId, { readonly name: string }>>;
 }
 
 /**
@@ -228,6 +237,11 @@ export interface Cluster extends Partial<Parts> {
   endpoint(node: NodeId): string;
   /** `POST /<path>` on the node's client port. Never rejects. */
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
+  /**
+   * Present if the cluster can look into its nodes without changing the run. It calls `look` when an `always` has
+   * failed. With `everyMs` it also does so at that interval, and only then includes the statuses.
+   */
+  inspect?(look: (seen: Inspection) => void, everyMs?: number): void;
   state(node: NodeId): Promise<NodeState>;
   /** Ends the node at once, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */
   kill(node: NodeId): Promise<void>;

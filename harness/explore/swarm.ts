@@ -13,6 +13,7 @@
 import {
   parseSettings,
   type Distribution,
+  type LateRule,
   type MessageDelay,
   type SimSettings,
 } from '../runtimes/sim/options.ts';
@@ -25,6 +26,7 @@ import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { drawSchedule, partsIn, type ScheduledFault } from '../run/faults/schedule.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
+import { drawOptions, type OptionRange } from '../run/search-options.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
 export interface SearchSpace {
@@ -45,6 +47,8 @@ export interface SearchSpace {
   readonly settings?: JsonObject;
   /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
   readonly isTimely?: boolean;
+  /** The target's options that are drawn. */
+  readonly options?: Readonly<Record<string, OptionRange>>;
   readonly timeLimitMs: number;
   readonly operationTimeoutMs: number;
   readonly progressLimitMs: number;
@@ -75,7 +79,17 @@ const WORSE = 0.5;
 const LOSS = { low: 0.001, high: 0.1 };
 const DUPLICATES = { low: 0.001, high: 0.2 };
 /** Delays of single messages. A few are enough to reach most orderings (Burckhardt and others, ASPLOS 2010). */
-const LATE = { most: 4, share: 0.5, nth: { low: 1, high: 3000 }, ms: { low: 20, high: 3000 } };
+const DELAYS = { most: 4, share: 0.5, nth: { low: 1, high: 3000 }, ms: { low: 20, high: 3000 } };
+/** Rules for late messages (harness/runtimes/sim/late.ts). A late copy stalls nothing, so there can be many more. */
+const LATE = {
+  rules: [0, 0, 1, 1, 2],
+  types: [0.2, 0.5, 1],
+  chance: { low: 0.05, high: 1 },
+  everyMs: { held: { low: 100, high: 3000 }, copies: { low: 20, high: 1000 } },
+  mostMs: { low: 100, high: 15_000 },
+};
+/** The share of a program's `rarely` points that a run opens. */
+const RARE_PATHS = [0, 0, 0.25, 0.5, 1];
 
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const random = createRandom(seed).fork('explore');
@@ -96,7 +110,15 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     settings: sequence === undefined ? drawSettings(space, nodes, random.fork('settings')) : usual(space),
     faults,
     ...recoveryFor(faults, space),
+    ...drawProgram(space, random.fork('program')),
   };
+}
+
+/** What the node program is told: its options, and its rare paths. */
+function drawProgram(space: SearchSpace, random: Random): Pick<Scenario, 'options' | 'rarePaths'> {
+  const options = drawOptions(space.options ?? {}, random.fork('options'));
+  const rarePaths = random.pick(RARE_PATHS);
+  return { ...(Object.keys(options).length > 0 && { options }), ...(rarePaths > 0 && { rarePaths }) };
 }
 
 /** Settings for recovery. The stall threshold exceeds the longest fault, so a lone fault is never cut short. */
@@ -219,7 +241,7 @@ function usual({ settings }: SearchSpace): SimSettings {
 }
 
 function drawSettings(
-  { settings, isTimely }: SearchSpace,
+  { settings, isTimely, timeLimitMs }: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
 ): SimSettings {
@@ -229,13 +251,29 @@ function drawSettings(
     ? { syncMs: { exponential: { least: 0.1, mean: disks.between(1, 30) } } }
     : {};
   if (isTimely === true) return parseSettings({ ...worseDisks, ...settings });
+  const late = drawLate(timeLimitMs, random.fork('late'));
   return parseSettings({
     ...(network.chance(WORSE) ? { latencyMs: network.pick(latencies(network)) } : {}),
     ...(network.chance(WORSE) ? { loss: logBetween(network, LOSS) } : {}),
     ...(network.chance(WORSE) ? { duplicates: logBetween(network, DUPLICATES) } : {}),
     ...worseDisks,
     delays: drawDelays(nodes, random.fork('delays')),
+    ...(late.length > 0 && { late }),
     ...settings,
+  });
+}
+
+function drawLate(untilMs: number, random: Random): LateRule[] {
+  return Array.from({ length: random.pick(LATE.rules) }, () => {
+    const copies = random.chance(0.5);
+    return {
+      types: { share: random.pick(LATE.types), seed: random.int(1000) },
+      chance: Number(logBetween(random, LATE.chance).toPrecision(2)),
+      everyMs: Math.round(logBetween(random, copies ? LATE.everyMs.copies : LATE.everyMs.held)),
+      mostMs: Math.round(logBetween(random, LATE.mostMs)),
+      copies,
+      untilMs,
+    };
   });
 }
 
@@ -249,11 +287,11 @@ function latencies(random: Random): Distribution[] {
 }
 
 function drawDelays(nodes: readonly NodeId[], random: Random): MessageDelay[] {
-  if (nodes.length < 2 || !random.chance(LATE.share)) return [];
-  return Array.from({ length: 1 + random.int(LATE.most) }, () => {
+  if (nodes.length < 2 || !random.chance(DELAYS.share)) return [];
+  return Array.from({ length: 1 + random.int(DELAYS.most) }, () => {
     const [from = '', to = ''] = random.shuffle(nodes);
-    const nth = Math.floor(logBetween(random, LATE.nth));
-    return { from, to, nth, ms: Math.round(logBetween(random, LATE.ms)) };
+    const nth = Math.floor(logBetween(random, DELAYS.nth));
+    return { from, to, nth, ms: Math.round(logBetween(random, DELAYS.ms)) };
   });
 }
 

@@ -130,7 +130,7 @@ export interface Checker {
    * Whether this history has anything to check. If not, the run leaves the checker out and reports its claims as
    * untested. Without this method, the checker always applies.
    */
-  applies?(history: History): boolean;
+  applies?(history: History, logs?: CheckContext['logs']): boolean;
   check(history: History, context: CheckContext): Verdict | Promise<Verdict>;
   /**
    * True if a violation in the beginning of a run remains one, whatever follows. The checker can then fail a run that

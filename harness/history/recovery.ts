@@ -32,7 +32,7 @@ export function unhealthyIn(history: History): Marked<Unhealthy> | undefined {
   return history.find((entry): entry is Marked<Unhealthy> => isMark(entry, UNHEALTHY, 'why'));
 }
 
-function isMark({ process, f, value }: Operation, name: string, field: string): boolean {
+export function isMark({ process, f, value }: Operation, name: string, field: string): boolean {
   return process === 'nemesis' && f === name && isJsonObject(value) && field in value;
 }
 

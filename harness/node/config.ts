@@ -4,6 +4,7 @@
  * because this file is part of every node's bundle.
  */
 import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
+import type { RarePaths } from './assertions.ts';
 import type { NodeId } from './program.ts';
 
 /** The environment variable with the `NodeConfig` as JSON. */
@@ -28,6 +29,8 @@ export interface NodeConfig {
   readonly seed: string;
   /** The program receives this as `NodeContext.options`. */
   readonly options: JsonObject;
+  /** Absent if the program takes no rare paths. */
+  readonly rarePaths?: RarePaths;
   /** Whether the node ends when its standard input closes, so that it never outlives a killed harness. */
   readonly exitWithParent?: boolean;
   /**
@@ -69,6 +72,7 @@ export function readNodeConfig(environment: Readonly<Record<string, string | und
     options: objectField(value, 'options'),
     exitWithParent: value['exitWithParent'] === true,
     ...('spares' in value ? { spares: namesField(value, 'spares') } : {}),
+    ...('rarePaths' in value ? { rarePaths: objectField(value, 'rarePaths') as RarePaths } : {}),
     ...optionalText(value, 'hostsFile'),
     ...optionalText(value, 'troubleFile'),
   };

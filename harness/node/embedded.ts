@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
+import type { NodeAssertions } from './assertions.ts';
 import { openClientPort } from './client-port.ts';
 import { realClock, realTimers } from './clock.ts';
 import { parseAddress, type NodeConfig } from './config.ts';
@@ -68,13 +69,14 @@ interface Surroundings {
   readonly config: NodeConfig;
   readonly log: NodeLog;
   readonly faults: Pick<NodeFaults, 'clock' | 'gate' | 'handlers' | 'beforeEvent' | 'failPoint'>;
+  readonly assertions?: NodeAssertions;
   readonly functions?: NodeFunctions;
 }
 
 /** Opens disk, network and client port, and starts the program. Returns the function that stops it. */
 export async function openNode(
   program: NodeProgram,
-  { config, log, faults, functions }: Surroundings,
+  { config, log, faults, assertions, functions }: Surroundings,
 ): Promise<() => Promise<void>> {
   const { id, host, clientPort: port, spares = [], options } = config;
   const { clock, gate } = faults;
@@ -89,7 +91,7 @@ export async function openNode(
   try {
     const network = await startNetwork(config, log);
     opened.push(network);
-    const own = faults.handlers(disk);
+    const own = { ...faults.handlers(disk), '_/assertions': () => assertions?.failure ?? null };
     const clients = await openClientPort({ id, host, port, network, disk, log, clock, own, beforeEvent });
     opened.push(clients);
     const running = await startProgram(program, {

@@ -6,8 +6,10 @@
 import { inspect } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
 import { messageOf } from '../base/errors.ts';
+import { createRandom } from '../base/random.ts';
+import { hostAssertions, NodeAssertions } from './assertions.ts';
 import { realClock } from './clock.ts';
-import { EXIT_PORT_TAKEN, readNodeConfig } from './config.ts';
+import { EXIT_PORT_TAKEN, readNodeConfig, type NodeConfig } from './config.ts';
 import { openNode } from './embedded.ts';
 import { NodeFaults } from './faults.ts';
 import { FunctionThread, serveFunctions } from './function-thread.ts';
@@ -25,6 +27,8 @@ const UNSTARTED_MS = 5000;
  */
 export async function runNode(program: NodeProgram): Promise<void> {
   if (!isMainThread) {
+    const config = readNodeConfig(process.env);
+    assertWith(config, logOf(config.id, realClock));
     serveFunctions(program);
     return;
   }
@@ -49,12 +53,24 @@ export async function runNode(program: NodeProgram): Promise<void> {
       config,
       log,
       faults,
+      assertions: assertWith(config, log),
       ...(hasFunctions(program) && { functions: new FunctionThread() }),
     });
     clearTimeout(late);
   } catch (error) {
     crash(error);
   }
+}
+
+/** Makes the assertions of this thread write to the log. */
+function assertWith({ seed, rarePaths }: NodeConfig, log: NodeLog): NodeAssertions {
+  const random = createRandom(seed).fork('rare');
+  const assertions = new NodeAssertions({
+    log: (level, event, fields) => log[level](event, fields),
+    rare: rarePaths && { ...rarePaths, random: () => random },
+  });
+  hostAssertions(() => assertions);
+  return assertions;
 }
 
 function logOf(node: NodeId, clock: NodeClock): NodeLog {

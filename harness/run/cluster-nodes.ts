@@ -2,6 +2,7 @@
 import type { Ability, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { TestPlan } from '../store/results.ts';
+import { withDrawn } from './search-options.ts';
 import type { Target } from './target.ts';
 
 /** Names of `count` nodes: n1, n2, … With `after`, the names that follow the first `after` nodes. */
@@ -16,15 +17,22 @@ export function nodesOn({ nodes, firstNumber = 1 }: Runtime, count: number): rea
 
 /** The part of a cluster's plan that follows from the test's plan. `abilities`: everything that the faults need. */
 export function clusterNodes(
-  { nodes, spares = [], variant }: Pick<TestPlan, 'nodes' | 'spares' | 'variant'>,
+  {
+    nodes,
+    spares = [],
+    variant,
+    options = {},
+    rarePaths,
+  }: Pick<TestPlan, 'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths'>,
   target: Target,
   abilities: ReadonlySet<Ability>,
-): Pick<ClusterPlan, 'nodes' | 'spares' | 'nodeModule' | 'versions' | 'abilities' | 'options'> {
+): Pick<ClusterPlan, 'nodes' | 'spares' | 'nodeModule' | 'versions' | 'abilities' | 'options' | 'rarePaths'> {
   const nodeModule = target.variants?.[variant ?? '']?.nodeModule ?? target.nodeModule;
   return {
     nodes,
     nodeModule,
-    options: target.options ?? {},
+    options: withDrawn(target.options ?? {}, options),
+    ...(rarePaths === undefined ? {} : { rarePaths }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
     ...(abilities.has('upgrade') ? { versions: versionsOf(target, nodeModule) } : {}),

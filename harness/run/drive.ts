@@ -16,6 +16,7 @@ import { Workers } from '../generator/context.ts';
 import { clients, clientsAndNemesis, rate, timeLimit } from '../generator/index.ts';
 import type { Generator } from '../generator/generator.ts';
 import { TimeLimit } from '../generator/time.ts';
+import { ASSERTIONS, type Broken } from '../history/assertions.ts';
 import type { Problem } from '../history/checker.ts';
 import { type Operation, isClient } from '../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
@@ -27,9 +28,10 @@ import type { RunFacts } from '../store/running.ts';
 import { Bell, NANOS_PER_MS, type Time, fromNow } from '../base/time.ts';
 import type { Follower } from './checks/follow.ts';
 import { type OperationSink, interpret } from './interpreter.ts';
+import { watchInvariants } from './invariants.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import type { NemesisPart } from './faults/nemesis-spec.ts';
-import { foundWords } from './checks/online-checks.ts';
+import { foundWords, stopsAtAssertions } from './checks/online-checks.ts';
 import { flawAfterFaults, watchRuntime } from './cluster-health.ts';
 import { type ProgressPlan, planProgress, statusesOf } from './progress.ts';
 import { Recovery } from './recovery.ts';
@@ -129,6 +131,7 @@ class Drive {
   readonly #clients: readonly ClientWorker[];
   readonly #problems: Problem[] = [];
   readonly #stop = new AbortController();
+  readonly #violated = new AbortController();
   /** Aborts when the test must end: the user interrupted it, or the runtime went away. */
   readonly #stopped: AbortSignal;
   /** Aborts when clients must stop: also at a violation, after which all faults are healed and no operation follows. */
@@ -147,7 +150,7 @@ class Drive {
     const { plan, target, nemesis, schedule, follower, abilities = new Map() } = request;
     this.#request = request;
     this.#stopped = AbortSignal.any([request.signal, this.#stop.signal]);
-    this.#over = follower === undefined ? this.#stopped : AbortSignal.any([this.#stopped, follower.signal]);
+    this.#over = AbortSignal.any([this.#stopped, this.#violated.signal]);
     this.#cluster = cluster;
     this.#time = fromNow(cluster.time);
     this.#startedMs = cluster.time.wall();
@@ -199,10 +202,7 @@ class Drive {
       mistakes: new Mistakes({
         time: this.#time,
         isCalm: () => this.#nemesis.inForce.length === 0,
-        found: (mistake) => {
-          this.#mistake = mistake;
-          this.#stop.abort();
-        },
+        found: (mistake) => this.#refuse(mistake),
       }),
     };
     this.#clients = Array.from(
@@ -214,8 +214,20 @@ class Drive {
   async run(): Promise<DriveOutcome> {
     const { signal, follower, note } = this.#request;
     note?.({ startedMs: this.#startedMs });
-    const stopEarly = (): void => this.#stopEarly();
+    const stopEarly = (): void => {
+      if (follower?.found === undefined) return;
+      const { index, ...found } = follower.found;
+      this.#stopEarly({ ...found, operation: index, why: foundWords(follower.found) });
+    };
     follower?.signal.addEventListener('abort', stopEarly);
+    watchInvariants({
+      cluster: this.#cluster,
+      target: this.#request.target,
+      watched: (value) => this.#mark(ASSERTIONS, value),
+      broken: (value) => this.#assertionFailed(value),
+      mistake: (mistake) => this.#refuse(mistake),
+      signal: this.#stopped,
+    });
     const watched = watchRuntime(this.#cluster, this.#stopped, (error) => {
       const refused = error instanceof UsageError;
       const title = refused ? 'The test cannot go on' : "The cluster's runtime went away during the test";
@@ -227,6 +239,7 @@ class Drive {
       await this.#heal();
       if (!this.#over.aborted) await this.#leaveAlone();
       if (!this.#over.aborted && this.#request.final !== false) await this.#final();
+      if (this.#mistake !== undefined) throw this.#mistake;
     } catch (error) {
       // Some faults strike repeatedly until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
@@ -250,13 +263,30 @@ class Drive {
   }
 
   /** A violation was found: no more operations begin, and those under way still end. */
-  #stopEarly(): void {
-    const { follower, observer } = this.#request;
-    if (follower?.found === undefined) return;
-    const { index, ...found } = follower.found;
-    const why = foundWords(follower.found);
-    this.#early = { ...found, operation: index, time: this.#time.now(), why };
-    observer.phase(`stopping: ${why}`);
+  #stopEarly(violation: Omit<EarlyStop, 'time'>): void {
+    if (this.#early !== undefined) return;
+    this.#early = { ...violation, time: this.#time.now() };
+    this.#request.observer.phase(`stopping: ${violation.why}`);
+    this.#violated.abort();
+  }
+
+  #assertionFailed(value: Broken): void {
+    const { target, plan } = this.#request;
+    const stops = stopsAtAssertions(target, plan);
+    // The log of its node already has a failed `always`.
+    if (!stops && value.node !== undefined) return;
+    const { index } = this.#mark(ASSERTIONS, value);
+    if (stops)
+      this.#stopEarly({
+        checker: ASSERTIONS,
+        operation: index,
+        why: `the invariant "${value.broken}" is broken`,
+      });
+  }
+
+  #refuse(mistake: UsageError): void {
+    this.#mistake = mistake;
+    this.#stop.abort();
   }
 
   /** Clients at their rate and the nemesis by its schedule, until the time limit. */
@@ -331,8 +361,8 @@ class Drive {
     this.#sink.record({ ...base, time: this.#time.now(), ...outcome });
   }
 
-  #mark(f: string, value: JsonObject): void {
-    this.#sink.record({ process: 'nemesis', type: 'info', f, time: this.#time.now(), value });
+  #mark(f: string, value: JsonObject): Operation {
+    return this.#sink.record({ process: 'nemesis', type: 'info', f, time: this.#time.now(), value });
   }
 
   async #final(): Promise<void> {

@@ -14,6 +14,7 @@ import { UsageError, didYouMean } from '../base/errors.ts';
 import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
 import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
+import { optionRangeShape } from './search-options.ts';
 import type { Target, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
@@ -91,6 +92,8 @@ const shape = z.object({
       }),
     )
     .min(1),
+  searchOptions: z.record(z.string(), optionRangeShape).optional(),
+  invariants: z.record(z.string(), FUNCTION).optional(),
   membership: z
     .object({
       view: FUNCTION,
@@ -119,6 +122,8 @@ const outsideShape = only({
   nodeModule: z.literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })'),
   system: SYSTEM,
   variants: z.record(z.string(), z.object({ system: SYSTEM.optional() })).optional(),
+  searchOptions: z.undefined('only node programs have options').optional(),
+  invariants: z.undefined('only node programs have a status').optional(),
   membership: z.undefined('the members of an outside system cannot be changed').optional(),
 });
 

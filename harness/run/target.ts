@@ -8,10 +8,11 @@ import type { Generator } from '../generator/generator.ts';
 import type { CheckContext, Checker } from '../history/checker.ts';
 import type { History } from '../history/operation.ts';
 import type { Json, JsonObject } from '../base/json.ts';
-import type { NodeId } from '../node/program.ts';
+import type { NodeId, NodeStatus } from '../node/program.ts';
 import { type Driver, type Operations, clientOf } from '../outside/client.ts';
 import type { System } from '../outside/system.ts';
 import type { CheckResult, FaultRecord } from '../store/results.ts';
+import type { OptionRange } from './search-options.ts';
 
 /** Passed to a workload when its generators are made. */
 export interface WorkloadOptions {
@@ -85,6 +86,9 @@ export interface Claim {
   readonly needs?: readonly Need[];
 }
 
+/** A condition on the statuses of all nodes at one moment, by node. A node that is down has none. */
+export type Invariant = (statuses: Readonly<Record<NodeId, NodeStatus>>) => boolean;
+
 /** A version of the target with a deliberate mistake. */
 export interface Variant {
   /** URL of the module that exports `node` (a NodeProgram); the target's own when only the client is wrong. */
@@ -134,6 +138,13 @@ export interface Target {
    * `up --option` can set what either of the two names.
    */
   readonly upOptions?: JsonObject;
+  /**
+   * The options that a search draws, each with the values under which the claims hold. Any combination of them must
+   * work. A name with dots is a path: `{ 'raft.maxBatch': { least: 1, most: 16 }, leases: { oneOf: [true] } }`.
+   */
+  readonly searchOptions?: Readonly<Record<string, OptionRange>>;
+  /** Conditions that must hold at every moment, by name. A run fails as soon as one is seen to be false. */
+  readonly invariants?: Readonly<Record<string, Invariant>>;
   /** Opens a client for each process; default: `plainClient`. */
   readonly client?: ClientFactory;
   /** The first workload is the default. */

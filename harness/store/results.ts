@@ -7,6 +7,7 @@ import type { FaultEffect } from '../cluster/fault.ts';
 import type { SimEntry } from '../runtimes/sim/observer.ts';
 import type { OutcomeCounts } from '../history/operation.ts';
 import { kindOf, sentenceOf } from '../history/problem-kind.ts';
+import { ASSERTIONS } from '../history/assertions.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
@@ -61,6 +62,10 @@ export interface TestPlan {
   readonly claims?: 'all';
   /** Whether each client lives beside a node, and a cut link between two nodes loses its requests as well. */
   readonly localClients?: boolean;
+  /** Values that replace some of the target's options, as `Target.searchOptions` names them. */
+  readonly options?: JsonObject;
+  /** The share of the program's `rarely` points that are open; default: none. */
+  readonly rarePaths?: number;
   /** Settings of the runtime, if any differ from its defaults. */
   readonly settings?: JsonObject;
   /** ISO 8601. */
@@ -96,10 +101,15 @@ export interface ClaimResult {
 /**
  * Whether a check counts towards the run's verdict. It does, unless the target makes none of the check's claims under
  * the run's faults. A recovery check without claims uses the claims of progress, or all claims if there are none.
+ * Assertions without claims use all claims.
  */
-export function decides(checker: string, claims: readonly ClaimResult[]): boolean {
-  const on = (name: string): ClaimResult[] => claims.filter((claim) => claim.checker === name);
-  const candidates = checker === RECOVERY ? [on(RECOVERY), on(PROGRESS), claims] : [on(checker)];
+export function decides(
+  checker: string,
+  claims: readonly Pick<ClaimResult, 'checker' | 'claimed'>[],
+): boolean {
+  const on = (name: string): typeof claims => claims.filter((claim) => claim.checker === name);
+  const others = checker === RECOVERY ? [on(PROGRESS), claims] : checker === ASSERTIONS ? [claims] : [];
+  const candidates = [on(checker), ...others];
   return candidates.find(({ length }) => length > 0)?.some(({ claimed }) => claimed === 'yes') ?? true;
 }
 
@@ -175,7 +185,7 @@ export interface FaultRecord {
   readonly healEvidence: string;
 }
 
-/** The violation at which a run with `--fail-fast` was stopped. */
+/** The violation at which a run was stopped: a broken invariant, or any with `--fail-fast`. */
 export interface EarlyStop {
   readonly checker: string;
   /** Index of the last entry of the shortest prefix of the history (for that key) that is in violation. */

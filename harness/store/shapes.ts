@@ -98,6 +98,8 @@ const planShape = z.object({
   failFast: z.boolean().optional(),
   claims: z.literal('all').optional(),
   localClients: z.boolean().optional(),
+  options: z.record(z.string(), z.json()).optional(),
+  rarePaths: z.number().optional(),
   settings: unchecked,
   started: z.iso.datetime(),
   command: z.string(),

@@ -7,7 +7,8 @@
  */
 import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
 import { FNV_BASIS, fnv1a } from '../../base/fnv.ts';
-import { isJsonObject, type Json } from '../../base/json.ts';
+import type { Json } from '../../base/json.ts';
+import { typeOf } from '../../node/message-type.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { isClient } from '../../history/operation.ts';
 import type { SimulatedRun } from './simulate.ts';
@@ -106,11 +107,6 @@ export class Behaviours implements SimObserver {
 
 /** Roles that the nemesis aims at, see NodeStatus. */
 const LEADING: ReadonlySet<string> = new Set(['leader', 'primary']);
-
-function typeOf(message: Json): string {
-  const type = isJsonObject(message) ? message['type'] : undefined;
-  return typeof type === 'string' ? type : 'message';
-}
 
 function kindOf(error: Json): string {
   const text = typeof error === 'string' ? error : JSON.stringify(error);

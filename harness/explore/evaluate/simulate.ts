@@ -141,7 +141,7 @@ export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: numb
   const checkers = checkersOf(testbed, findWorkload(testbed.target, run.scenario.workload));
   const context = { logs: withErrorsExplained(run.logs, run.faults), startedMs: run.startedMs, timeoutMs };
   const checks: CheckResult[] = [];
-  for (const checker of applicable(checkers, run.history))
+  for (const checker of applicable(checkers, run.history, run.logs))
     checks.push(await runChecker(checker, run.history, context));
   const { plan, history, faults, stopped } = run;
   const judged = judgeRun({

@@ -148,8 +148,12 @@ class Checks {
   }
 }
 
-export function applicable(checkers: Iterable<Checker>, history: History): Checker[] {
-  return [...checkers].filter((checker) => checker.applies?.(history) ?? true);
+export function applicable(
+  checkers: Iterable<Checker>,
+  history: History,
+  logs?: CheckContext['logs'],
+): Checker[] {
+  return [...checkers].filter((checker) => checker.applies?.(history, logs) ?? true);
 }
 
 /** Runs one checker in this thread. Never rejects: an error of the checker becomes `unknown` with its message. */

@@ -31,7 +31,8 @@ post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
 for (const [place, checker] of checkers.entries()) {
   if (Atomics.compareExchange(work.next, 0, place, place + 1) !== place) continue;
   post({ kind: 'begun', checker: checker.name });
-  const result = applicable([checker], history).length === 0 ? undefined : asJson(await check(checker));
+  const result =
+    applicable([checker], history, work.logs).length === 0 ? undefined : asJson(await check(checker));
   post({ kind: 'result', checker: checker.name, result });
 }
 

@@ -4,13 +4,14 @@
  * note, and the run goes on.
  */
 import { messageOf } from '../../base/errors.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
 import { type Json, isJsonObject } from '../../base/json.ts';
 import { checkersOfRun } from './checkers.ts';
 import { isClaimed } from './claims.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
-import type { TestPlan } from '../../store/results.ts';
+import { decides, type TestPlan } from '../../store/results.ts';
 import type { Target, Workload } from '../target.ts';
 
 export interface Found extends Violation {
@@ -31,6 +32,22 @@ export function deciding(
     const resting = target.claims.filter((claim) => claim.checker === checker.name);
     return resting.length === 0 || resting.some((claim) => isClaimed(claim, families, plan.claims));
   });
+}
+
+/**
+ * Whether a broken invariant ends this run. It does if it fails the run. A broken variant that names another checker
+ * goes on, because it exists to show that this checker finds its mistake.
+ */
+export function stopsAtAssertions(
+  { claims, variants }: Pick<Target, 'claims' | 'variants'>,
+  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant'>,
+): boolean {
+  const families = familiesIn(plan.nemesis);
+  const made = claims.map((claim) => ({
+    checker: claim.checker,
+    claimed: isClaimed(claim, families, plan.claims) ? ('yes' as const) : ('no' as const),
+  }));
+  return (variants?.[plan.variant ?? '']?.caughtBy ?? ASSERTIONS) === ASSERTIONS && decides(ASSERTIONS, made);
 }
 
 /** Whether a violation in a prefix of a history stays a violation, whatever follows. True of all online checks. */

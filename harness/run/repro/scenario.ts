@@ -59,6 +59,10 @@ export interface Scenario {
    * nodes.
    */
   readonly localClients?: boolean;
+  /** Values that replace some of the target's options, as `Target.searchOptions` names them. */
+  readonly options?: JsonObject;
+  /** The share of the program's `rarely` points that are open; default: none. */
+  readonly rarePaths?: number;
 }
 
 const ms = z.number().min(0);
@@ -110,6 +114,8 @@ const shape = z.strictObject({
   failFast: z.boolean().exactOptional(),
   claims: z.literal('all').exactOptional(),
   localClients: z.boolean().exactOptional(),
+  options: z.record(z.string(), json).exactOptional(),
+  rarePaths: z.number().min(0).max(1).exactOptional(),
 } satisfies FieldShapes<Omit<Scenario, 'settings'> & { settings: JsonObject }>);
 
 /**

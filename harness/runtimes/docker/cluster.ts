@@ -243,6 +243,9 @@ export class DockerCluster extends RealCluster implements Cluster {
       spares: this.spares,
       troubleFile: FAULT_STATE_PATH,
       options: this.plan.options,
+      ...(this.plan.rarePaths === undefined
+        ? {}
+        : { rarePaths: { seed: this.plan.seed, share: this.plan.rarePaths } }),
     };
   }
 

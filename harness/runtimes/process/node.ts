@@ -270,6 +270,7 @@ export class ProcessNode {
       // The seed differs in each incarnation. Otherwise a restarted node would repeat its random draws.
       seed: `${plan.seed}/${id}/${this.#incarnation}`,
       options: plan.options,
+      ...(plan.rarePaths === undefined ? {} : { rarePaths: { seed: plan.seed, share: plan.rarePaths } }),
       exitWithParent: true,
       troubleFile: this.#faultFile,
     };

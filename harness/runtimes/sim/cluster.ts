@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { plural } from '../../base/words.ts';
 import { received, type JsonObject } from '../../base/json.ts';
-import type { NodeId } from '../../node/program.ts';
+import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../../base/time.ts';
 import {
   emulated,
@@ -20,6 +20,7 @@ import {
   type CrashPoint,
   type DiskTrouble,
   type FlippedBit,
+  type Inspection,
   type Link,
   type LinkShape,
   type NodeState,
@@ -150,10 +151,20 @@ export class SimCluster implements Cluster {
     const all = [...plan.nodes, ...this.spares];
     const network = new SimNetwork(world, all, settings);
     this.#network = network;
+    const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
     for (const id of all) {
       const peers = all.filter((peer) => peer !== id);
       const { spares } = this;
-      const node = new SimNode({ id, peers, spares, options: plan.options, world, settings, network });
+      const node = new SimNode({
+        id,
+        peers,
+        spares,
+        options: plan.options,
+        world,
+        settings,
+        network,
+        rarePaths,
+      });
       network.connect(id, node);
       this.#members.set(id, node);
     }
@@ -166,6 +177,20 @@ export class SimCluster implements Cluster {
 
   observe(observer: SimObserver): void {
     this.#world.observer = observer;
+  }
+
+  inspect(look: (seen: Inspection) => void, everyMs?: number): void {
+    const glance = (): void => {
+      const statuses: Record<NodeId, NodeStatus> = {};
+      const failures: Record<NodeId, { readonly name: string }> = {};
+      for (const member of this.#members.values()) {
+        const status = everyMs === undefined ? undefined : member.status();
+        if (status !== undefined) statuses[member.id] = status;
+        if (member.failure !== undefined) failures[member.id] = member.failure;
+      }
+      look({ statuses, failures });
+    };
+    this.#world.glance(glance, everyMs ?? Infinity);
   }
 
   keepJournal(journal: SimJournal): void {

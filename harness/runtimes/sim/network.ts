@@ -14,6 +14,7 @@ import type { Random } from '../../base/random.ts';
 import { linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
 import { SimConnection } from './connection.ts';
 import { subjectOf, type Subject } from './event-queue.ts';
+import { LateMessages, type Lateness } from './late.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { LossReason } from './observer.ts';
 import { drawMs, type SimSettings } from './options.ts';
@@ -68,11 +69,13 @@ export class SimNetwork {
   readonly #up = new Set<NodeId>();
   /** Nodes without a free descriptor. */
   readonly #limited = new Set<NodeId>();
+  readonly #late: LateMessages | undefined;
   #transits = 0;
 
   constructor(world: World, nodes: readonly NodeId[], settings: SimSettings) {
     this.#world = world;
     this.#settings = settings;
+    this.#late = settings.late === undefined ? undefined : new LateMessages(settings.late);
     for (const from of nodes) {
       const others = nodes.filter((to) => to !== from);
       const link = (to: NodeId): SimLink => ({
@@ -111,8 +114,14 @@ export class SimNetwork {
     const damaged = happens(link.shape.corrupt ?? 0, random);
     const transit = this.#depart(link, parcel, damaged);
     const obstacle = this.#obstacle(link) ?? (lost ? 'lost' : undefined);
-    if (obstacle === undefined) this.#dispatch(link, transit, delayMs);
-    else this.#drop(link, transit, obstacle);
+    const late =
+      obstacle === undefined && 'message' in parcel
+        ? this.#late?.see(to, parcel.message, this.#nowMs, random)
+        : undefined;
+    if (late !== undefined)
+      this.#holdBack(link, late.isCopy ? this.#depart(link, parcel, damaged) : transit, late);
+    if (obstacle !== undefined) this.#drop(link, transit, obstacle);
+    else if (late?.isCopy !== false) this.#dispatch(link, transit, delayMs);
     if (twice && obstacle === undefined) this.#dispatch(link, this.#depart(link, parcel, damaged), 0);
   }
 
@@ -257,6 +266,17 @@ export class SimNetwork {
     };
     const travelMs = this.#travelMs(link, transit.parcel) + delayMs;
     this.#world.after(travelMs, EVENT.message, arrive, link.subject, transit.parcel);
+  }
+
+  /** A late message waits beyond its link, so that no cut, reset or restart in the meantime loses it. */
+  #holdBack(link: SimLink, transit: Transit, { ms, due }: Lateness): void {
+    const after = (waitMs: number, run: () => void): void =>
+      void this.#world.after(waitMs, EVENT.message, run, link.subject, transit.parcel);
+    const arrive = (): void => {
+      link.transits.add(transit);
+      this.#arrive(link, transit);
+    };
+    after(ms, () => due(() => after(0, arrive)));
   }
 
   #arrive(link: SimLink, transit: Transit): void {

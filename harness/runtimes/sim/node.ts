@@ -6,12 +6,13 @@ import { inspect } from 'node:util';
 import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
 import { equal, received, type Json, type JsonObject } from '../../base/json.ts';
 import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
+import { NodeAssertions, type RarePaths } from '../../node/assertions.ts';
 import { unstartedWords } from '../../node/start.ts';
 import type { ArmedCrash } from '../../node/fault-state.ts';
 import type { Random } from '../../base/random.ts';
 import type { ClockSkew, CrashPoint, DiskTrouble, NodeState, Reply } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
-import { runFor, type Culprit } from './guard/blame.ts';
+import { beginEvent, runFor, type Culprit } from './guard/blame.ts';
 import { WallClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
@@ -32,6 +33,8 @@ const EATING_MS: Distribution = { uniform: [50, 500] };
 /** Processor time of a typical event on a real node; computing takes no virtual time here. */
 const EVENT_CPU_MS = 0.5;
 
+const UNHEARD = new NodeAssertions({ log: () => undefined });
+
 export interface SimNodePlan {
   readonly id: NodeId;
   readonly peers: readonly NodeId[];
@@ -40,6 +43,7 @@ export interface SimNodePlan {
   readonly world: World;
   readonly settings: SimSettings;
   readonly network: SimNetwork;
+  readonly rarePaths?: RarePaths | undefined;
 }
 
 /** A request that has arrived. `done` is called once, with the outcome. */
@@ -55,6 +59,7 @@ export class SimNode implements Receiver, Culprit {
   /** Identifies the node in the world's events. */
   readonly subject: Subject;
   readonly disk: SimDisk;
+  readonly #assertions: NodeAssertions;
   readonly #plan: SimNodePlan;
   /** Seeds the program's draws in each incarnation. */
   readonly #seed: Random;
@@ -87,6 +92,7 @@ export class SimNode implements Receiver, Culprit {
     this.#random = plan.world.place(`node/${plan.id}`);
     this.#lateness = plan.world.place(`lateness/${plan.id}`);
     this.disk = new SimDisk({ node: plan.id, world: plan.world, settings: plan.settings });
+    this.#assertions = this.#newAssertions();
     this.#clock = new WallClock(plan.world);
     this.#loop = new EventLoop({
       world: plan.world,
@@ -103,6 +109,37 @@ export class SimNode implements Receiver, Culprit {
   get state(): NodeState {
     if (this.#incarnation === undefined) return 'down';
     return this.#loop.paused ? 'paused' : 'running';
+  }
+
+  /** A dead incarnation's code may still run to the end of its event, but its assertions count for nothing. */
+  get assertions(): NodeAssertions {
+    return this.#incarnation === undefined ? UNHEARD : this.#assertions;
+  }
+
+  /** The first `always` that failed in any incarnation. */
+  get failure(): NodeAssertions['failure'] {
+    return this.#assertions.failure;
+  }
+
+  /** The program's status; undefined unless it has started. Call it between events. */
+  status(): NodeStatus | undefined {
+    let status: NodeStatus | undefined;
+    runFor(this, () => (status = this.#incarnation?.status));
+    beginEvent();
+    return status;
+  }
+
+  #newAssertions(): NodeAssertions {
+    const { id, world, rarePaths } = this.#plan;
+    // Making a place draws a number, so a run without rare paths must not make one.
+    const place = rarePaths && world.place(`rare/${id}`);
+    return new NodeAssertions({
+      log: (level, event, fields) => {
+        this.#incarnation?.log[level](event, fields);
+        if (level === 'error') world.glanceNow();
+      },
+      rare: rarePaths && place && { ...rarePaths, random: () => place.here() },
+    });
   }
 
   /** Whether the node was ever started; a spare may not have been. */

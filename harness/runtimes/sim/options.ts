@@ -25,6 +25,23 @@ const distribution = z.union(
 
 export type Distribution = z.infer<typeof distribution>;
 
+/** Makes some messages of some types very late (late.ts). */
+const lateRule = z.strictObject({
+  /** The types by name, or this share of all types, chosen by a seed. */
+  types: z.union([z.array(z.string()), z.strictObject({ share, seed: z.int() })]),
+  /** The probability that a message is late, as long as its type has no more than one in `everyMs` on average. */
+  chance: share,
+  everyMs: ms,
+  /** The longest delay. */
+  mostMs: ms,
+  /** Whether the message arrives in time, and a copy of it late. */
+  copies: z.boolean(),
+  /** Later messages are in time, so that the cluster can show that it recovers. */
+  untilMs: z.number().min(0),
+});
+
+export type LateRule = z.infer<typeof lateRule>;
+
 /** The defaults model a local network, solid-state disks and small programs. */
 const settings = z.strictObject({
   /** Delay of each message. Messages overtake one another when a later one is faster. */
@@ -45,6 +62,7 @@ const settings = z.strictObject({
   timerLatenessMs: distribution.default({ uniform: [0.01, 0.2] }),
   /** Single messages with an additional delay: the `nth` message (from 0) that `from` sends to `to`. */
   delays: z.array(z.strictObject({ from: z.string(), to: z.string(), nth: z.int().min(0), ms })).default([]),
+  late: z.array(lateRule).exactOptional(),
 });
 
 /** The settings apply while no fault is in force; faults come on top. */

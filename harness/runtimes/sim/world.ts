@@ -95,6 +95,8 @@ export class World {
   #waits = 0;
   #running = false;
   #settled: (() => void)[] = [];
+  #glance: { readonly look: () => void; readonly everyNs: number } | undefined;
+  #glanceAt = Infinity;
 
   observer: SimObserver | undefined;
 
@@ -165,6 +167,17 @@ export class World {
   /** Runs this after everything that the running event has caused, and before time passes. */
   whenSettled(run: () => void): void {
     this.#settled.push(run);
+  }
+
+  /** Calls `look` between two events: now, and then at this interval. It is no event, so it changes no run. */
+  glance(look: () => void, everyMs: number): void {
+    this.#glance = { look, everyNs: everyMs * NANOS_PER_MS };
+    this.glanceNow();
+  }
+
+  /** Brings the next glance forward to the end of the running event. */
+  glanceNow(): void {
+    this.#glanceAt = this.#now;
   }
 
   /**
@@ -270,6 +283,12 @@ export class World {
       beginEvent();
     }
     if (this.#waits === 0 || stills > 0) return;
+    if (this.#now >= this.#glanceAt) {
+      this.#glanceAt = this.#now + (this.#glance?.everyNs ?? Infinity);
+      this.#glance?.look();
+      // What follows from the glance belongs to the harness, so the next event must wait.
+      return;
+    }
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
     if (event === undefined)

@@ -1,6 +1,7 @@
 /**
  * Tells which node the running code belongs to. An event of the simulation belongs to one node, with all the microtasks
- * that follow from it, or to the harness. Three things depend on that:
+ * that follow from it, or to the harness. Four things depend on that:
+ * - An assertion goes to the log of its node.
  * - A node that throws outside any `catch`, in a microtask or in a promise that is never awaited, would end a real
  *   process. Here it must end only its own simulated node.
  * - A node that uses real time, files or sockets is refused (guard.ts).
@@ -11,6 +12,7 @@
  * crash for its own. Errors of the harness are passed on to the other listeners.
  */
 import type { UsageError } from '../../../base/errors.ts';
+import { hostAssertions, type NodeAssertions } from '../../../node/assertions.ts';
 
 /** The owner of the code that runs. */
 export interface Culprit {
@@ -18,6 +20,7 @@ export interface Culprit {
   readonly id: string;
   /** Virtual time in nanoseconds. */
   readonly now: number;
+  readonly assertions?: NodeAssertions;
   /** The node's code threw, and nothing caught it. */
   crash(error: unknown): void;
   /** The node's code did something that makes its runs unrepeatable. The simulation ends with this error. */
@@ -86,6 +89,7 @@ export function culpritNow(): Culprit | undefined {
 export function holdErrors(): void {
   holders++;
   if (holders > 1) return;
+  hostAssertions(() => running?.assertions);
   displaced = EVENTS.map((name) => ({ name, listeners: process.listeners(name as 'exit') as Listener[] }));
   for (const name of EVENTS) process.removeAllListeners(name).on(name, handlers[name]);
 }

@@ -1,0 +1,53 @@
+/**
+ * Assertions in the record of a run. Nodes log their own (harness/node/assertions.ts). Invariants over all nodes are
+ * tested by the harness, which writes them into the history.
+ */
+import type { JsonObject } from '../base/json.ts';
+import type { CheckContext, LogEntry } from './checker.ts';
+import type { History } from './operation.ts';
+import { isMark, type Marked } from './recovery.ts';
+
+/** Name of the checker, and of the nemesis entries about assertions. Their value is `Watched` or `Broken`. */
+export const ASSERTIONS = 'assertions';
+
+/** The harness has begun to test these invariants of the target. */
+export type Watched = { readonly watched: readonly string[] };
+
+/** An invariant that broke: one over the `statuses` of all nodes, or an `always` of one `node`. */
+export type Broken = { readonly broken: string; readonly statuses?: JsonObject; readonly node?: string };
+
+export type AssertionEntry = LogEntry & { readonly name: string; readonly held: boolean };
+
+export function isAssertion(entry: LogEntry): entry is AssertionEntry {
+  const { event } = entry;
+  return (
+    (event === 'always' || event === 'sometimes') &&
+    typeof entry['name'] === 'string' &&
+    typeof entry['held'] === 'boolean'
+  );
+}
+
+/** The entries of `always` or of `sometimes` in all logs, each with its node. */
+export function assertionsIn(
+  logs: CheckContext['logs'],
+  event: 'always' | 'sometimes',
+): { readonly node: string; readonly entry: AssertionEntry }[] {
+  return Object.entries(logs).flatMap(([node, log]) =>
+    log
+      .filter((entry): entry is AssertionEntry => entry.event === event && isAssertion(entry))
+      .map((entry) => ({ node, entry })),
+  );
+}
+
+/** The invariants over all nodes that the run has tested. */
+export function watchedIn(history: History): readonly string[] {
+  return (
+    history.find((entry): entry is Marked<Watched> => isMark(entry, ASSERTIONS, 'watched'))?.value.watched ??
+    []
+  );
+}
+
+/** The invariants over all nodes that broke. */
+export function brokenIn(history: History): Marked<Broken>[] {
+  return history.filter((entry): entry is Marked<Broken> => isMark(entry, ASSERTIONS, 'statuses'));
+}

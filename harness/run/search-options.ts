@@ -1,0 +1,55 @@
+/**
+ * The options of a target that a search draws. Limits that suit people are far above what a short run produces, so the
+ * code for a second page or an evicted session would never run. Draws therefore favour small values.
+ */
+import { z } from 'zod';
+import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
+import type { Random } from '../base/random.ts';
+
+/** The values of an option under which the target's claims hold: a range of whole numbers, or a list. */
+export type OptionRange =
+  { readonly least: number; readonly most: number } | { readonly oneOf: readonly Json[] };
+
+export const optionRangeShape = z.union(
+  [
+    z
+      .strictObject({ least: z.int().min(0), most: z.int() })
+      .refine(({ least, most }) => least <= most, 'expected that least is not above most'),
+    z.strictObject({ oneOf: z.array(z.json()).min(1) }),
+  ],
+  'expected { least, most } with whole numbers from 0, or { oneOf: [...] }',
+);
+
+/** The share of the options that a run draws. The others keep their value, since one small limit can hide another. */
+const SHARES = [0, 0.3, 0.6, 0.6, 1];
+
+/** Values for some of the options, by their names in `ranges`. */
+export function drawOptions(ranges: Readonly<Record<string, OptionRange>>, random: Random): JsonObject {
+  const share = random.pick(SHARES);
+  return Object.fromEntries(
+    Object.entries(ranges).flatMap(([name, range]) => {
+      const own = random.fork(name);
+      return own.chance(share) ? [[name, valueIn(range, own)]] : [];
+    }),
+  );
+}
+
+/** Each order of magnitude of the distance from `least` is equally likely. */
+function valueIn(range: OptionRange, random: Random): Json {
+  if ('oneOf' in range) return random.pick(range.oneOf);
+  const { least, most } = range;
+  return least - 1 + Math.floor((most - least + 2) ** random.next());
+}
+
+/** The options with drawn values in place. A name with dots, such as `raft.maxBatch`, is a path. */
+export function withDrawn(options: JsonObject, drawn: JsonObject): JsonObject {
+  return Object.entries(drawn).reduce(
+    (all, [name, value]) => withValue(all, name.split('.'), value),
+    options,
+  );
+}
+
+function withValue(within: Json | undefined, [name, ...rest]: readonly string[], value: Json): JsonObject {
+  const fields = isJsonObject(within) ? within : {};
+  return { ...fields, [name]: rest.length === 0 ? value : withValue(fields[name], rest, value) };
+}
