@@ -1,58 +1,164 @@
 /**
- * The simulated time per second of one core: five Raft nodes, ten clients with 100 operations per simulated second,
- * partitions, kills, pauses and lost messages. The goal is a factor of a hundred, including the check of the history.
- * Then a minute of simulation finds what takes a night in containers.
+ * The speed of a search, in simulated seconds per second of processor time, beside that of the release f7fbe93. The
+ * goal is three times the release's speed, as the geometric mean over all targets.
+ *
+ * Both versions simulate and check the same scenarios, which the release's `explore` draws with its defaults. They take
+ * turns, run by run, so that a busy machine slows both alike. A version could gain by doing less, so a row is WRONG if
+ * the two differ much in operations or simulated time, or if this checkout checks fewer runs to the end.
+ *
+ * For a quick look: SPLITBRAIN_TARGETS=raft,dfs narrows the targets, SPLITBRAIN_SEEDS=4 sets the measured runs of each,
+ * and SPLITBRAIN_BASE=../other names a checkout to compare with in place of the release.
  */
-import { parseSettings } from '../../../harness/runtimes/sim/options.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
-import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { isClient } from '../../../harness/history/operation.ts';
-import { testbedOf, scenarioOf } from '../../support/simulate.ts';
-import { cpuMs, measure, type Benchmark, type Measurement } from './benchmark.ts';
+import { execFileSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
+import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import { targets } from '../../../targets/index.ts';
+import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
+import type { Benchmark, Measurement } from './benchmark.ts';
+import { Contender, functionIn } from './simulator/version.ts';
 
-const SIMULATED_SECONDS = 20;
-const SEEDS = [1, 2, 3, 4, 5];
-const RATE = 100;
-/** Share of lost messages, in addition to the faults. */
-const LOSS = 0.01;
-const CHECK_MS = 10_000;
+const RELEASE = 'f7fbe93';
+const GOAL = 3;
+const SEEDS = 12;
+/** Runs of each target before the measured ones, with other seeds. */
+const WARM_UPS = 4;
+/** The defaults of `splitbrain explore` in the release. */
+const DEFAULTS = { timeLimit: '20s', operationTimeout: '3s', shrink: false };
+/** The Raft of the manual's figure. It is no part of the mean. */
+const RAFT = { nodes: '5', workload: 'kv', rate: '100' };
+/** A search asks for the behaviours of every nth run. */
+const LOOK_AT = 4;
+/** Share by which the work of the two versions may differ. Their targets differ, and so do their histories. */
+const TOLERANCE = 0.1;
 
-/** Runs all seeds and returns the number of client operations. */
-async function runAll(testbed: Testbed, { checked }: { readonly checked: boolean }): Promise<number> {
-  let operations = 0;
-  for (const seed of SEEDS) {
-    const healthy = scenarioOf(testbed, {
-      seed,
-      workload: 'kv',
-      rate: RATE,
-      timeLimitMs: SIMULATED_SECONDS * 1000,
-    });
-    const run = await simulate({ ...healthy, settings: parseSettings({ loss: LOSS }) }, testbed);
-    operations += run.history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length;
-    if (checked && (await judge(run, testbed, CHECK_MS)).valid !== true)
-      throw new Error(`seed ${seed} of the correct Raft was not found to be valid`);
-  }
-  return operations;
+/** What one version did in the measured runs of a target. */
+interface Work {
+  readonly ms: number;
+  readonly seconds: number;
+  readonly operations: number;
+  /** Runs that passed, or in which too little happened. In the others, a check failed or gave up. */
+  readonly checked: number;
 }
 
-async function both(testbed: Testbed, how: { readonly checked: boolean }): Promise<Measurement[]> {
-  const what = how.checked ? 'simulated and checked' : 'simulated';
-  let operations = 0;
-  const seconds = await measure(
-    `seconds ${what}, of one core`,
-    SEEDS.length * SIMULATED_SECONDS,
-    async () => {
-      operations = await runAll(testbed, how);
-    },
-    cpuMs,
+interface Comparison {
+  readonly base: Work;
+  readonly here: Work;
+  /** Number of runs that had the same checksum in both versions. */
+  readonly same: number;
+}
+
+function unpackRelease(directory: string): string {
+  const archive = join(directory, 'release.tar');
+  execFileSync('git', ['archive', '--output', archive, RELEASE], { cwd: ROOT });
+  execFileSync('tar', ['-xf', archive], { cwd: directory });
+  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
+  return directory;
+}
+
+async function byTurns(both: readonly Contender[], scenarios: readonly Scenario[]): Promise<Outcome[][]> {
+  const outcomes = both.map((): Outcome[] => []);
+  for (const [at, scenario] of scenarios.entries()) {
+    for (const side of at % 2 === 0 ? [0, 1] : [1, 0])
+      outcomes[side].push(await both[side].evaluate(scenario, { features: at % LOOK_AT === 0 }));
+  }
+  return outcomes;
+}
+
+async function compare(both: readonly Contender[], scenarios: readonly Scenario[]): Promise<Comparison> {
+  for (const contender of both) await contender.turnTo(scenarios[0].target);
+  await byTurns(both, scenarios.slice(0, WARM_UPS));
+  const before = both.map(({ usedMs }) => usedMs);
+  const outcomes = await byTurns(both, scenarios.slice(WARM_UPS));
+  const [base, here] = outcomes.map((runs, side): Work => ({
+    ms: both[side].usedMs - before[side],
+    seconds: runs.reduce((sum, run) => sum + run.simulatedMs / 1000, 0),
+    operations: runs.reduce((sum, run) => sum + run.operations, 0),
+    checked: runs.filter(({ valid, thin }) => valid === true || thin === true).length,
+  }));
+  return {
+    base,
+    here,
+    same: outcomes[0].filter((run, at) => run.checksum === outcomes[1][at].checksum).length,
+  };
+}
+
+const speedOf = ({ seconds, ms }: Work): number => (1000 * seconds) / ms;
+
+/** How the work of the two versions differs, where it differs too much for a fair comparison. */
+function unequalWork({ base, here }: Comparison): string[] {
+  const differs = (field: keyof Work): boolean => !(Math.abs(here[field] / base[field] - 1) <= TOLERANCE);
+  const words = (field: keyof Work, what: string): string =>
+    `${here[field].toFixed(0)} ${what} against ${base[field].toFixed(0)}`;
+  return [
+    ...(differs('operations') ? [words('operations', 'operations')] : []),
+    ...(differs('seconds') ? [words('seconds', 'simulated seconds')] : []),
+    ...(here.checked < base.checked ? [words('checked', 'checked runs')] : []),
+  ];
+}
+
+/** The geometric mean of the speeds. For a single comparison, that is its own speed. */
+function rowOf(name: string, comparisons: readonly Comparison[], wrong: readonly string[]): Measurement {
+  const [base, here] = (['base', 'here'] as const).map((side) =>
+    Math.exp(comparisons.reduce((sum, each) => sum + Math.log(speedOf(each[side])), 0) / comparisons.length),
   );
-  return [seconds, { ...seconds, name: `client operations ${what}, of one core`, operations }];
+  const ms = comparisons.reduce((sum, each) => sum + each.here.ms, 0);
+  const same = comparisons.reduce((sum, each) => sum + each.same, 0);
+  const ratio = here / base;
+  return {
+    name: `simulated seconds: ${name}`,
+    operations: (here * ms) / 1000,
+    ms,
+    outcome: `${ratio.toFixed(2)} times the base's ${base.toFixed(0)} /s, ${same} runs with its checksum`,
+    values: { speed: here, baseSpeed: base, ratio },
+    ...(wrong.length > 0 && { wrong: wrong.join('; ') }),
+  };
+}
+
+async function* measureIn(scratch: string): AsyncGenerator<Measurement> {
+  const { SPLITBRAIN_TARGETS, SPLITBRAIN_SEEDS, SPLITBRAIN_BASE } = process.env;
+  const names = SPLITBRAIN_TARGETS?.split(',') ?? Object.keys(targets);
+  const seeds = Number(SPLITBRAIN_SEEDS ?? SEEDS);
+  if (!Number.isInteger(seeds) || seeds < 1)
+    throw new Error('SPLITBRAIN_SEEDS: expected a number of runs, such as 4');
+  const root = SPLITBRAIN_BASE === undefined ? unpackRelease(scratch) : resolve(SPLITBRAIN_BASE);
+  const prepare = await functionIn(root, 'prepareExploration');
+  const draw = await functionIn(root, 'drawScenario');
+  await using base = await Contender.start(root, names[0]);
+  await using here = await Contender.start(ROOT, names[0]);
+  const run = async (target: string, options = {}): Promise<Comparison> => {
+    const { space } = await prepare(target, { ...DEFAULTS, ...options, out: join(scratch, 'store') });
+    const scenarios = Array.from({ length: WARM_UPS + seeds }, (_, at) => draw(space, String(at + 1)));
+    return compare([base, here], scenarios);
+  };
+  const all: Comparison[] = [];
+  for (const name of names) {
+    const comparison = await run(name);
+    all.push(comparison);
+    yield rowOf(name, [comparison], unequalWork(comparison));
+  }
+  if (names.includes('raft')) {
+    const raft = await run('raft', RAFT);
+    yield rowOf('five Raft nodes, 100 requests/s', [raft], unequalWork(raft));
+  }
+  const unequal = names.filter((_, at) => unequalWork(all[at]).length > 0);
+  const mean = rowOf(
+    `geometric mean of ${names.length} targets`,
+    all,
+    unequal.map((name) => `unequal work in ${name}`),
+  );
+  yield { ...mean, goalMs: (mean.ms * (mean.values?.ratio ?? 0)) / GOAL };
 }
 
 export const simulator: Benchmark = {
   name: 'simulator',
-  run: async () => {
-    const testbed = await testbedOf('raft');
-    return [...(await both(testbed, { checked: false })), ...(await both(testbed, { checked: true }))];
+  async *run() {
+    const directory = temporaryDirectory();
+    try {
+      yield* measureIn(directory.path);
+    } finally {
+      directory.remove();
+    }
   },
 };
