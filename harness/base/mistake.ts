@@ -14,6 +14,8 @@ const SLIPS: ReadonlySet<string> = new Set(['RangeError', 'ReferenceError', 'Syn
 
 /** Cache of `atFunction`. */
 const known = new WeakMap<object, string>();
+/** The URLs of the scripts that the debugger has listed, by id. */
+const scripts = new Map<string, string>();
 
 /**
  * The error's message, with the line of the user's code that threw it. If no such line is known, adds the place of
@@ -54,20 +56,18 @@ export function givenWords(value: unknown): string {
 }
 
 /**
- * Asks the debugger, the only way to find out where a function is defined. That takes a tenth of a second, so it is
- * done only to report a mistake.
+ * Asks the debugger, the only way to find out where a function is defined. The debugger needs a tenth of a second to
+ * list all scripts, so it lists them only when a script is new.
  */
 function placeOf(code: object): CodePlace | undefined {
   const { Session } = process.getBuiltinModule('node:inspector');
   const session = new Session();
-  const files = new Map<string, string>();
   let place: CodePlace | undefined;
   session.connect();
-  session.on('Debugger.scriptParsed', ({ params }) => files.set(params.scriptId, params.url));
+  session.on('Debugger.scriptParsed', ({ params }) => scripts.set(params.scriptId, params.url));
   Reflect.set(globalThis, SUBJECT, code);
   try {
     // The session delivers each answer before `post` returns.
-    session.post('Debugger.enable');
     session.post('Runtime.evaluate', { expression: `globalThis.${SUBJECT}` }, (_, { result }) => {
       session.post(
         'Runtime.getProperties',
@@ -77,9 +77,10 @@ function placeOf(code: object): CodePlace | undefined {
             ?.value as
             | { readonly scriptId: string; readonly lineNumber: number; readonly columnNumber: number }
             | undefined;
-          const script = files.get(location?.scriptId ?? '');
-          if (location !== undefined && script?.startsWith('file:') === true)
-            place = { function: '', ...sourceOf(script, location) };
+          if (location === undefined) return;
+          if (!scripts.has(location.scriptId)) session.post('Debugger.enable');
+          const script = scripts.get(location.scriptId);
+          if (script?.startsWith('file:') === true) place = { function: '', ...sourceOf(script, location) };
         },
       );
     });
