@@ -35,6 +35,7 @@ const SHORT_LIST = 8;
  */
 export function canonical(value: Json): string {
   if (typeof value === 'number' && Number.isFinite(value)) return String(value);
+  if (typeof value === 'string') return quoted(value);
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   let text = '';
   if (Array.isArray(value)) {
@@ -46,10 +47,18 @@ export function canonical(value: Json): string {
   const elements = setElements(value as JsonObject);
   if (elements !== undefined) return `{"$set":[${[...new Set(elements.map(canonical))].sort().join(',')}]}`;
   for (const name of Object.keys(value).sort()) {
-    const entry = `${JSON.stringify(name)}:${canonical((value as JsonObject)[name] ?? null)}`;
+    const entry = `${quoted(name)}:${canonical((value as JsonObject)[name] ?? null)}`;
     text += text === '' ? entry : `,${entry}`;
   }
   return `{${text}}`;
+}
+
+/** Matches a text of printable ASCII characters, without quotes and backslashes. */
+const PLAIN = /^[ !#-[\]-~]*$/;
+
+/** The text as JSON. For a short text, a call of JSON.stringify costs much more than the test. */
+function quoted(text: string): string {
+  return PLAIN.test(text) ? `"${text}"` : JSON.stringify(text);
 }
 
 /** Whether the value is a primitive, so that no order of properties can affect its text. */
@@ -119,15 +128,20 @@ export function textBytesAtMost(value: Json): number {
   if (typeof value === 'string') return 2 + BYTES_MAX.character * value.length;
   if (typeof value !== 'object' || value === null) return BYTES_MAX.number;
   let bytes = 2;
+  // A name comes with two quotes, a colon and a comma.
   if (isJsonObject(value))
-    for (const name in value) bytes += textBytesAtMost(name) + textBytesAtMost(value[name]) + 2;
+    for (const name in value) bytes += BYTES_MAX.character * name.length + 4 + textBytesAtMost(value[name]);
   else for (const item of value) bytes += textBytesAtMost(item) + 1;
   return bytes;
 }
 
+const BEYOND_ASCII = /[\u0080-\uffff]/;
+
 /** The length of the value as JSON text in UTF-8. */
 export function textBytes(value: Json): number {
-  return new TextEncoder().encode(JSON.stringify(value)).length;
+  // A caller in JavaScript can pass a value that has no text.
+  const text = (JSON.stringify(value) as string | undefined) ?? '';
+  return BEYOND_ASCII.test(text) ? new TextEncoder().encode(text).length : text.length;
 }
 
 type Defined<T> = { [Field in keyof T]?: Exclude<T[Field], undefined> };

@@ -204,6 +204,8 @@ export abstract class Coordinator extends Acceptor {
   }
 
   #mayAssign(now: number): boolean {
+    // Spares the sum below, which measures every open proposal.
+    if (this.#unassigned.size === 0) return false;
     const inflight = this.#proposals.size === 0 ? 0 : 1;
     let bytes = 0;
     for (const { vote } of this.#proposals.values()) bytes += bytesOf(vote.entry);

@@ -8,7 +8,7 @@
 import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
-import { crc32 } from '../lib/storage/checksum.ts';
+import { crc32OfValue } from '../lib/storage/checksum.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import type { Horizon } from './messages.ts';
@@ -106,7 +106,7 @@ export class SagaLog {
   }
 
   end({ request, number }: OpenSaga, outcome: Outcome): void {
-    this.#record({ f: 'end-saga', id: request.id, number, sum: checksum(request), outcome });
+    this.#record({ f: 'end-saga', id: request.id, number, sum: crc32OfValue(request), outcome });
     // Forgetting has records of its own, so that a restart with a greater `outcomesKept` does not undo it.
     for (const [id, over] of this.#over) {
       if (this.#over.size <= this.kept) break;
@@ -124,7 +124,7 @@ export class SagaLog {
     const open = this.#open.get(request.id);
     if (open !== undefined) return canonical(open.request) !== canonical(request);
     const over = this.#over.get(request.id);
-    return over !== undefined && over.sum !== checksum(request);
+    return over !== undefined && over.sum !== crc32OfValue(request);
   }
 
   /** Resolves when everything so far would survive a crash. */
@@ -182,10 +182,6 @@ export class SagaLog {
 }
 
 export type SagaLogClass = new (context: NodeContext) => SagaLog;
-
-function checksum(request: SagaRequest): number {
-  return crc32(new TextEncoder().encode(canonical(request)));
-}
 
 function recordOf(record: Json): SagaRecord {
   const fields = ['begin-saga', 'transaction', 'end-saga', 'forget'];

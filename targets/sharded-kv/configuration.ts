@@ -2,8 +2,8 @@
  * Which group owns which shard. A configuration is numbered by its epoch, and each new one moves some shards. Nodes and
  * clients derive the shard of a key in the same way, so a configuration is all that a client needs to find a key.
  */
-import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
-import { crc32 } from '../lib/storage/checksum.ts';
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { crc32OfValue } from '../lib/storage/checksum.ts';
 
 /** The service on each node that replicates the configuration. */
 export const CONFIGURATION = 'configuration';
@@ -39,7 +39,7 @@ export function moved({ epoch, shards }: Configuration, moves: readonly Move[]):
 }
 
 export function shardOf(key: Json, shards: number): number {
-  return crc32(new TextEncoder().encode(canonical(key))) % shards;
+  return crc32OfValue(key) % shards;
 }
 
 export function isConfiguration(value: Json | undefined): value is Configuration {

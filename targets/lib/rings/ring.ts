@@ -52,6 +52,16 @@ export function mix32(number: number): number {
   return (mixed ^ (mixed >>> 16)) >>> 0;
 }
 
+/** The hashes of `name#0`, `name#1` and so on. */
+function hashedPoints(name: string, count: number, hash: Hash): number[] {
+  const points: number[] = [];
+  // The default hash can continue from the name's hash. That spares a new text for each point.
+  const named = fnv1a(`${name}#`);
+  for (let index = 0; index < count; index++)
+    points.push(hash === hash32 ? mix32(fnv1a(String(index), named)) : hash(`${name}#${index}`));
+  return points;
+}
+
 /**
  * @example
  *   const ring = new HashRing(['n1', 'n2', { name: 'n3', weight: 2 }]);
@@ -74,10 +84,7 @@ export class HashRing {
   /** Throws a RangeError if a weight is negative or not a number. */
   constructor(nodes: readonly (string | RingNode)[], options: RingOptions = {}) {
     const { virtualNodes = 160, hash = hash32, probes = 1 } = options;
-    const pointsOf =
-      options.pointsOf ??
-      ((name: string, count: number): number[] =>
-        Array.from({ length: count }, (_, index) => hash(`${name}#${index}`)));
+    const pointsOf = options.pointsOf ?? ((name: string, count: number) => hashedPoints(name, count, hash));
     const counts = nodes.map((node): [string, number] => {
       const { name, weight = 1 } = typeof node === 'string' ? { name: node } : node;
       if (!(weight >= 0 && weight < Infinity)) throw new RangeError(`the weight of ${name} is ${weight}`);
@@ -91,14 +98,20 @@ export class HashRing {
     // Packs a point and its owner into one number, because typed arrays sort much faster than objects.
     const { length } = this.nodes;
     const pairs: number[] = [];
+    let distinct = 0;
     this.nodes.forEach((name, owner) => {
       const own = pointsOf(name, this.virtualNodes.get(name) ?? 0);
       for (const point of own) pairs.push(point * length + owner);
+      if (own.length > 0) distinct++;
     });
-    const sorted = Float64Array.from(pairs).sort();
-    this.#points = new Uint32Array(sorted.map((pair) => Math.floor(pair / length)));
-    this.#owners = new Uint32Array(sorted.map((pair, at) => pair - this.#points[at] * length));
-    this.#distinct = new Set(this.#owners).size;
+    const sorted = new Float64Array(pairs).sort();
+    this.#points = new Uint32Array(sorted.length);
+    this.#owners = new Uint32Array(sorted.length);
+    for (let at = 0; at < sorted.length; at++) {
+      this.#points[at] = Math.floor(sorted[at] / length);
+      this.#owners[at] = sorted[at] - this.#points[at] * length;
+    }
+    this.#distinct = distinct;
   }
 
   /** The node to which the key belongs. Throws a RangeError if the ring is empty. */

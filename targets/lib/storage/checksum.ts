@@ -4,6 +4,7 @@
  *
  * Every byte of the file system passes through here, so one step takes eight bytes ("slicing by 8").
  */
+import { canonical, type Json } from '../../../harness/base/json.ts';
 
 /** At `256 * n + byte`: the remainder of that byte with n zero bytes after it. */
 const TABLE = Int32Array.from({ length: 8 * 256 }, (_, index) => {
@@ -31,4 +32,15 @@ export function crc32(bytes: Uint8Array, before = 0): number {
   }
   for (; at < bytes.length; at++) crc = TABLE[(crc ^ bytes[at]) & 0xff] ^ (crc >>> 8);
   return ~crc >>> 0;
+}
+
+const encoder = new TextEncoder();
+/** Takes the bytes of short texts, because a new buffer for each would cost more than its checksum. */
+const scratch = new Uint8Array(1024);
+
+/** The checksum of the value's canonical text in UTF-8. */
+export function crc32OfValue(value: Json): number {
+  const text = canonical(value);
+  const { read, written } = encoder.encodeInto(text, scratch);
+  return crc32(read === text.length ? scratch.subarray(0, written) : encoder.encode(text));
 }

@@ -2,12 +2,10 @@
  * The roles in a cluster with transactions: the first node coordinates them, and each of the others stores a part of
  * the keys.
  */
-import { canonical, type Json } from '../../../harness/base/json.ts';
+import type { Json } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import { inOrder } from '../node-order.ts';
-import { crc32 } from '../storage/checksum.ts';
-
-const encoder = new TextEncoder();
+import { crc32OfValue } from '../storage/checksum.ts';
 
 export function coordinatorOf(nodes: readonly NodeId[]): NodeId {
   return nodes.toSorted(inOrder)[0];
@@ -19,5 +17,5 @@ export function participantsOf(nodes: readonly NodeId[]): NodeId[] {
 
 /** The participant that stores this key. */
 export function homeOf(key: Json, participants: readonly NodeId[]): NodeId {
-  return participants[crc32(encoder.encode(canonical(key))) % participants.length];
+  return participants[crc32OfValue(key) % participants.length];
 }

@@ -34,6 +34,12 @@ describe('canonical JSON', () => {
     );
   });
 
+  it('should write texts and names as JSON.stringify does', () => {
+    const units = [...Array(256).keys(), 0x2028, 0xd800];
+    for (const text of units.map((unit) => `a${String.fromCharCode(unit)}`))
+      assert.equal(canonical({ [text]: text }), JSON.stringify({ [text]: text }));
+  });
+
   it('should write long lists as it writes short ones, item by item', () => {
     const item = fc.oneof(fc.integer(), fc.double(), fc.string(), fc.boolean(), fc.constant(null));
     fc.assert(
