@@ -100,9 +100,12 @@ function unequalWork({ base, here }: Comparison): string[] {
 
 /** The geometric mean of the speeds. For a single comparison, that is its own speed. */
 function rowOf(name: string, comparisons: readonly Comparison[], wrong: readonly string[]): Measurement {
-  const [base, here] = (['base', 'here'] as const).map((side) =>
-    Math.exp(comparisons.reduce((sum, each) => sum + Math.log(speedOf(each[side])), 0) / comparisons.length),
-  );
+  const meanOf = (value: (each: Comparison) => number): number =>
+    Math.exp(comparisons.reduce((sum, each) => sum + Math.log(value(each)), 0) / comparisons.length);
+  const base = meanOf((each) => speedOf(each.base));
+  const here = meanOf((each) => speedOf(each.here));
+  // The ratio of runs per second gains nothing from simulated time in which little happens.
+  const byRuns = meanOf((each) => each.base.ms / each.here.ms);
   const ms = comparisons.reduce((sum, each) => sum + each.here.ms, 0);
   const same = comparisons.reduce((sum, each) => sum + each.same, 0);
   const ratio = here / base;
@@ -110,8 +113,10 @@ function rowOf(name: string, comparisons: readonly Comparison[], wrong: readonly
     name: `simulated seconds: ${name}`,
     operations: (here * ms) / 1000,
     ms,
-    outcome: `${ratio.toFixed(2)} times the base's ${base.toFixed(0)} /s, ${same} runs with its checksum`,
-    values: { speed: here, baseSpeed: base, ratio },
+    outcome:
+      `${ratio.toFixed(2)} times the base's ${base.toFixed(0)} /s (${byRuns.toFixed(2)} by runs), ` +
+      `${same} runs with its checksum`,
+    values: { speed: here, baseSpeed: base, ratio, byRuns },
     ...(wrong.length > 0 && { wrong: wrong.join('; ') }),
   };
 }
