@@ -22,7 +22,7 @@ import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere, type Failure, type Outcome } from '../explore/evaluate/evaluate.ts';
 import type { Testbed } from '../explore/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
 import { digestOf, rulesOf } from '../explore/shrink/shrink.ts';
 import { drawScenario, type SearchSpace } from '../explore/swarm.ts';
 import { stockTestbed } from './testbed.ts';
@@ -214,7 +214,7 @@ function drawing(
     progressLimitMs: 0,
   };
   return (seed) => {
-    const { rate: _, ...drawn } = drawScenario(space, String(seed));
+    const drawn = withoutGenerator(drawScenario(space, String(seed)));
     const work = timeLimit(timeLimitMs, rate(perSecond, generatorOf(workload, 'generator', { concurrency })));
     const history = simulate(work, perfectOutcomes, {
       clients: concurrency,

@@ -11,12 +11,15 @@ import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../base/time.ts';
 import type { Client, ClientFactory, Completion, Invocation } from './client.ts';
+import type { Disturbance, Impatience } from './impatience.ts';
 import type { Mistakes } from './mistakes.ts';
 
 /** How long the worker waits for a client beyond the client's own timeout. */
 const GRACE_MS = 250;
 /** Pause after a client threw or found its node down. Without it, failing clients would run in a tight loop. */
 const PAUSE_MS = 50;
+/** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
+const APART = 4;
 
 export interface WorkerOptions {
   readonly cluster: Cluster;
@@ -32,6 +35,9 @@ export interface WorkerOptions {
   readonly reaches?: (beside: NodeId, node: NodeId) => boolean;
   /** The current members of the cluster. Default: the nodes that it started with. */
   readonly nodes?: () => readonly NodeId[];
+  /** The node that most threads prefer first. */
+  readonly crowded?: NodeId | undefined;
+  readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find mistakes in the target. */
   readonly mistakes?: Pick<Mistakes, 'clear' | 'suspect'>;
 }
@@ -51,6 +57,8 @@ export class ClientWorker {
   /** Number of clients that this thread has closed. Each new client prefers the next node. */
   #closed = 0;
   #opened: Opened | undefined;
+  /** What happens to the requests of the latest operation. */
+  #disturbance: Disturbance | undefined;
   readonly #onClose: (() => void)[] = [];
 
   constructor(thread: number, options: WorkerOptions) {
@@ -68,6 +76,7 @@ export class ClientWorker {
     const { cluster, mistakes, factory } = this.#options;
     const { time } = cluster;
     const { f } = invocation;
+    this.#disturbance = this.#options.impatience?.of(invocation);
     try {
       const opened = (this.#opened ??= this.#open());
       const completion = requireCompletion(await this.#bounded(opened.client, invocation));
@@ -138,7 +147,8 @@ export class ClientWorker {
       now: () => time.now() / NANOS_PER_MS,
       sleep: (ms) => time.sleep(ms),
       call: async (node, path, body, timeoutMs) => {
-        const reply = await call(node, path, body, timeoutMs, beside);
+        const send = (withinMs: number): Promise<Reply> => call(node, path, body, withinMs, beside);
+        const reply = await (this.#disturbance?.(node, timeoutMs, send) ?? send(timeoutMs));
         if (node === preferred && reply.kind === 'refused' && reply.unreachable === true)
           seen.nodeGone = true;
         if (reply.kind !== 'answer') seen.mistake ??= reply.mistake;
@@ -158,7 +168,8 @@ export class ClientWorker {
 
   /** The node for the next client. Clients go round the reachable members, starting at the thread's own node. */
   #preferred(members: readonly NodeId[], near: readonly NodeId[]): NodeId {
-    const first = this.#thread % members.length;
+    const crowded = members.findIndex((node) => node === this.#options.crowded);
+    const first = crowded >= 0 && (this.#thread + 1) % APART > 0 ? crowded : this.#thread % members.length;
     const inTurn = [...members.slice(first), ...members.slice(0, first)].filter((node) =>
       near.includes(node),
     );

@@ -1,5 +1,6 @@
 /** A scenario as text: its settings, and a table of what clients and nemesis do, in order. */
 import { isJsonObject, type Json } from '../base/json.ts';
+import { varietyOf } from '../history/variety.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../run/operations.ts';
 import { triggerWords } from '../run/faults/triggers.ts';
@@ -8,6 +9,7 @@ import type { Scenario } from '../run/repro/scenario.ts';
 
 const ROWS_MAX = 40;
 const PARAMETERS_MAX = 100;
+const WHO = { habit: 'clients', options: 'options', 'rare paths': 'nodes', 'late messages': 'network' };
 
 interface Row {
   readonly at: number;
@@ -23,6 +25,7 @@ export function describeScenario(scenario: Scenario): string {
   return [
     headOf(scenario),
     ...(operations === undefined ? [line('', 'clients', generated(scenario))] : []),
+    ...varietyOf(scenario).map(({ subject, words }) => line('', WHO[subject], words)),
     ...shown,
     ...(hidden > 0 ? [line('', '', `… and ${hidden} more`)] : []),
     ...(scenario.final ? [line('then', 'clients', "the workload's final operations")] : []),

@@ -25,31 +25,24 @@ import { createRandom, type Random } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { drawSchedule, partsIn, type ScheduledFault } from '../run/faults/schedule.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
+import { drawClients, logBetween, type ClientSpace } from './draw-clients.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { drawOptions, type OptionRange } from '../run/search-options.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
-export interface SearchSpace {
+export interface SearchSpace extends ClientSpace {
   /** Name or path, as in the scenario. */
   readonly target: string;
   readonly variant?: string;
   readonly workloads: readonly string[];
   /** Numbers of nodes, the usual one first. */
   readonly nodeCounts: readonly number[];
-  readonly parts: readonly NemesisPart[];
   /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
-  /** Number of clients; default: drawn. */
-  readonly concurrency?: number;
-  /** Operations per simulated second; default: drawn. */
-  readonly rate?: number;
   /** Settings of the simulator that are given rather than drawn. */
   readonly settings?: JsonObject;
-  /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
-  readonly isTimely?: boolean;
   /** The target's options that are drawn. */
   readonly options?: Readonly<Record<string, OptionRange>>;
-  readonly timeLimitMs: number;
   readonly operationTimeoutMs: number;
   readonly progressLimitMs: number;
   /** Absent: the nemesis never waits for the system to recover. */
@@ -58,10 +51,14 @@ export interface SearchSpace {
   readonly claims?: 'all';
 }
 
-/** Share of the runs in which a cluster has its usual number of nodes. */
-const USUAL_SIZE = 0.75;
-/** The probability that a run includes a fault family, and likewise each kind within that family. */
+/** Share of the runs in which a cluster has its usual number of nodes. A smaller one costs less, and loses quorum sooner. */
+const USUAL_SIZE = 0.5;
+/** The highest probability that a run includes a fault family, and the probability of each kind within that family. */
 const TAKES_PART = 0.5;
+/** Most known bugs need one of these families, often with one other fault. So each takes part in half of the runs. */
+const COMMON = ['partition', 'kill', 'crash-point'];
+/** The mean number of other families in a run. Many at once mostly stall a system, which then shows no bug. */
+const OTHERS = [1, 2, 4, Infinity];
 /** The probability that a run includes one rare family, and the limit on the sum over all rare families. */
 const RARELY = { each: 0.1, all: 0.4 };
 /** Share of the runs with one sequence of faults and nothing else. */
@@ -70,8 +67,6 @@ const ALONE = 0.2;
 const COVERED = 0.5;
 /** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */
 const TOLERATED = 0.5;
-const CLIENTS = [3, 5, 10, 10, 20];
-const RATES = { low: 20, high: 200 };
 /** Time between two faults of a family. Below the lower bound, a fault ends before its target has noticed it. */
 const INTERVAL_MS = { low: 400, high: 8000 };
 /** Share of the runs with a worse network, and of those with worse disks. */
@@ -94,9 +89,6 @@ const RARE_PATHS = [0, 0, 0.25, 0.5, 1];
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const random = createRandom(seed).fork('explore');
   const nodes = nodeNames(sizeOf(space.nodeCounts, random.fork('nodes')));
-  const clients = random.fork('clients');
-  const rate = space.rate ?? Math.round(logBetween(clients, RATES));
-  const concurrency = space.concurrency ?? clients.pick(CLIENTS);
   const sequence = drawSequence(space, nodes, random.fork('story'));
   const faults = sequence ?? drawFaults(space, nodes, random.fork('faults'));
   return {
@@ -105,8 +97,7 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     seed,
     nodes,
     ...sparesFor(faults, space, nodes.length),
-    concurrency,
-    rate,
+    ...drawClients(space, nodes, random.fork('clients')),
     settings: sequence === undefined ? drawSettings(space, nodes, random.fork('settings')) : usual(space),
     faults,
     ...recoveryFor(faults, space),
@@ -195,8 +186,11 @@ function drawFaults(space: SearchSpace, nodes: readonly NodeId[], random: Random
   const { parts, rareParts = [], timeLimitMs: limitMs } = space;
   const some = (from: readonly NemesisPart[], share: number): NemesisPart[] =>
     from.filter(({ family }) => random.fork(family.name).chance(share));
+  const common = parts.filter(({ family }) => COMMON.includes(family.name));
+  const others = parts.filter((part) => !common.includes(part));
   return [
-    ...some(parts, TAKES_PART),
+    ...some(common, TAKES_PART),
+    ...some(others, Math.min(TAKES_PART, random.pick(OTHERS) / others.length)),
     ...some(rareParts, Math.min(RARELY.each, RARELY.all / rareParts.length)),
   ]
     .flatMap((part) => {
@@ -293,9 +287,4 @@ function drawDelays(nodes: readonly NodeId[], random: Random): MessageDelay[] {
     const nth = Math.floor(logBetween(random, DELAYS.nth));
     return { from, to, nth, ms: Math.round(logBetween(random, DELAYS.ms)) };
   });
-}
-
-/** Draws so that each order of magnitude is equally likely. */
-function logBetween(random: Random, { low, high }: { readonly low: number; readonly high: number }): number {
-  return low * (high / low) ** random.next();
 }

@@ -6,6 +6,7 @@
  * run, and the history is kept in any case.
  */
 import { plainClient } from '../client/client.ts';
+import { Impatience } from '../client/impatience.ts';
 import { Mistakes } from '../client/mistakes.ts';
 import { ClientWorker } from '../client/worker.ts';
 import type { Abilities, Cluster } from '../cluster/cluster.ts';
@@ -15,6 +16,7 @@ import { messageOf, UsageError } from '../base/errors.ts';
 import { Workers } from '../generator/context.ts';
 import { clients, clientsAndNemesis, rate, timeLimit } from '../generator/index.ts';
 import type { Generator } from '../generator/generator.ts';
+import { withHabits } from '../generator/habits.ts';
 import { TimeLimit } from '../generator/time.ts';
 import { ASSERTIONS, type Broken } from '../history/assertions.ts';
 import type { Problem } from '../history/checker.ts';
@@ -129,6 +131,7 @@ class Drive {
   readonly #progress: ProgressPlan | undefined;
   readonly #workers: Workers;
   readonly #clients: readonly ClientWorker[];
+  readonly #impatience: Impatience | undefined;
   readonly #problems: Problem[] = [];
   readonly #stop = new AbortController();
   readonly #violated = new AbortController();
@@ -191,7 +194,12 @@ class Drive {
       request.workload.client ??
       plainClient;
     this.#workers = new Workers(plan.concurrency, plan.seed);
+    const { habits } = plan;
+    this.#impatience =
+      habits && new Impatience(habits, this.#time, createRandom(plan.seed).fork('impatience'));
     const working = {
+      impatience: this.#impatience,
+      crowded: habits?.crowd?.node,
       cluster,
       factory,
       timeoutMs: plan.operationTimeoutMs,
@@ -300,6 +308,7 @@ class Drive {
     try {
       await this.#interpret(new TimeLimit(everything, ({ time, free }) => recovery.until(time, free)));
     } finally {
+      this.#impatience?.end();
       over.ring();
       await watched;
     }
@@ -309,8 +318,11 @@ class Drive {
   #work(): Generator {
     const { plan, workload, operations } = this.#request;
     if (operations !== undefined) return scriptGenerator(operations);
-    const work = generatorOf(workload, 'generator', { concurrency: plan.concurrency });
-    return plan.rate === undefined ? work : rate(plan.rate, work);
+    const { concurrency, habits } = plan;
+    const options = { concurrency, contention: habits?.contention, keyLife: habits?.keyLife };
+    const work = generatorOf(workload, 'generator', options);
+    const paced = plan.rate === undefined ? work : rate(plan.rate, work);
+    return habits === undefined ? paced : withHabits(habits, paced);
   }
 
   /** Heals all faults in force, and requires that the cluster is whole afterwards. */

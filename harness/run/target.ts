@@ -18,6 +18,13 @@ import type { OptionRange } from './search-options.ts';
 export interface WorkloadOptions {
   /** Client threads. */
   readonly concurrency: number;
+  /**
+   * A search asks for this multiple of the usual number of clients on one key, lock or account. Keep it within what
+   * the checkers can decide. Absent: as usual.
+   */
+  readonly contention?: number | undefined;
+  /** A search asks for this multiple of the usual number of operations on one key. Absent: as usual. */
+  readonly keyLife?: number | undefined;
 }
 
 /** The operations that clients perform, and the checks that the history must pass. */

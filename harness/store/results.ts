@@ -8,6 +8,7 @@ import type { SimEntry } from '../runtimes/sim/observer.ts';
 import type { OutcomeCounts } from '../history/operation.ts';
 import { kindOf, sentenceOf } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';
+import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
@@ -66,6 +67,8 @@ export interface TestPlan {
   readonly options?: JsonObject;
   /** The share of the program's `rarely` points that are open; default: none. */
   readonly rarePaths?: number;
+  /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
+  readonly habits?: Habits;
   /** Settings of the runtime, if any differ from its defaults. */
   readonly settings?: JsonObject;
   /** ISO 8601. */

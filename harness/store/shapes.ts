@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../base/errors.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
+import type { Habits } from '../history/habits.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import { examinedShape, validityShape as validity, wellFormed } from './problem-shape.ts';
 import type { ClaimResult, FaultRecord, RunResults, TestPlan } from './results.ts';
@@ -72,6 +73,16 @@ function readJson<T>(path: string, shape: z.ZodType & { readonly shape: FieldSha
  */
 const unchecked = z.any().default(null);
 
+export const habitsShape = z.strictObject({
+  untilMs: z.number().min(0),
+  contention: z.number().positive().exactOptional(),
+  keyLife: z.number().positive().exactOptional(),
+  mixMs: z.number().positive().exactOptional(),
+  bursts: z.strictObject({ workMs: z.int().min(1), restMs: z.int().min(0) }).exactOptional(),
+  crowd: z.strictObject({ node: z.string(), slowMs: z.number().min(0) }).exactOptional(),
+  impatience: z.strictObject({ share: z.number().min(0).max(1), lateMs: z.number().min(0) }).exactOptional(),
+} satisfies FieldShapes<Habits>);
+
 const planShape = z.object({
   runId: z.string(),
   target: z.string(),
@@ -100,6 +111,7 @@ const planShape = z.object({
   localClients: z.boolean().optional(),
   options: z.record(z.string(), z.json()).optional(),
   rarePaths: z.number().optional(),
+  habits: habitsShape.optional(),
   settings: unchecked,
   started: z.iso.datetime(),
   command: z.string(),

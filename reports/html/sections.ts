@@ -3,11 +3,12 @@
  * faults. They address readers who have never seen such a page, and they are the text alternative to its pictures.
  */
 import type { Validity } from '../../harness/history/checker.ts';
+import { varietyOf } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
 import { formatDuration } from '../../harness/base/time.ts';
-import { formatCount } from '../../harness/base/words.ts';
+import { capitalized, formatCount } from '../../harness/base/words.ts';
 import {
   faultWords,
   claimsInOrder,
@@ -34,6 +35,9 @@ export function testedSection({ plan, results }: RunRecord): Markup {
     ['Workload', plan.workload],
     ['Nodes', `${plan.nodes.join(', ')} (runtime ${plan.runtime})`],
     ['Clients', clientWords(plan)],
+    ...varietyOf(plan).map(({ subject, words }): [string, string] =>
+      subject === 'habit' ? ['Habit', `clients ${words}`] : [capitalized(subject), words],
+    ),
     ['Faults requested', requestedWords(plan)],
     ['Time limit', formatDuration(plan.timeLimitMs)],
     ...earlyFacts(results),

@@ -20,7 +20,7 @@ export const append: Workload = {
     read: '{ key } returns the list, null if there is none',
     append: '{ key, value } adds the value to the end of the list',
   },
-  generator: ({ concurrency }) => onManyKeys(concurrency, () => ({ updates: appendUpdates })),
+  generator: (options) => onManyKeys(options, () => ({ updates: appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('append')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.kv)],

@@ -15,8 +15,8 @@ const READ_SHARE = 0.3;
 /** Large enough that some accounts cannot pay. */
 const AMOUNT_MAX = 40;
 
-function transfer(random: Random): JsonObject {
-  const [from, to] = random.shuffle(ACCOUNTS);
+function transfer(random: Random, contention = 1): JsonObject {
+  const [from, to] = random.shuffle(ACCOUNTS.slice(0, Math.max(2, Math.ceil(ACCOUNTS.length / contention))));
   return { from, to, amount: 1 + random.int(AMOUNT_MAX) };
 }
 
@@ -28,9 +28,11 @@ export const bank: Workload = {
       '{ value: { from, to, amount } } moves the amount, or fails if the first account has too little',
     read: `returns the balances, at first { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
   },
-  generator: () =>
+  generator: ({ contention }) =>
     fromFunction((_index, { random }) =>
-      random.chance(READ_SHARE) ? { f: 'read', value: null } : { f: 'transfer', value: transfer(random) },
+      random.chance(READ_SHARE)
+        ? { f: 'read', value: null }
+        : { f: 'transfer', value: transfer(random, contention) },
     ),
   progressGenerator: () => sequence(attempts(op('transfer', transfer)), attempts(repeat(op('read')))),
   finalGenerator: () => attempts(op('read')),

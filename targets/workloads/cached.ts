@@ -21,7 +21,7 @@ import {
   sleep,
   type Generator,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import type { Workload, WorkloadOptions } from '../../harness/run/target.ts';
 import { large } from '../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
 import { onManyKeys, readEveryKey, type KeyedOperations } from './keys.ts';
@@ -51,8 +51,7 @@ export const cached: Workload = {
   name: 'cached',
   summary: 'read and write registers under many keys; reads may be stale for a second, and nothing is lost',
   ...readsAndWrites,
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
+  generator: (options) => onManyKeys(options, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
   finalGenerator: ({ keys }) => readInTheEnd(keys),
   checkers: [staleness, durability()],
 };
@@ -76,9 +75,9 @@ const changing = fromFunction((index, { random }) => {
 });
 
 /** Keys that many clients use for a short time. Every second one is written only once. */
-const passing = (concurrency: number): Generator =>
+const passing = (options: WorkloadOptions): Generator =>
   onManyKeys(
-    concurrency,
+    options,
     (index) => ({ updates: index % 2 === 0 ? steady : changing, reads: repeat(op('get')) }),
     {
       keyOf: (index) => [{ ttlMs: TTLS_MS[index % TTLS_MS.length] }, index],
@@ -105,7 +104,11 @@ export const expiring: Workload = {
     get: '{ key } is a read that fails unless the cache gives the value or a token',
     delete: '{ key } removes the value',
   },
-  generator: ({ concurrency }) => reserve([[1, delay(LASTING.gapMs, lasting)]], passing(concurrency - 1)),
+  generator: (options) =>
+    reserve(
+      [[1, delay(LASTING.gapMs, lasting)]],
+      passing({ ...options, concurrency: options.concurrency - 1 }),
+    ),
   finalGenerator: ({ keys }) =>
     phases(
       readInTheEnd(keys),
@@ -134,5 +137,5 @@ export const cachedLarge: Workload = {
   ...cached,
   name: 'cached-large',
   summary: 'like cached, with bursts of large values',
-  generator: ({ concurrency }) => onManyKeys(concurrency, operationsOn, { operations: OPERATIONS_PER_KEY }),
+  generator: (options) => onManyKeys(options, operationsOn, { operations: OPERATIONS_PER_KEY }),
 };

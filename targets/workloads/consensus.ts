@@ -22,10 +22,12 @@ export const consensus: Workload = {
     propose: '{ key, value } returns the chosen value of the instance, which may be another proposed one',
     read: '{ key } returns the chosen value, null if there is none yet',
   },
-  generator: () =>
+  generator: ({ contention = 1, keyLife = 1 }) =>
     fromFunction((index, { random }) => {
-      const newest = Math.floor(index / OPERATIONS_PER_INSTANCE);
-      const key = random.chance(NEWEST_SHARE) ? newest : Math.max(0, newest - 1 - random.int(OLDER));
+      const newest = Math.floor(index / Math.max(2, OPERATIONS_PER_INSTANCE * keyLife));
+      const key = random.chance(NEWEST_SHARE ** (1 / contention))
+        ? newest
+        : Math.max(0, newest - 1 - random.int(OLDER));
       return random.chance(READ_SHARE)
         ? { f: 'read', key, value: null }
         : { f: 'propose', key, value: index };

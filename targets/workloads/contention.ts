@@ -13,12 +13,15 @@ import {
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
+import type { WorkloadOptions } from '../../harness/run/target.ts';
 
 /** Limits the size of a resource's value, which grows with each update and is read whole. */
 const OPERATIONS_PER_LOCK = 150;
 /** Clients that compete for the same lock. */
 export const CONTENDERS = 3;
 const PROCESSES_PER_LOCK = 30;
+/** Under heavier contention, a lock on several servers can rightly remain without a holder for long. */
+const CONTENTION_MAX = 2;
 
 const ATTEMPT_GAP_MS = 200;
 
@@ -36,12 +39,25 @@ export function thought(random: Random): JsonObject {
   return { think: Math.round(100 * random.between(low, high)) / 100 };
 }
 
-/** Lets each group of contenders run these operations on one key for a while. */
-export function byContenders(concurrency: number, operations: Generator, contenders = CONTENDERS): Generator {
+/** The number of clients on a key that usually has this many. A search leaves at least two, so that they compete. */
+export function contendersOf({ concurrency, contention = 1 }: WorkloadOptions, usual: number): number {
+  return Math.min(concurrency, Math.max(2, Math.round(usual * Math.min(contention, CONTENTION_MAX))));
+}
+
+/**
+ * Lets each group of contenders run these operations on one key for a while. A search cannot shorten that time: the
+ * final operations wait for each lock, so they could not visit many more.
+ */
+export function byContenders(
+  options: WorkloadOptions,
+  operations: Generator,
+  contenders = CONTENDERS,
+): Generator {
+  const life = Math.round(OPERATIONS_PER_LOCK * Math.max(1, options.keyLife ?? 1));
   return concurrentKeys(
-    Math.min(contenders, concurrency),
+    contendersOf(options, contenders),
     (index) => index,
-    () => processLimit(PROCESSES_PER_LOCK, limit(OPERATIONS_PER_LOCK, operations)),
+    () => processLimit(PROCESSES_PER_LOCK, limit(life, operations)),
   );
 }
 

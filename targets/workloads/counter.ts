@@ -23,8 +23,7 @@ export const counter: Workload = {
     read: '{ key: ["counter", name] } returns the sum, 0 at first',
     add: '{ key: ["counter", name], value } adds a whole number',
   },
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, () => ({ updates }), { keyOf: (index) => ['counter', index] }),
+  generator: (options) => onManyKeys(options, () => ({ updates }), { keyOf: (index) => ['counter', index] }),
   progressGenerator: () =>
     updateAndRead(repeat(op(ADD.f, ADD.value)), repeat(op('read')), ['counter', 'progress']),
   finalGenerator: ({ keys }) => readEveryKey(keys),

@@ -84,7 +84,7 @@ export const election: Workload = {
     leader: '{ key } returns { leader, token }, both null if there is no leader',
     read: '{ key } returns the resource: { value, version, effects }',
   },
-  generator: ({ concurrency }) => byContenders(concurrency, standing, CONTENDERS),
+  generator: (options) => byContenders(options, standing, CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('campaign'))),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
   checkers: [mutualExclusion, leaderObservations, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],

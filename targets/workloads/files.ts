@@ -48,9 +48,9 @@ export const files: Workload = {
   summary:
     'write, upload, rename, remove, list and read files; all are linearizable, and so are the refusals',
   operations: model.operations,
-  generator: ({ concurrency }) =>
+  generator: (options) =>
     onManyKeys(
-      concurrency,
+      options,
       () => ({
         updates: fromFunction((index, { random }) => {
           const f = random.pick(FUNCTIONS);

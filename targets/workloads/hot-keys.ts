@@ -9,7 +9,7 @@ import { keyAffinity } from '../../checkers/placement/key-affinity.ts';
 import { ownAnswer } from '../../checkers/workloads/own-answer.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { fromFunction, onKey, op, repeat } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import type { Workload, WorkloadOptions } from '../../harness/run/target.ts';
 import { beginningOf, large } from '../lib/large-values.ts';
 import { HashRing } from '../lib/rings/ring.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
@@ -22,15 +22,17 @@ const POPULAR = 0.7;
 /** The popular key changes after this many requests. */
 const POPULAR_FOR = 50;
 
-function keyOf(index: number, random: Random): string {
-  return random.next() < POPULAR ? `popular/${Math.floor(index / POPULAR_FOR)}` : `key/${random.int(KEYS)}`;
+function keyOf(index: number, random: Random, { contention = 1, keyLife = 1 }: WorkloadOptions): string {
+  const isPopular = random.next() < POPULAR ** (1 / contention);
+  return isPopular ? `popular/${Math.floor(index / (POPULAR_FOR * keyLife))}` : `key/${random.int(KEYS)}`;
 }
 
 export const hotKeys: Workload = {
   name: 'hot-keys',
   summary: 'requests that backends share, most of them for one popular key',
   operations: { request: '{ value: key } has a backend do a request; returns { backend, cached }' },
-  generator: () => fromFunction((index, { random }) => ({ f: 'request', value: keyOf(index, random) })),
+  generator: (options) =>
+    fromFunction((index, { random }) => ({ f: 'request', value: keyOf(index, random, options) })),
   progressGenerator: () => retried(repeat(op('request', 'progress'))),
   checkers: [
     loadBalance({ epsilon: EPSILON }),
@@ -52,13 +54,13 @@ export const bodies: Workload = {
   operations: {
     send: '{ key, value } has a backend do a request with that body; returns the body of its answer',
   },
-  generator: () =>
+  generator: (options) =>
     fromFunction((index, { random }) => {
       const isLarge = BURSTS.some((first) => index >= first && index < first + BURST_LENGTH);
       const body = isLarge
         ? large(index, index % BURST_LENGTH === 0 ? LARGEST : LARGEST / 2)
         : { number: index };
-      return { f: 'send', key: keyOf(index, random), value: body };
+      return { f: 'send', key: keyOf(index, random, options), value: body };
     }),
   progressGenerator: () => onKey('progress', retried(numbered('send'))),
   checkers: [...hotKeys.checkers, ownAnswer(beginningOf)],

@@ -5,6 +5,7 @@
 import {
   type Generator,
   concurrentKeys,
+  defer,
   delay,
   fromFunction,
   limit,
@@ -18,10 +19,15 @@ import {
   untilOk,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
+import type { WorkloadOptions } from '../../harness/run/target.ts';
 
 const OPERATIONS_PER_KEY = 150;
 /** Limits the operations with unknown outcomes on a key. Each ends a process and makes checking harder. */
 const PROCESSES_PER_KEY = 20;
+/** The most clients on a key when a search sets the contention. Each further one makes checking much harder. */
+const CROWD_MAX = 8;
+/** With fewer operations, a key would hardly be read after it was written. */
+const OPERATIONS_MIN = 12;
 
 /** Share of a key's clients that only read, if it has enough clients. */
 const READERS = 0.4;
@@ -57,21 +63,41 @@ const READS = repeat(op('read'));
  * Splits the clients between two keys at a time, and moves on to new keys after a while. Some clients only
  * read. A client that also writes leaves a deposed leader as soon as its write times out, and only a deposed
  * leader returns stale reads. (Jepsen's register workloads reserve readers for the same reason.)
+ *
+ * @param clients the workload's options, or only a number of clients if a search must not vary the use of keys
  */
 export function onManyKeys(
-  concurrency: number,
+  clients: WorkloadOptions | number,
   operationsOn: (index: number) => KeyedOperations,
   options: KeyOptions = {},
 ): Generator {
   const { keyOf = (index: number): Json => index, threadsMax = Infinity } = options;
   const { operations = OPERATIONS_PER_KEY, processes = PROCESSES_PER_KEY } = options;
-  const threads = Math.max(1, Math.min(threadsMax, Math.ceil(concurrency / 2)));
+  const asked: WorkloadOptions = typeof clients === 'number' ? { concurrency: clients } : clients;
+  const usual = Math.ceil(asked.concurrency / 2);
+  // A group with more threads than processes could use no key at all.
+  const wanted =
+    asked.contention === undefined && usual <= processes
+      ? usual
+      : Math.min(Math.round(Math.min(usual, CROWD_MAX) * (asked.contention ?? 1)), CROWD_MAX, processes);
+  const threads = Math.max(1, Math.min(threadsMax, asked.concurrency, wanted));
   const readers = Math.floor(threads * READERS);
   return concurrentKeys(threads, keyOf, (key) => {
     const { updates, reads = READS } = operationsOn(numberOf(key));
-    const mixed = readers === 0 ? updates : reserve([[readers, stagger(READ_GAP_MS, reads)]], updates);
-    return processLimit(processes, limit(operations, mixed));
+    // The last group may be smaller than the others, and needs a writer too.
+    const shared = defer(({ threads: { length } }) =>
+      length === 1
+        ? updates
+        : reserve([[Math.min(readers, length - 1), stagger(READ_GAP_MS, reads)]], updates),
+    );
+    const mixed = readers === 0 ? updates : shared;
+    return processLimit(processes, limit(lifeOf(operations, asked), mixed));
   });
+}
+
+/** The number of operations on a key that usually gets this many. */
+function lifeOf(usual: number, { keyLife = 1 }: WorkloadOptions): number {
+  return Math.max(Math.min(usual, OPERATIONS_MIN), Math.round(usual * keyLife));
 }
 
 /** The number in a key, which is either a number or a pair of kind and number. */

@@ -12,8 +12,8 @@ export const kv: Workload = {
   name: 'kv',
   summary: 'registers and lists under many keys of one store; must be linearizable',
   operations: { ...append.operations, ...register.operations },
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, (index) => ({ updates: index % 2 === 0 ? registerUpdates : appendUpdates })),
+  generator: (options) =>
+    onManyKeys(options, (index) => ({ updates: index % 2 === 0 ? registerUpdates : appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.kv)],

@@ -82,7 +82,7 @@ export const lock: Workload = {
       'writes; returns { id, token, base, version }',
     read: '{ key } returns the resource: { value, version, effects }',
   },
-  generator: ({ concurrency }) => byContenders(concurrency, eachThread(holding)),
+  generator: (options) => byContenders(options, eachThread(holding)),
   progressGenerator: () => onKey('progress', attempts(op('acquire'), PROGRESS_GAP_MS)),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
   checkers: [mutualExclusion, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],
@@ -97,8 +97,7 @@ export const optimistic: Workload = {
       'otherwise fails; returns { id, token: null, base, version }',
     read: '{ key } returns the resource: { value, version, effects }',
   },
-  generator: ({ concurrency }) =>
-    byContenders(concurrency, stagger(GAP_MS, repeat(op('cas-update', thought)))),
+  generator: (options) => byContenders(options, stagger(GAP_MS, repeat(op('cas-update', thought)))),
   finalGenerator: ({ keys }: { readonly keys: readonly Json[] }) =>
     concurrentKeys(1, keys, () => sequence(attempts(op('cas-update', { think: 0 })), attempts(op('read')))),
   checkers: [lostUpdate],

@@ -81,8 +81,8 @@ export const readWriteLock: Workload = {
       'returns both versions, { before, after }',
     read: '{ key } returns the resource: { value, version, effects }',
   },
-  generator: ({ concurrency }) =>
-    byContenders(concurrency, eachThread(cycle(sequence(reading, reading, writing))), CONTENDERS),
+  generator: (options) =>
+    byContenders(options, eachThread(cycle(sequence(reading, reading, writing))), CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('acquire', { mode: 'write' }))),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
   checkers: [mutualExclusion, readerIsolation, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],

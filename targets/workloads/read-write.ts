@@ -22,7 +22,7 @@ export const readsAndWrites: Omit<Workload, 'name' | 'summary' | 'checkers'> = {
     read: '{ key } returns the value, null if there is none',
     write: '{ key, value } sets the value',
   },
-  generator: ({ concurrency }) => onManyKeys(concurrency, () => ({ updates })),
+  generator: (options) => onManyKeys(options, () => ({ updates })),
   progressGenerator: () => updateAndRead(numbered('write')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
 };
@@ -54,6 +54,6 @@ export const readWriteDelete: Workload = {
   name: 'read-write-delete',
   summary: 'the same with deletes and a few large values; a deleted value must not come back',
   operations: { ...readWrite.operations, delete: '{ key } removes the value' },
-  generator: ({ concurrency }) => onManyKeys(concurrency, (key) => ({ updates: withDeletes(key) }), BRIEFLY),
+  generator: (options) => onManyKeys(options, (key) => ({ updates: withDeletes(key) }), BRIEFLY),
   checkers: [linearizable(models.kv), durability()],
 };

@@ -25,9 +25,9 @@ export const records: Workload = {
     append: '{ key, value } appends a line of ASCII text at least once, and returns { record, offset }',
     read: '{ key } returns the text of the file, which is empty at first',
   },
-  generator: ({ concurrency }) =>
+  generator: (options) =>
     onManyKeys(
-      concurrency,
+      options,
       (file) => ({
         updates: fromFunction((index, { random }) =>
           random.chance(APPEND_SHARE)

@@ -28,7 +28,7 @@ export const register: Workload = {
     write: '{ key, value } sets the value',
     cas: '{ key, value: [expected, next] } sets the value if it is the expected one, otherwise fails',
   },
-  generator: ({ concurrency }) => onManyKeys(concurrency, () => ({ updates: registerUpdates })),
+  generator: (options) => onManyKeys(options, () => ({ updates: registerUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models['cas-register'])],

@@ -78,7 +78,7 @@ export const sessions: Workload = {
       'untilMs }, without untilMs if the session is over',
     list: '{ key } returns the registered names: [{ name, session }, …]',
   },
-  generator: ({ concurrency }) => byContenders(concurrency, together, CONTENDERS),
+  generator: (options) => byContenders(options, together, CONTENDERS),
   progressGenerator: () => updateAndRead(repeat(op('register', { name: 'progress' })), repeat(op('list'))),
   // After this silence every session must be over, and its nodes deleted.
   finalGenerator: ({ keys }) =>

@@ -51,7 +51,7 @@ export const set: Workload = {
     add: '{ key: ["set", name], value } adds the element',
     remove: '{ key: ["set", name], value } removes the element',
   },
-  generator: ({ concurrency }) => onManyKeys(concurrency, operationsOn, { keyOf: (index) => ['set', index] }),
+  generator: (options) => onManyKeys(options, operationsOn, { keyOf: (index) => ['set', index] }),
   progressGenerator: () => updateAndRead(numbered('add'), repeat(op('read')), ['set', 'progress']),
   finalGenerator: ({ keys }) => readEveryKey(keys, finalReadOf),
   checkers: [linearizable(models.set)],

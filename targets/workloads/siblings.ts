@@ -57,8 +57,7 @@ export const deletes: Workload = {
     ...siblings.operations,
     delete: '{ key } removes the values that the client has seen, and returns the list of them',
   },
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
+  generator: (options) => onManyKeys(options, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
 };
 
 /** Whether the client must ask for strict quorums in all operations on this key. */
@@ -71,8 +70,8 @@ export const strictQuorums: Workload = {
   name: 'strict-quorums',
   summary:
     'read, write and delete keys ["strict", n] with strict quorums; no read may miss an earlier change',
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, () => ({ updates }), {
+  generator: (options) =>
+    onManyKeys(options, () => ({ updates }), {
       operations: OPERATIONS_PER_KEY,
       keyOf: (index) => ['strict', index],
     }),

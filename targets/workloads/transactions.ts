@@ -109,8 +109,8 @@ function workloadOf(kind: Kind, options: TransactionOptions): Workload {
     name,
     summary: `transactions that ${does}; must satisfy ${consistency}, and nothing is lost`,
     operations: { txn },
-    generator: ({ concurrency }) =>
-      onManyKeys(concurrency, (group) => ({ updates: transactions(write, group), reads: readAll(group) })),
+    generator: (clients) =>
+      onManyKeys(clients, (group) => ({ updates: transactions(write, group), reads: readAll(group) })),
     progressGenerator: () =>
       updateAndRead(
         fromFunction((index) => ({ f: 'txn', value: [[write, keyIn(PROGRESS, 0), 1 + index]] })),

@@ -21,6 +21,7 @@ import {
 } from '../../harness/generator/index.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Workload } from '../../harness/run/target.ts';
+import { contendersOf } from './contention.ts';
 import { AUDIT, audit } from './trip.ts';
 
 const COMPANIES = ['flights', 'hotels', 'cars'];
@@ -73,9 +74,9 @@ export const transfer: Workload = {
     read: '{ key, value: { id, isolated, plan } } returns all balances of the key by company',
     audit: AUDIT,
   },
-  generator: ({ concurrency }) =>
+  generator: (options) =>
     concurrentKeys(
-      Math.min(CONTENDERS, concurrency),
+      contendersOf(options, CONTENDERS),
       (index) => index,
       (key) =>
         limit(

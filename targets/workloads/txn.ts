@@ -43,8 +43,8 @@ export const txn: Workload = {
   operations: {
     txn: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
   },
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, (group) => ({ updates: transactions(group), reads: readAll(group) }), SMALL),
+  generator: (options) =>
+    onManyKeys(options, (group) => ({ updates: transactions(group), reads: readAll(group) }), SMALL),
   progressGenerator: () =>
     updateAndRead(
       fromFunction((index) => ({ f: 'txn', value: [['append', listIn(PROGRESS, 0), index]] })),

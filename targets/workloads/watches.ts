@@ -65,7 +65,7 @@ export const watches: Workload = {
       '{ key } reads the node and waits for its next change; returns the state read and the change, { ' +
       "seen: { version, zxid }, event: { version, zxid } }; fails with 'no-event' if there is no change",
   },
-  generator: ({ concurrency }) => byContenders(concurrency, changed, CONTENDERS),
+  generator: (options) => byContenders(options, changed, CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('set', { data: 'progress' }))),
   finalGenerator: ({ keys }) =>
     sequence(

@@ -91,7 +91,7 @@ export const znodes: Workload = {
       'returns { zxid }',
     children: '{ key } returns the names of all nodes, sorted',
   },
-  generator: ({ concurrency }) => onManyKeys(concurrency, () => ({ updates, reads }), SMALL),
+  generator: (options) => onManyKeys(options, () => ({ updates, reads }), SMALL),
   progressGenerator: () => updateAndRead(repeat(op('create', PROGRESS)), repeat(op('children'))),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, finally_),
   checkers: [linearizable(models.znodes), sequentialOrder],

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
+import type { Habits } from '../../history/habits.ts';
 import type { History } from '../../history/operation.ts';
 import { faultSpans, waitsIn } from '../../history/recovery.ts';
 import type { JsonObject } from '../../base/json.ts';
@@ -11,6 +12,7 @@ import type { NodeId } from '../../node/program.ts';
 import { parseSettings, type SimSettings } from '../../runtimes/sim/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { TestPlan } from '../../store/results.ts';
+import { habitsShape } from '../../store/shapes.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import { operationsOf, type ScheduledOperation } from '../operations.ts';
 import { triggerShape } from '../faults/triggers.ts';
@@ -63,6 +65,8 @@ export interface Scenario {
   readonly options?: JsonObject;
   /** The share of the program's `rarely` points that are open; default: none. */
   readonly rarePaths?: number;
+  /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
+  readonly habits?: Habits;
 }
 
 const ms = z.number().min(0);
@@ -116,6 +120,7 @@ const shape = z.strictObject({
   localClients: z.boolean().exactOptional(),
   options: z.record(z.string(), json).exactOptional(),
   rarePaths: z.number().min(0).max(1).exactOptional(),
+  habits: habitsShape.exactOptional(),
 } satisfies FieldShapes<Omit<Scenario, 'settings'> & { settings: JsonObject }>);
 
 /**
@@ -187,18 +192,24 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
   return isStuck ? scenario : asRecorded(scenario, history);
 }
 
+/** The scenario without the fields that only shape generated operations. The habits that concern requests stay. */
+export function withoutGenerator({ rate: _rate, habits, ...rest }: Scenario): Scenario {
+  if (habits === undefined) return rest;
+  const { contention: _contention, keyLife: _life, mixMs: _mix, bursts: _bursts, ...kept } = habits;
+  return kept.crowd === undefined && kept.impatience === undefined ? rest : { ...rest, habits: kept };
+}
+
 /**
  * The scenario with its run's recorded operations in place of the workload's generator. If waits for recovery moved the
  * faults and the time limit, they get their actual times, so that the operations meet the same faults again.
  */
 export function asRecorded(scenario: Scenario, history: History): Scenario {
   const {
-    rate: _rate,
     stallMs: _stall,
     toleratedMs: _tolerated,
     recoveryLimitMs: _limit,
     ...rest
-  } = scenario;
+  } = withoutGenerator(scenario);
   const last = waitsIn(history).at(-1);
   const endNs =
     last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);

@@ -32,6 +32,6 @@ export const deletes: Workload = {
       '{ key, value } sets the value; if the value has "misnumbered", the client sends a wrong sequence number',
     delete: '{ key } removes the value',
   },
-  generator: ({ concurrency }) => onManyKeys(concurrency, () => ({ updates }), SHORT),
+  generator: (options) => onManyKeys(options, () => ({ updates }), SHORT),
   checkers: [linearizable(models.kv)],
 };

@@ -13,6 +13,9 @@ import {
   cycle,
   defer,
   fromFunction,
+  onKey,
+  op,
+  repeat,
   sequence,
   sleep,
   timeLimit,
@@ -22,6 +25,7 @@ import type { Workload } from '../../../harness/run/target.ts';
 import { large } from '../../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../../lib/sizes.ts';
 import { consensus } from '../consensus.ts';
+import { readEveryKey, retried } from '../keys.ts';
 import { kv } from '../kv.ts';
 
 /** The sizes of the values that a burst writes and appends, in bytes. */
@@ -72,6 +76,15 @@ function inBursts(f: string, burstOf: BurstOf): Generator {
   );
 }
 
+/** A short run has one large append and few deletes, which a fault may hit. So the healed cluster gets them again. */
+const lastly = onKey(
+  'last',
+  sequence(
+    retried(fromFunction((index) => ({ f: 'append', value: [large(`last/${index}`, USUAL.appended[0])] }))),
+    ...['read', 'delete', 'read'].map((f) => retried(repeat(op(f)))),
+  ),
+);
+
 /** @param keyOf the keys of the large values, for a store that spreads keys and should get these in one place */
 export function largeValuesUnder(keyOf: (index: number) => Json): Workload {
   const burstOf: BurstOf = (name, { written, appended }) => {
@@ -98,6 +111,7 @@ export function largeValuesUnder(keyOf: (index: number) => Json): Workload {
     operations: { read, write, append, delete: '{ key } removes the value' },
     mayFail: ['append', 'delete'],
     generator: () => inBursts('write', burstOf),
+    finalGenerator: ({ keys }) => sequence(readEveryKey(keys), lastly),
   };
 }
 

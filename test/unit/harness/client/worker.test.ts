@@ -2,7 +2,12 @@
  * Client workers, with clients that answer, fail, throw or hang.
  */
 import assert from 'node:assert/strict';
-import { plainClient, type ClientContext, type Completion } from '../../../../harness/client/client.ts';
+import {
+  plainClient,
+  type ClientContext,
+  type ClientFactory,
+  type Completion,
+} from '../../../../harness/client/client.ts';
 import { ClientWorker } from '../../../../harness/client/worker.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
@@ -39,6 +44,23 @@ describe('client worker', () => {
     assert.deepEqual(await worker.perform(READ), { type: 'ok', value: 1, node: 'n2' });
     assert.deepEqual(await worker.perform(READ), { type: 'fail', error: 'no' });
     assert.equal(opened.length, 1);
+  });
+
+  it('should send three of four threads to a crowded node', async () => {
+    const preferred = async (crowded?: string): Promise<string[]> => {
+      const nodes: string[] = [];
+      for (const thread of [0, 1, 2, 3]) {
+        const factory: ClientFactory = ({ node }) => {
+          nodes.push(node);
+          return { invoke: () => Promise.resolve({ type: 'ok', value: null }) };
+        };
+        const options = { cluster: new FakeCluster(NODES), timeoutMs: 20, random: createRandom(1) };
+        await new ClientWorker(thread, { ...options, factory, crowded }).perform(READ);
+      }
+      return nodes;
+    };
+    assert.deepEqual(await preferred('n2'), ['n2', 'n2', 'n2', 'n1']);
+    assert.deepEqual(await preferred(), ['n1', 'n2', 'n3', 'n1']);
   });
 
   it('should give up on a client that takes too long, as indeterminate', async () => {

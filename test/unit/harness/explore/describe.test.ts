@@ -46,6 +46,28 @@ describe('describeScenario', () => {
     );
   });
 
+  it('should name habits, options, rare paths and late messages', () => {
+    const late = [{ types: ['vote'], chance: 0.5, everyMs: 100, mostMs: 2000, copies: true, untilMs: 9000 }];
+    const lines = describeScenario({
+      ...SMALL,
+      habits: { untilMs: 9000, crowd: { node: 'n2', slowMs: 0 }, impatience: { share: 0.07, lateMs: 300 } },
+      options: { 'raft.maxBatch': 2 },
+      rarePaths: 0.25,
+      settings: { ...SMALL.settings, late },
+    }).split('\n');
+    assert.deepEqual(
+      lines.slice(1, 6).map((line) => line.trim().replace(/ +/, ': ')),
+      [
+        'clients: mostly prefer n2',
+        'clients: give up on 7% of their requests, some of which arrive up to 300 ms late',
+        'options: raft.maxBatch = 2',
+        'nodes: 25% of the rare paths are open',
+        'network: messages of the types ["vote"] arrive a second time up to 2 s late: 50% of them, ' +
+          'at most one of a type in 100 ms',
+      ],
+    );
+  });
+
   it('should describe generated operations', () => {
     const { operations: _, ...generated } = { ...SMALL, faults: [], final: false };
     assert.equal(

@@ -61,6 +61,33 @@ describe('drawing scenarios', () => {
     }
   });
 
+  it('should draw each habit in some runs only, and no habit at all in others', () => {
+    const all = drawn({ parts: partsOf('clients') });
+    for (const habit of ['contention', 'keyLife', 'mixMs', 'bursts', 'crowd', 'impatience'] as const) {
+      const runs = all.filter(({ habits }) => habits?.[habit] !== undefined).length;
+      assert.ok(runs > 20 && runs < 140, `${habit}: ${runs} runs`);
+    }
+    assert.ok(all.some(({ habits }) => habits === undefined));
+  });
+
+  it('should disturb requests only where the faults may lose them', () => {
+    const disturbs = (changes: Partial<SearchSpace>): boolean =>
+      drawn(changes).some(
+        ({ habits }) => habits?.impatience !== undefined || (habits?.crowd?.slowMs ?? 0) > 0,
+      );
+    assert.ok(disturbs({ parts: partsOf('clients') }));
+    assert.ok(!disturbs({ parts: partsOf('clients'), isTimely: true }));
+    assert.ok(!disturbs({ rareParts: partsOf('clients') }));
+  });
+
+  it('should give many runs few families of faults, and some runs many', () => {
+    const counts = drawn({ parts: partsOf(...faults.map(({ name }) => name)) }).map(
+      (scenario) => new Set(scenario.faults.map(({ plan }) => plan.family)).size,
+    );
+    assert.ok(counts.filter((count) => count >= 1 && count <= 3).length > SEEDS.length / 3);
+    assert.ok(counts.filter((count) => count >= 8).length > SEEDS.length / 10);
+  });
+
   it('should leave out fault families in some runs, so that each combination occurs', () => {
     const combinations = drawn().map(({ faults: drawnFaults }) =>
       [...new Set(drawnFaults.map(({ plan }) => plan.family))].sort().join(),

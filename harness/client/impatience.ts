@@ -1,0 +1,90 @@
+/**
+ * Disturbs the requests of clients, so that their own retries repeat requests that had an effect.
+ *
+ * The harness never repeats a request: each arrives once at most. It only reports a request as `lost`, which already
+ * means that the request may have had an effect or may have one later. So a correct client is prepared for all of this.
+ */
+import { canonical } from '../base/json.ts';
+import type { Random } from '../base/random.ts';
+import { Bell, NANOS_PER_MS, type Time } from '../base/time.ts';
+import type { Reply } from '../cluster/cluster.ts';
+import type { Habits } from '../history/habits.ts';
+import type { NodeId } from '../node/program.ts';
+import type { Invocation } from './client.ts';
+
+const GIVEN_UP: Reply = { kind: 'lost', error: 'the client gave up waiting' };
+/** A client gives up within this time, so that its next attempt can overtake the first. */
+const PATIENCE_MS = 10;
+/** The largest share of a request's timeout that a slow link takes each way. */
+const SLOW_SHARE = 0.25;
+
+type Send = (timeoutMs: number) => Promise<Reply>;
+
+/** Performs a request to this node, by calling `send` once at most. */
+export type Disturbance = (node: NodeId, timeoutMs: number, send: Send) => Promise<Reply>;
+
+export class Impatience {
+  readonly #habits: Habits;
+  readonly #time: Time;
+  readonly #random: Random;
+  readonly #ended = new Bell();
+  /** How often each operation was begun. */
+  readonly #begun = new Map<string, number>();
+
+  /** @param time the test's clock */
+  constructor(habits: Habits, time: Time, random: Random) {
+    this.#habits = habits;
+    this.#time = time;
+    this.#random = random;
+  }
+
+  /**
+   * The disturbance of one operation's requests. Its draws depend on the operation and not on its position, so they
+   * stay when shrinking removes other operations.
+   */
+  of({ f, key = null, value }: Invocation): Disturbance {
+    const name = canonical([f, key, value]);
+    const count = this.#begun.get(name) ?? 0;
+    this.#begun.set(name, count + 1);
+    const random = this.#random.fork(`${name}/${count}`);
+    return (node, timeoutMs, send) => this.#disturb(random, node, timeoutMs, send);
+  }
+
+  /** Ends all disturbances. Late requests never arrive now, so that none can follow the final reads. */
+  end(): void {
+    this.#ended.ring();
+  }
+
+  #disturb(random: Random, node: NodeId, timeoutMs: number, send: Send): Promise<Reply> {
+    const { impatience, crowd, untilMs } = this.#habits;
+    if (this.#ended.aborted || this.#time.now() >= untilMs * NANOS_PER_MS) return send(timeoutMs);
+    if (impatience !== undefined && random.chance(impatience.share))
+      return this.#giveUp(random, impatience.lateMs, timeoutMs, send);
+    if (crowd?.node !== node || crowd.slowMs === 0) return send(timeoutMs);
+    return this.#slowly(random, Math.min(crowd.slowMs, SLOW_SHARE * timeoutMs), timeoutMs, send);
+  }
+
+  /** Loses the answer, or gives up while the request is under way, or before it has arrived. */
+  async #giveUp(random: Random, lateMs: number, timeoutMs: number, send: Send): Promise<Reply> {
+    const way = random.pick(['answered', 'under way', 'late']);
+    if (way === 'answered') {
+      const reply = await send(timeoutMs);
+      return reply.kind === 'answer' ? GIVEN_UP : reply;
+    }
+    // Squared, because short delays differ more in their effect than long ones.
+    const delayMs = way === 'late' ? lateMs * random.next() ** 2 : 0;
+    void this.#time
+      .sleep(delayMs, this.#ended)
+      .then(() => (this.#ended.aborted ? undefined : send(timeoutMs)));
+    await this.#time.sleep(Math.min(timeoutMs, random.between(0, PATIENCE_MS)));
+    return GIVEN_UP;
+  }
+
+  async #slowly(random: Random, mostMs: number, timeoutMs: number, send: Send): Promise<Reply> {
+    const [thereMs, backMs] = [random.between(0, mostMs), random.between(0, mostMs)];
+    await this.#time.sleep(thereMs);
+    const reply = await send(Math.ceil(timeoutMs - thereMs - backMs));
+    await this.#time.sleep(backMs);
+    return reply;
+  }
+}

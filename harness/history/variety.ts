@@ -1,0 +1,62 @@
+/** What a search has varied in a run besides faults, in words for reports and for the terminal. */
+import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
+import { formatDuration } from '../base/time.ts';
+import type { Habits } from './habits.ts';
+
+/** The fields that plans and scenarios share. */
+interface Varied {
+  readonly habits?: Habits;
+  readonly options?: JsonObject;
+  readonly rarePaths?: number;
+  readonly settings?: JsonObject;
+}
+
+export interface Variation {
+  readonly subject: 'habit' | 'options' | 'rare paths' | 'late messages';
+  readonly words: string;
+}
+
+export function varietyOf({ habits, options = {}, rarePaths = 0, settings }: Varied): Variation[] {
+  const about = (subject: Variation['subject'], all: readonly string[]): Variation[] =>
+    all.map((words) => ({ subject, words }));
+  const values = Object.entries(options).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
+  // Nothing has checked the settings of a stored plan.
+  const late = isJsonObject(settings) && Array.isArray(settings['late']) ? (settings['late'] as Json[]) : [];
+  return [
+    ...about('habit', habits === undefined ? [] : habitWords(habits)),
+    ...about('options', values.length === 0 ? [] : [values.join(', ')]),
+    ...about('rare paths', rarePaths === 0 ? [] : [`${percent(rarePaths)} of the rare paths are open`]),
+    ...about('late messages', late.filter(isJsonObject).map(lateWords)),
+  ];
+}
+
+function habitWords({ contention, keyLife, mixMs, bursts, crowd, impatience }: Habits): string[] {
+  const slowMs = crowd?.slowMs ?? 0;
+  return [
+    contention !== undefined && `ask for ${contention} times the usual number of clients on a key`,
+    keyLife !== undefined && `ask for ${keyLife} times the usual number of operations on a key`,
+    mixMs !== undefined && `neglect some functions, and choose them anew every ${formatDuration(mixMs)}`,
+    bursts &&
+      `work for ${formatDuration(bursts.workMs)} and rest for ${formatDuration(bursts.restMs)}, in turn`,
+    crowd &&
+      `mostly prefer ${crowd.node}${slowMs > 0 ? `, over a link that adds up to ${slowMs} ms each way` : ''}`,
+    impatience &&
+      `give up on ${percent(impatience.share)} of their requests, ` +
+        `some of which arrive up to ${formatDuration(impatience.lateMs)} late`,
+  ].filter((words) => typeof words === 'string');
+}
+
+function lateWords({ types, chance, everyMs, mostMs, copies }: JsonObject): string {
+  const which = isJsonObject(types)
+    ? `${percent(Number(types['share']))} of the types`
+    : `the types ${JSON.stringify(types)}`;
+  return (
+    `messages of ${which} arrive ${copies === true ? 'a second time ' : ''}up to ` +
+    `${formatDuration(Number(mostMs))} late: ${percent(Number(chance))} of them, ` +
+    `at most one of a type in ${formatDuration(Number(everyMs))}`
+  );
+}
+
+function percent(share: number): string {
+  return `${Number((100 * share).toPrecision(3))}%`;
+}
