@@ -67,13 +67,15 @@ class Bursts extends Wrapper {
   }
 
   next(context: GeneratorContext): Step {
+    const step = this.inner.next(context);
+    if (!isOperation(step)) return this.rewrap(step);
     const { workMs, restMs } = this.#bursts;
     const cycleMs = workMs + restMs;
-    const nowMs = context.time / NANOS_PER_MS;
-    const endMs = (Math.floor(nowMs / cycleMs) + 1) * cycleMs;
+    const atMs = Math.max(context.time, step.operation.time) / NANOS_PER_MS;
+    const endMs = (Math.floor(atMs / cycleMs) + 1) * cycleMs;
     // The operations of a rest need time afterwards, so no rest reaches the end.
-    const rests = nowMs % cycleMs >= workMs && endMs + workMs < this.#untilMs;
-    return rests ? { until: endMs * NANOS_PER_MS } : this.rewrap(this.inner.next(context));
+    const rests = atMs % cycleMs >= workMs && endMs + workMs < this.#untilMs;
+    return rests ? { until: endMs * NANOS_PER_MS } : this.rewrap(step);
   }
 
   protected around(inner: Generator): Generator {

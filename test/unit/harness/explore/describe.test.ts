@@ -62,7 +62,7 @@ describe('describeScenario', () => {
         'clients: give up on 7% of their requests, some of which arrive up to 300 ms late',
         'options: raft.maxBatch = 2',
         'nodes: 25% of the rare paths are open',
-        'network: messages of the types ["vote"] arrive a second time up to 2 s late: 50% of them, ' +
+        'network: messages of the types ["vote"] arrive a second time up to 2.0 s late: 50% of them, ' +
           'at most one of a type in 100 ms',
       ],
     );

@@ -17,18 +17,13 @@ import { MS, perfect } from './helpers.ts';
 
 const EVEN = mix(repeat(op('read')), repeat(op('write')));
 
-/** 800 operations at 50 a second. */
 const run = (habits: Habits, work: Generator): ReturnType<typeof perfect> =>
-  perfect(clients(withHabits(habits, rate(50, limit(800, work)))), { operationsMax: 1000 });
+  perfect(clients(withHabits(habits, limit(800, work))), { operationsMax: 1000 });
 
 describe('habits of generators', () => {
   it('should make one function rare at a time, but only until the habits end', () => {
     const readShares = (untilMs: number): number[] =>
-      [
-        ...Map.groupBy(run({ untilMs, mixMs: 2000 }, EVEN), ({ time }) =>
-          Math.floor(time / MS / 2000),
-        ).values(),
-      ]
+      [...Map.groupBy(run({ untilMs, mixMs: 500 }, EVEN), ({ time }) => Math.floor(time / MS / 500)).values()]
         .filter(({ length }) => length > 50)
         .map((period) => period.filter(({ f }) => f === 'read').length / period.length);
     assert.ok(readShares(20_000).some((share) => share < 0.2 || share > 0.8));
@@ -42,7 +37,7 @@ describe('habits of generators', () => {
   });
 
   it('should begin no operation in a rest, and catch up afterwards', () => {
-    const times = run({ untilMs: 10_000, bursts: { workMs: 500, restMs: 500 } }, EVEN).map(
+    const times = run({ untilMs: 10_000, bursts: { workMs: 500, restMs: 500 } }, rate(50, EVEN)).map(
       ({ time }) => time / MS,
     );
     assert.ok(times.every((ms) => ms % 1000 < 500 || ms >= 9000));
