@@ -1,7 +1,7 @@
 /**
  * Draws the clients of a run: their number, their rate and their habits. Each habit is absent from most runs, so that
- * it hides no bug that needs its opposite. The mean rate stays low, because every operation costs processor time. Bursts
- * reach high rates at no cost: they move the same operations closer together.
+ * it hides no bug that needs its opposite. The mean rate stays low, because every operation costs processor time.
+ * Bursts reach high rates at no cost: they move the same operations closer together.
  */
 import type { Random } from '../base/random.ts';
 import type { Habits } from '../history/habits.ts';

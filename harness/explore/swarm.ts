@@ -51,7 +51,7 @@ export interface SearchSpace extends ClientSpace {
   readonly claims?: 'all';
 }
 
-/** Share of the runs in which a cluster has its usual number of nodes. A smaller one costs less, and loses quorum sooner. */
+/** Share of the runs with the usual number of nodes. A smaller cluster costs less, and loses quorum sooner. */
 const USUAL_SIZE = 0.5;
 /** The highest probability that a run includes a fault family, and the probability of each kind within that family. */
 const TAKES_PART = 0.5;

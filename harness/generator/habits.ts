@@ -15,7 +15,7 @@ const NEGLECTED = 0.05;
 /** A generator may have nothing else to give, so the last draw is always taken. */
 const REDRAWS_MAX = 8;
 
-/** The generator with the mix and the bursts of these habits. It must have its rate already, to catch up after a rest. */
+/** Adds the mix and the bursts of these habits. The generator must have its rate already, to catch up after a rest. */
 export function withHabits({ mixMs, bursts, untilMs }: Habits, generator: Generator): Generator {
   const mixed = mixMs === undefined ? generator : new Uneven(generator, mixMs, untilMs);
   return bursts === undefined ? mixed : new Bursts(mixed, bursts, untilMs);

@@ -34,7 +34,8 @@ export const bank: Workload = {
         ? { f: 'read', value: null }
         : { f: 'transfer', value: transfer(random, contention) },
     ),
-  progressGenerator: () => sequence(attempts(op('transfer', transfer)), attempts(repeat(op('read')))),
+  progressGenerator: () =>
+    sequence(attempts(op('transfer', (random) => transfer(random))), attempts(repeat(op('read')))),
   finalGenerator: () => attempts(op('read')),
   checkers: [bankChecker({ total: ACCOUNTS.length * OPENING_BALANCE })],
 };
