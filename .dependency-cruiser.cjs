@@ -20,7 +20,7 @@ const LAYERS = {
   harness: 'base history node cluster engine runtimes client generator outside store run explore suite api',
   'harness/cli': 'common pages shrink search',
   'harness/engine': 'docker',
-  'harness/explore': 'evaluate',
+  'harness/explore': 'coverage evaluate',
   'harness/outside': 'pods',
   'harness/run': 'faults',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
@@ -72,7 +72,7 @@ module.exports = {
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
-      '^harness/(base/|history/|store/(results|reporter)\\.ts|suite/gate\\.ts)',
+      '^harness/(base/|history/|store/(results|reporter)\\.ts|suite/gate\\.ts|explore/coverage/tally\\.ts)',
     ]),
     only(
       'targets-see-contracts',

@@ -6,6 +6,8 @@ import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
+import { type AssertionCount, assertionWords } from '../harness/explore/coverage/tally.ts';
+import { type CoverageReport, assertionLines, coverageLines } from './coverage.ts';
 import { cut, targetWords } from './words.ts';
 
 export interface ExplorationState {
@@ -35,6 +37,11 @@ export interface ExplorationReport extends ExplorationState {
   readonly operations: number;
   /** Each claim of the target, with the number of valid runs that tested it. */
   readonly claims?: readonly { readonly property: string; readonly runs: number }[];
+  /** Each `sometimes` with the judged runs in which it was true, and each `always` with those that ran it. Rarest first. */
+  readonly assertions?: readonly AssertionCount[];
+  /** The required `sometimes` that were never true, if there are any. */
+  readonly unmet?: readonly AssertionCount[];
+  readonly coverage?: CoverageReport;
   /** Runs without a verdict because too little happened or a fault was not confirmed. */
   readonly thin: number;
   readonly harnessFailures: number;
@@ -123,6 +130,8 @@ export function explorationSummary(
     ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
     ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
     ...(report.valid === true ? claimLines(report, room) : []),
+    ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
+    ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
     ...labelled('Not judged', unjudgedLines(report, room)),
     ...shown.flatMap((failure) => foundLines(failure, shown.length === 1, room)),
     ...labelled('', moreLines(report.found.length - shown.length)),
@@ -195,6 +204,11 @@ function unknownWords(report: ExplorationReport): string {
   if (2 * harnessFailures > runs)
     return `The harness failed${runs === 1 ? '' : " in most runs. Repeat one alone to get its nodes' logs"}.`;
   const notJudged = thin + unknown;
+  if (report.unmet !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
+    return (
+      'Search longer, or with the workload and faults that reach these required states: ' +
+      `${report.unmet.map(assertionWords).join(', ')}.`
+    );
   const which =
     neverJudged.length === 0
       ? `${runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`} not judged.`

@@ -3,8 +3,10 @@
  * run fails. Then it looks for the smallest run that fails in the same way.
  */
 import { Command } from 'commander';
+import type { ExplorationReport } from '../../reports/index.ts';
 import { defined } from '../base/json.ts';
 import { messageOf } from '../base/errors.ts';
+import { type Assertion, Tally, unmet } from '../explore/coverage/tally.ts';
 import type { Exploration, Found } from '../explore/explore.ts';
 import { areEnoughJudged } from '../explore/unjudged.ts';
 import type { Validity } from '../history/checker.ts';
@@ -25,6 +27,7 @@ Examples:
   splitbrain explore raft --seeds 2000 --shard 3/20   the seeds 201 to 300
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own system, with kills only
+  splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
 
 Each run draws from its seed everything that you do not set: the faults, their density and length, the workload, the
 number of nodes (the target's, or 3) and of clients, the rate, the network and the disks. A family of faults is rare if
@@ -39,8 +42,8 @@ A run without a verdict is counted and named with its seed, and the search goes 
 alone (--seeds 583..583). A search without a verdict tells which runs had none, and which command continues it.
 
 Exit codes: 0 no failure, 1 a failure, 2 no failure but no verdict either: more than half of the runs had none, or all
-            runs of a workload or a family of faults, or the search was interrupted, 254 bad usage or configuration,
-            255 the harness failed in more than half of the runs.`;
+            runs of a workload or a family of faults, or a required sometimes was never true, or the search was
+            interrupted, 254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
 
 export function exploreCommand(): Command {
   return new Command('explore')
@@ -70,6 +73,14 @@ export function exploreCommand(): Command {
       USUAL_SEARCH.operationTimeout,
     )
     .option('--sim <settings>', 'fixed settings for network, disks and timers: latency=exp:0.2+20,loss=0.01')
+    .option(
+      '--coverage [file]',
+      'name the code of the node program that no run reaches, and write lcov (default: lcov.info in the store)',
+    )
+    .option(
+      '--require-sometimes [names...]',
+      'no pass unless these sometimes(…) of the node program are true in some run (default: all of them)',
+    )
     .option('--jobs <number>', 'number of processes (default: one for each core)')
     .option(
       '--shard <i/n>',
@@ -105,7 +116,7 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
   const { interruptibly } = await import('./common/cluster-steps.ts');
   const prepared = await prepareExploration(target, options);
   const observer = terminalObserver(options.json === true);
-  const evaluator = poolEvaluator(prepared.testbed.modules, { jobs: prepared.jobs });
+  const evaluator = poolEvaluator(prepared.testbed.modules, { jobs: prepared.jobs, coverage: prepared.coverage !== undefined });
   try {
     return await interruptibly(
       () => observer.phase('interrupted: stopping (once more to stop at once)'),
@@ -125,14 +136,22 @@ async function searchAndTell(context: SearchContext): Promise<number> {
   const { keepFailures, keepUnjudged } = await import('./search/failures.ts');
   const { explorationSummary } = await import('../../reports/index.ts');
   const { reportOf } = await import('./search/words.ts');
+  const { programOf, writtenAssertions } = await import('../explore/coverage/program.ts');
   const { prepared, options } = context;
+  // The program is read while the search runs.
+  const written =
+    prepared.coverage?.program.assertions ?? writtenAssertions(programOf(prepared.testbed.target, options.variant));
+  const tally = new Tally();
   const journal =
     options.shard === undefined
       ? undefined
-      : (await import('./suite/search-journal.ts')).searchJournal(prepared, options);
-  const exploration = await search(context, journal);
+      : (await import('./suite/search-journal.ts')).searchJournal(prepared, options, await written);
+  const exploration = await search(context, tally, journal);
+  const reach = await reachOf(context, tally, await written);
+  const verdict = verdictOf(exploration);
   const report = {
-    ...reportOf(exploration, verdictOf(exploration), prepared, options),
+    ...reportOf(exploration, verdict === true && reach.unmet ? 'unknown' : verdict, prepared, options),
+    ...reach,
     found: await keepFailures(exploration.found, context),
     ...(await keepUnjudged(exploration, context)),
   };
@@ -143,16 +162,34 @@ async function searchAndTell(context: SearchContext): Promise<number> {
   return exitCodeOf([report.valid], didHarnessFail(exploration));
 }
 
+/** Writes the coverage. One shard of several has too few runs to be held to the required `sometimes`. */
+async function reachOf(
+  { prepared: { required = [], coverage }, options }: SearchContext,
+  tally: Tally,
+  written: readonly Assertion[],
+): Promise<Pick<ExplorationReport, 'assertions' | 'unmet' | 'coverage'>> {
+  const { writeCoverage } = await import('./search/coverage-files.ts');
+  const { parseShard } = await import('../suite/shards.ts');
+  const assertions = tally.assertions(written);
+  const missing = parseShard(options.shard).count === 1 ? unmet(assertions, required) : [];
+  return {
+    assertions,
+    ...(missing.length === 0 ? {} : { unmet: missing }),
+    ...(coverage && { coverage: writeCoverage(tally.coverage(coverage.program.files), coverage.file) }),
+  };
+}
+
 /** Searches, with a live line of progress. */
 async function search(
   { prepared, options, evaluator, watch: { observer, signal } }: SearchContext,
+  tally: Tally,
   journal: SearchJournal | undefined,
 ): Promise<Exploration> {
   const { explorationLine } = await import('../../reports/index.ts');
   const { Explorer } = await import('../explore/explore.ts');
   const { drawScenario } = await import('../explore/swarm.ts');
   const { stateOf } = await import('./search/words.ts');
-  const { runs, budgetMs, firstSeed, space, jobs } = prepared;
+  const { runs, budgetMs, firstSeed, space, jobs, coverage } = prepared;
   const explorer = new Explorer({
     draw: (seed) => drawScenario(space, seed),
     evaluator,
@@ -160,7 +197,11 @@ async function search(
     ...defined({ runs, budgetMs }),
     keepGoing: options.keepGoing === true,
     signal,
-    ...(journal === undefined ? {} : { ended: journal.ended }),
+    counted: coverage?.program.counted,
+    ended(scenario, outcome, ms) {
+      tally.see(outcome);
+      journal?.ended(scenario, outcome, ms);
+    },
   });
   observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`);
   observer.watch((columns) => {

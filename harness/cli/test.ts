@@ -4,6 +4,8 @@
  */
 import { Command, Option } from 'commander';
 import { HarnessError, messageOf } from '../base/errors.ts';
+import { plural, printable } from '../base/words.ts';
+import { type Assertion, Tally, assertedIn, assertionWords } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
 import type { RunRecord } from '../store/reporter.ts';
 import { exitCodeOf } from './common/exit-code.ts';
@@ -126,6 +128,9 @@ async function runSuite(
 ): Promise<number> {
   const { observer, signal } = watch;
   const verdicts: Validity[] = [];
+  const reached = new Tally();
+  // The program is read while the test runs.
+  const written = options.json === true ? [] : assertionsOf(prepared);
   let harnessFailed = false;
   for (const [index, seed] of seedsOf(options.seed, count).entries()) {
     if (count > 1) observer.phase(`run ${index + 1} of ${count}, seed ${seed}`);
@@ -139,6 +144,7 @@ async function runSuite(
       await printRun(run, options.json === true);
       const { valid, harnessProblems } = run.record.results;
       verdicts.push(valid);
+      reached.see({ valid, asserted: assertedIn(run.record.logs) });
       harnessFailed ||= harnessProblems.length > 0;
     } catch (error) {
       if (!(error instanceof HarnessError)) throw error;
@@ -148,10 +154,23 @@ async function runSuite(
     const passed = verdicts.at(-1) === true && !harnessFailed;
     if (signal.aborted || harnessFailed || (options.failFast === true && !passed)) break;
   }
+  const never = reached.assertions(await written).filter(({ runs }) => runs === 0);
+  if (never.length > 0 && verdicts.includes(true)) process.stdout.write(`${unreachedWords(never)}\n`);
   if (count > 1 && !signal.aborted) await writeSuitePage(options.out, watch);
   if (count > 1 && options.json !== true) process.stdout.write(`${tally(verdicts, count)}\n`);
   // An interruption is no failure of the harness: the verdict of the interrupted run is unknown.
   return signal.aborted ? exitCodeOf([...verdicts, 'unknown'], false) : exitCodeOf(verdicts, harnessFailed);
+}
+
+async function assertionsOf({ target, plan }: Prepared): Promise<Assertion[]> {
+  const { programOf, writtenAssertions } = await import('../explore/coverage/program.ts');
+  return writtenAssertions(programOf(target, plan.variant));
+}
+
+/** One line, which names only the first assertion. A search names the others. */
+function unreachedWords([first, ...others]: readonly Assertion[]): string {
+  const more = others.length === 0 ? '' : ` and ${plural(others.length, 'more assertion')}`;
+  return printable(`Not reached: ${assertionWords(first)}${more}`);
 }
 
 /** The verdicts stand even if the page cannot be written. */
@@ -215,8 +234,8 @@ export async function runOnce(
 
 async function printRun({ directory, record }: FinishedRun, json: boolean): Promise<void> {
   if (json) {
-    const { plan, results } = record;
-    process.stdout.write(`${JSON.stringify({ directory, plan, results })}\n`);
+    const { plan, results, logs } = record;
+    process.stdout.write(`${JSON.stringify({ directory, plan, results, asserted: assertedIn(logs) })}\n`);
     return;
   }
   const { terminalSummary } = await import('../../reports/index.ts');

@@ -3,7 +3,7 @@
  * finds a failure or its budget is spent.
  */
 import { messageOf, UsageError } from '../base/errors.ts';
-import type { Evaluator, Failure, Outcome } from './evaluate/evaluate.ts';
+import type { Evaluator, Extras, Failure, Outcome } from './evaluate/evaluate.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { UnjudgedRuns, type Unjudged } from './unjudged.ts';
 
@@ -17,6 +17,8 @@ export interface ExploreRequest {
   /** Budget in real time. Runs in progress still finish. */
   readonly budgetMs?: number;
   readonly keepGoing: boolean;
+  /** The program whose coverage each outcome has. */
+  readonly counted?: Extras['counted'];
   readonly signal: AbortSignal;
   /** Called for each finished run, with the real time that it took. */
   readonly ended?: (scenario: Scenario, outcome: Outcome, ms: number) => void;
@@ -138,9 +140,9 @@ export class Explorer {
 
   /** Rejects only with an error that would hit every other run as well, or when the search is interrupted. */
   async #evaluate(scenario: Scenario, features: boolean): Promise<Outcome> {
-    const { evaluator, signal } = this.#request;
+    const { evaluator, signal, counted } = this.#request;
     try {
-      return await evaluator.evaluate(scenario, { features });
+      return await evaluator.evaluate(scenario, { features, ...(counted && { counted }) });
     } catch (error) {
       if (error instanceof UsageError || signal.aborted) throw error;
       return { ...UNMADE, unknown: messageOf(error) };

@@ -89,6 +89,11 @@ const TEST = only({
     claims: oneOf('all'),
     failFast: FLAG,
     verifyDeterminism: FLAG,
+    coverage: FLAG,
+    requireSometimes: kind(
+      'true, or a list of names that is not empty',
+      (value) => typeof value === 'boolean' || (Array.isArray(value) && value.length > 0 && value.every(isText)),
+    ),
     shrink: kind(`false or ${A_DURATION}`, (value) => typeof value === 'boolean' || isDuration(value)),
   }),
 });

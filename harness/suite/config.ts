@@ -43,6 +43,10 @@ export interface EntryOptions {
   /** Stops a run at its first violation, and the entry after its first failure that blocks. */
   readonly failFast?: boolean;
   readonly verifyDeterminism?: boolean;
+  /** Counts the code of the node program that simulated runs reach, and writes `lcov.info` into the store. */
+  readonly coverage?: boolean;
+  /** No pass unless these `sometimes` (`true`: all) are true in some run of the suite with this target and variant. */
+  readonly requireSometimes?: boolean | readonly string[];
   /** Real time for shrinking a simulated failure. Default: 20s. */
   readonly shrink?: Duration | boolean;
 }

@@ -8,7 +8,7 @@ import type { EntryOptions, SuiteTest } from './config.ts';
 type Single<T> = { readonly [Field in keyof T]: Exclude<T[Field], readonly unknown[]> };
 
 /** One combination of a test's lists. */
-export interface Entry extends Single<EntryOptions> {
+export interface Entry extends Single<Omit<EntryOptions, 'requireSometimes'>>, Pick<EntryOptions, 'requireSometimes'> {
   readonly name: string;
   readonly target: string;
   readonly runs: number;
@@ -17,9 +17,9 @@ export interface Entry extends Single<EntryOptions> {
 const USUAL_RUNS = { pass: { sim: 20, real: 1 }, caught: { sim: 200, real: 10 } } as const;
 
 /** These fields stay out of an entry's name, because they do not change what is tested. */
-const UNNAMED = ['runs', 'testCount', 'shrink', 'name'];
+const UNNAMED = ['runs', 'testCount', 'shrink', 'name', 'coverage'];
 
-export function entriesOf({ profiles: _profiles, ...test }: SuiteTest, scale = 1): Entry[] {
+export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: SuiteTest, scale = 1): Entry[] {
   // A configuration in JavaScript may compute a field and get `undefined`.
   const fields = Object.entries<unknown>(test).filter(([, value]) => value !== undefined);
   const combinations = fields.reduce<Record<string, unknown>[]>(
@@ -34,7 +34,9 @@ export function entriesOf({ profiles: _profiles, ...test }: SuiteTest, scale = 1
     const { expect = 'pass', runtime, testCount } = entry;
     const runs = entry.runs ?? testCount ?? USUAL_RUNS[expect][runtime === 'sim' ? 'sim' : 'real'];
     const name = [test.name ?? [], wordsOf(combination, named)].flat().join(' ');
-    return { ...entry, name, runs: expect === 'pass' ? Math.ceil(runs * scale) : runs };
+    // The required names are one value, and no list to multiply.
+    const required = requireSometimes === undefined ? {} : { requireSometimes };
+    return { ...entry, ...required, name, runs: expect === 'pass' ? Math.ceil(runs * scale) : runs };
   });
 }
 

@@ -1,4 +1,5 @@
 /** The verdict of a suite as data. `gate.json` holds it, and the terminal, the page, Markdown and JUnit show it. */
+import type { AssertionCount } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
 
 /** The worst state first. `valid` is the verdict that the state gives the gate. */
@@ -28,6 +29,8 @@ export interface EntryVerdict {
   readonly untested: readonly string[];
   /** Successful operations of all its runs, by function. */
   readonly succeeded: Readonly<Record<string, number>>;
+  /** The assertions of its node program, with the runs of the whole suite that reached them. Rarest first. */
+  readonly assertions?: readonly AssertionCount[];
   /** Real time of all its runs. */
   readonly ms: number;
   /** Seeds of runs with a blocking failure. */

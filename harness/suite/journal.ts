@@ -12,6 +12,7 @@ import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
 import { readText } from '../base/json-file.ts';
 import { noRoom, writeRunFile } from '../base/run-file.ts';
+import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
@@ -45,6 +46,16 @@ const entryShape = z.object({
   share: count.optional(),
   /** The command that repeats a run, without the seed at its end. For a regression, the whole command. */
   command: z.string().optional(),
+  /** The calls of `sometimes` and `always` in the node program. */
+  assertions: z
+    .array(z.object({ kind: z.enum(['sometimes', 'always']), name: z.string(), at: z.string().optional() }))
+    .optional(),
+  /** The names of the `sometimes` that a pass needs. */
+  required: texts.optional(),
+  /** The lines, functions and branches of the node program, if the entry asks for coverage. */
+  points: z
+    .array(z.object({ file: z.string(), points: z.array(z.tuple([z.enum(POINT_KINDS), count, count, z.string()])) }))
+    .optional(),
 });
 
 const headerShape = z.object({
@@ -85,6 +96,10 @@ const runShape = z.object({
   planned: texts.optional(),
   /** The claims that the run tested, as indices into the entry's `claims`. */
   tested: z.array(count).optional(),
+  /** The `sometimes` that were true, and the `always` that ran. */
+  asserted: z.object({ sometimes: texts, always: texts }).optional(),
+  /** One bit for each of the entry's `points`: whether the run has reached it. */
+  covered: z.base64().optional(),
   /** The number of successful operations, by function. */
   succeeded: z.record(z.string(), count).optional(),
   /** The kinds of the run's failures, the deciding one first. */

@@ -3,11 +3,13 @@
  * Runs without a verdict count by the rule of `explore`, so one inconclusive run on a slow machine does not make it
  * red.
  */
+import { type AssertionCount, unmet } from '../explore/coverage/tally.ts';
 import { UnjudgedRuns, areEnoughJudged } from '../explore/unjudged.ts';
 import { plural } from '../base/words.ts';
 import { type FailedRuns, commandFor, sumOf } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
+import { namedWords } from './reach.ts';
 
 export interface EntryEvidence {
   readonly entry: JournalEntry;
@@ -19,6 +21,8 @@ export interface EntryEvidence {
   readonly isWhole: boolean;
   /** The entry's known failures that have expired. */
   readonly expired: Header['known'];
+  /** The assertions of its program in the whole suite. Empty if only one shard of several is judged. */
+  readonly assertions: readonly AssertionCount[];
 }
 
 type Ruling = Pick<EntryVerdict, 'state' | 'words' | 'command'>;
@@ -41,6 +45,7 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
     untested: entry.kind === 'test' && count(true) > 0 ? entry.claims.filter((_, at) => !tested.has(at)) : [],
     succeeded: Object.fromEntries(succeeded),
+    ...(entry.assertions && { assertions: evidence.assertions }),
     ms: sumOf(runs.map(({ ms }) => ms)),
     seeds: [...new Set(blocking.map(({ seed }) => seed))],
   };
@@ -58,7 +63,7 @@ function ofTest(evidence: EntryEvidence): Ruling {
       words: `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`,
     };
   }
-  const doubt = troubleIn(evidence) ?? doubtOf(evidence);
+  const doubt = troubleIn(evidence) ?? doubtOf(evidence) ?? unmetIn(evidence);
   if (doubt !== undefined) return doubt;
   if (failures.length > 0) {
     const state = failures.some(({ status }) => status === 'old') ? 'old' : 'known';
@@ -104,6 +109,13 @@ function troubleIn({ entry, runs }: EntryEvidence): Ruling | undefined {
       ? (['refused', 'It cannot be run'] as const)
       : (['harness', 'The harness failed'] as const);
   return { state, words: `${lead}: ${run.sentence ?? ''}`, command: commandFor(entry, run.seed) };
+}
+
+function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
+  const missing = unmet(assertions, entry.required ?? []);
+  if (missing.length === 0) return undefined;
+  const remedy = 'Give it more runs, or the workload and faults that reach that state.';
+  return { state: 'unknown', words: `Required, but true in no judged run: ${namedWords(missing)}. ${remedy}` };
 }
 
 /** Why the runs prove too little. */

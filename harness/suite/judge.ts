@@ -11,6 +11,7 @@ import { type FailedRuns, findingsOf, groupFailures, sumOf } from './findings.ts
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
+import { assertionsOf, unreachedNotes } from './reach.ts';
 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
 
@@ -51,6 +52,9 @@ function judgeOwn(
   const runsOf = Map.groupBy(runs, ({ entry }) => entry);
   const expired = header.known.filter(({ expires }) => expires < header.started.slice(0, 10));
   const isWhole = whole.length === (shard === undefined ? header.shard.count : 1);
+  // A single shard has too few runs to say that a failure is gone, or that a state is never reached.
+  const isAll = shard === undefined || header.shard.count === 1;
+  const assertions = isAll ? assertionsOf(header, runs) : [];
   const entries = header.entries.flatMap((entry, place) =>
     shard !== undefined && entry.share === 0
       ? []
@@ -61,15 +65,15 @@ function judgeOwn(
           noTime: sumOf(whole.map(({ end }) => end?.left.at(place) ?? 0)),
           isWhole,
           expired: expired.filter((known) => known.entries.includes(place)),
+          assertions: assertions.at(place) ?? [],
         }),
   );
   const leftOut = `Filters have left out ${plural(header.leftOut, 'entry', 'entries')}.`;
-  // A single shard has too few runs to say that a failure is gone.
-  const gone = shard === undefined || header.shard.count === 1 ? goneFailures(header, groups, runsOf) : [];
+  const gone = isAll ? goneFailures(header, groups, runsOf) : [];
   return {
     entries,
     findings: findingsOf(header, groups, lines, store),
-    notes: [...(header.leftOut === 0 ? [] : [leftOut]), ...gone],
+    notes: [...(header.leftOut === 0 ? [] : [leftOut]), ...gone, ...unreachedNotes(header, assertions)],
   };
 }
 

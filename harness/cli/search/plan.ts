@@ -1,9 +1,10 @@
 /** Turns the command line of `splitbrain explore` into a search. All options are checked before anything starts. */
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isPath } from '../../run/load-target.ts';
 import { usualRecoveryMs } from '../../run/recovery.ts';
+import type { ScannedProgram } from '../../explore/coverage/program.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import type { SearchSpace } from '../../explore/swarm.ts';
 import { UsageError } from '../../base/errors.ts';
@@ -29,6 +30,10 @@ export interface ExploreOptions {
   readonly sim?: string;
   readonly jobs?: string;
   readonly shard?: string;
+  /** The lcov file; `true`: the usual one in the store. */
+  readonly coverage?: string | true;
+  /** Names; `true`: all. */
+  readonly requireSometimes?: readonly string[] | true;
   readonly shrink: boolean;
   readonly shrinkBudget?: string;
   readonly out: string;
@@ -43,6 +48,9 @@ export interface PreparedExploration {
   readonly budgetMs?: number;
   readonly jobs: number;
   readonly shrinking: ShrinkTimes;
+  /** The names of the `sometimes` that a pass needs. */
+  readonly required?: string[];
+  readonly coverage?: { readonly program: ScannedProgram; readonly file: string };
 }
 
 /** Limits for shrinking, in real time: for each failure, and for all together. */
@@ -82,7 +90,23 @@ export async function prepareExploration(
     ...(budgetMs === undefined ? {} : { budgetMs }),
     jobs: options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1),
     shrinking: shrinkTimes(options, budgetMs),
+    ...(await reachOf(testbed, options)),
   };
+}
+
+async function reachOf(
+  { target }: Testbed,
+  { coverage, requireSometimes, variant, out }: ExploreOptions,
+): Promise<Pick<PreparedExploration, 'required' | 'coverage'>> {
+  if (coverage === undefined && requireSometimes === undefined) return {};
+  const { programOf, requiredOf, scanProgram } = await import('../../explore/coverage/program.ts');
+  const { LCOV, requireLcovPlace } = await import('./coverage-files.ts');
+  const program = await scanProgram(programOf(target, variant), coverage !== undefined);
+  const required = requireSometimes === undefined ? {} : { required: requiredOf(program, requireSometimes) };
+  if (coverage === undefined) return required;
+  const file = coverage === true ? join(out, LCOV) : coverage;
+  requireLcovPlace(file);
+  return { ...required, coverage: { program, file } };
 }
 
 /** By default, shrinking may take as long as the search's budget, so that a short search also ends soon. */

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { programOf, requiredOf, scanProgram, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
 import { readEarlier } from '../../explore/replay.ts';
 import { type Scenario, scenarioOf } from '../../run/repro/scenario.ts';
@@ -82,6 +83,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     ? await searched(prepared, testbed, given)
     : tested(prepared, options);
   const { shrink = true } = entry;
+  const { counted, ...reach } = await reachOf(entry, testbed);
   const first =
     entry.seed === undefined ? firstSeed(suiteSeed, entry.name, runs.scenarioOf) : String(entry.seed);
   return {
@@ -92,6 +94,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
       runtime: plan.runtime,
       needsFault: isSearched ? entry.nemesis !== 'none' : familiesIn(plan.nemesis).length > 0,
       command,
+      ...reach,
     },
     testbed,
     ...runs,
@@ -100,6 +103,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     runMs: isSimulated ? timeLimitMs / SIM_SPEED : timeLimitMs + CLUSTER_MS,
     extras: {
       verifyDeterminism: entry.verifyDeterminism === true,
+      ...(counted && { counted }),
       ...(plan.checkLimitMs === undefined ? {} : { checkMs: plan.checkLimitMs }),
     },
     words: (seed) => ['test', target, ...flagsOf({ ...given, seed })],
@@ -109,9 +113,24 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
   };
 }
 
+/** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
+async function reachOf(
+  { variant, expect, coverage = false, requireSometimes = false }: Entry,
+  { target }: Testbed,
+): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<Extras, 'counted'>> {
+  const nodeModule = programOf(target, variant);
+  const program = coverage || requireSometimes !== false ? await scanProgram(nodeModule, coverage) : undefined;
+  const assertions = expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(nodeModule)));
+  return {
+    ...(assertions.length > 0 && { assertions }),
+    ...(program && requireSometimes !== false && { required: requiredOf(program, requireSometimes) }),
+    ...(program && coverage && { points: program.files, counted: program.counted }),
+  };
+}
+
 /** The options that the entry gives to a run, as if they were typed. */
 function optionsOf(entry: Entry, home: string): Partial<TestOptions> {
-  const own = ['target', 'name', 'runs', 'testCount', 'expect', 'search', 'seed', 'shrink'];
+  const own = ['target', 'name', 'runs', 'testCount', 'expect', 'search', 'seed', 'shrink', 'coverage', 'requireSometimes'];
   const schedule =
     entry.schedule === undefined ? {} : { schedule: relative('', resolve(home, entry.schedule)) };
   const fields = Object.entries({ ...entry, ...schedule }).filter(([field]) => !own.includes(field));
@@ -128,8 +147,10 @@ function flagsOf(options: Partial<TestOptions>): string[] {
 }
 
 function requireFitting(entry: Entry, prepared: Prepared): void {
-  for (const field of ['search', 'verifyDeterminism', 'shrink'] as const)
+  for (const field of ['search', 'verifyDeterminism', 'shrink', 'coverage'] as const)
     if (entry[field] !== undefined && entry[field] !== false) requireSimulator(`--${field}:`, prepared);
+  if (entry.expect === 'caught' && (entry.requireSometimes ?? false) !== false)
+    throw new UsageError('--require-sometimes: an entry that must be caught stops early; leave one of them out');
   const fixing = FIXING.find((field) => entry[field] !== undefined);
   if (entry.search === true && fixing !== undefined)
     throw new UsageError(`--${fixing}: a search draws this itself; leave it out, or search`);

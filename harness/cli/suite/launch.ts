@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { EXIT } from '../../base/errors.ts';
+import type { AssertionsReached } from '../../explore/coverage/tally.ts';
 import type { RunResults, TestPlan } from '../../store/results.ts';
 
 /** The launcher is not compiled, so the build in dist/ finds it among the sources. */
@@ -20,7 +21,7 @@ const RESULT = '{"directory":';
 
 export interface Launched {
   /** Absent if the command ended without a verdict. */
-  readonly run?: { readonly directory: string; readonly plan: TestPlan; readonly results: RunResults };
+  readonly run?: { readonly directory: string; readonly plan: TestPlan; readonly results: RunResults; readonly asserted?: AssertionsReached };
   readonly code: number | null;
   /** The command's error message, if it has no verdict. */
   readonly error: string;

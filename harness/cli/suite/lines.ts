@@ -16,7 +16,7 @@ export function inStore(store: string, directory: string): string {
 }
 
 export function simulatedFacts({ claims }: JournalEntry, scenario: Scenario, outcome: Outcome): RunFacts {
-  const { valid, failure, symptoms, unknown, confirmed = [], tested } = outcome;
+  const { valid, failure, symptoms, unknown, confirmed = [], tested, asserted, covered } = outcome;
   return {
     valid,
     workload: scenario.workload,
@@ -24,6 +24,8 @@ export function simulatedFacts({ claims }: JournalEntry, scenario: Scenario, out
     succeeded: successesIn(outcome.counts),
     planned: valid === 'unknown' ? [...new Set(scenario.faults.map(({ plan }) => plan.family))] : undefined,
     tested: tested?.map((claim) => claims.indexOf(claim)),
+    asserted,
+    covered,
     failures: failure && [...(symptoms?.kinds ?? [failure.kind])],
     sentence: (symptoms?.sentence ?? failure?.summary ?? unknown)?.slice(0, SENTENCE_MAX),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
@@ -36,7 +38,7 @@ export function launchedFacts(
   store: string,
 ): RunFacts {
   if (run === undefined) return troubleFacts(code === EXIT.usage ? 'usage' : 'harness', error);
-  const { directory, plan, results } = run;
+  const { directory, plan, results, asserted } = run;
   const { valid, faults, harnessProblems } = results;
   const symptoms = valid === false ? symptomsOf(results) : undefined;
   const problem = harnessProblems.at(0);
@@ -47,6 +49,7 @@ export function launchedFacts(
     families: confirmedFamilies(faults),
     succeeded: successesIn(results.counts),
     tested: valid === true ? promised(results, true).map((claim) => claims.indexOf(claim)) : undefined,
+    asserted,
     failures: symptoms && [...symptoms.kinds],
     sentence:
       valid === true && problem === undefined

@@ -13,7 +13,7 @@ import { DEFAULT_PROFILE, type Place, RUNS_MAX, requireProfile } from '../../sui
 import type { Profile, SuiteConfig } from '../../suite/config.ts';
 import { type Entry, entriesOf } from '../../suite/entries.ts';
 import { type Revision, revisionAt } from '../../suite/git.ts';
-import type { ShardPlan } from '../../suite/journal.ts';
+import type { JournalEntry, ShardPlan } from '../../suite/journal.ts';
 import type { Queued } from '../../suite/queue.ts';
 import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
@@ -66,6 +66,11 @@ export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 }
 
+/** What shards must agree on for their coverage and assertions to add up. Paths may differ between machines. */
+export function reachOf({ required, points }: JournalEntry): unknown[] {
+  return [required, points?.map((file) => file.points)].filter((part) => part !== undefined);
+}
+
 /** The text of a target's own file, with normalised line endings. */
 export function contentOf(path: string): string | undefined {
   return isPath(path) && existsSync(path) ? readFileSync(path, 'utf8').replaceAll('\r\n', '\n') : undefined;
@@ -100,7 +105,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     entries,
     header: {
       shard,
-      plan: digestOf([version(), rules, work, chosen.map(({ content }) => content)]),
+      plan: digestOf([version(), rules, work, chosen.map(({ content }) => content), ...entries.flatMap(({ about }) => reachOf(about))]),
       config: file && fromHere(resolve(file)),
       profile: profile === DEFAULT_PROFILE ? undefined : profile,
       checkout: revision.checkout,
@@ -175,7 +180,7 @@ async function choose(
     const again = {
       runs: seeds.length,
       seedOf: (run: number) => seeds[run],
-      about: { ...entry.about, needsFault: false },
+      about: { ...entry.about, needsFault: false, required: undefined },
     };
     chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });
   }

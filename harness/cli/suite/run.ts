@@ -23,17 +23,21 @@ import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
 
-/** One pool for all targets. It starts a process only when there is a simulated run for it. */
+/**
+ * One pool for all targets, and one for the runs that count coverage, because counting slows a process down. A pool
+ * starts a process only when there is a simulated run for it.
+ */
 export class Simulators {
   readonly jobs: number;
-  #pool: Evaluator | undefined;
+  readonly #pools = new Map<boolean, Evaluator>();
 
   constructor(jobs: number) {
     this.jobs = jobs;
   }
 
-  of(modules: TestbedModules): Evaluator {
-    const pool = (this.#pool ??= poolEvaluator(modules, { jobs: this.jobs, warm: 0 }));
+  of(modules: TestbedModules, coverage = false): Evaluator {
+    const pool = this.#pools.get(coverage) ?? poolEvaluator(modules, { jobs: this.jobs, warm: 0, coverage });
+    this.#pools.set(coverage, pool);
     return {
       width: pool.width,
       evaluate: (scenario, extras) => pool.evaluate(scenario, { ...extras, modules }),
@@ -42,7 +46,7 @@ export class Simulators {
   }
 
   async close(): Promise<void> {
-    await this.#pool?.close();
+    await Promise.all([...this.#pools.values()].map((pool) => pool.close()));
   }
 }
 
@@ -147,7 +151,8 @@ class ShardRun {
         store,
       );
     const scenario = entry.scenarioOf(seed);
-    const outcome = await simulators.of(entry.testbed.modules).evaluate(scenario, entry.extras);
+    const evaluator = simulators.of(entry.testbed.modules, entry.extras?.counted !== undefined);
+    const outcome = await evaluator.evaluate(scenario, entry.extras);
     const facts = simulatedFacts(entry.about, scenario, outcome);
     const { failure } = outcome;
     const lead = leadOf(this.#plan.header, { entry: place, ...facts });

@@ -1,6 +1,7 @@
 /** The journal of a shard of `splitbrain explore`. To `splitbrain merge`, a search is a suite of one entry. */
 import { resolve } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
+import type { Assertion } from '../../explore/coverage/tally.ts';
 import type { ExploreRequest } from '../../explore/explore.ts';
 import { revisionAt } from '../../suite/git.ts';
 import { JournalWriter } from '../../suite/journal.ts';
@@ -11,15 +12,15 @@ import { commandOf } from '../search/words.ts';
 import { aboutOf } from './entry.ts';
 import { keptLine } from './failures.ts';
 import { simulatedFacts } from './lines.ts';
-import { contentOf, digestOf } from './plan.ts';
+import { contentOf, digestOf, reachOf } from './plan.ts';
 
 export interface SearchJournal {
   readonly ended: NonNullable<ExploreRequest['ended']>;
   close(report: ExplorationReport): void;
 }
 
-export function searchJournal(prepared: PreparedExploration, options: ExploreOptions): SearchJournal {
-  const { space, testbed, firstSeed, runs, budgetMs } = prepared;
+export function searchJournal(prepared: PreparedExploration, options: ExploreOptions, assertions: Assertion[]): SearchJournal {
+  const { space, testbed, firstSeed, runs, budgetMs, required, coverage } = prepared;
   const command = commandOf(space.target, options, {});
   const entry = {
     ...aboutOf(space.target, testbed, space.variant),
@@ -29,10 +30,13 @@ export function searchJournal(prepared: PreparedExploration, options: ExploreOpt
     needsFault: options.nemesis !== 'none',
     share: runs,
     command: `${command} --seeds`,
+    assertions: assertions.length === 0 ? undefined : assertions,
+    required,
+    points: coverage?.program.files,
   };
   const journal = new JournalWriter(resolve(options.out), {
     shard: parseShard(options.shard),
-    plan: digestOf([version(), command, options.seeds, contentOf(space.target)]),
+    plan: digestOf([version(), command, options.seeds, contentOf(space.target), ...reachOf(entry)]),
     checkout: revisionAt('.').checkout,
     seed: String(firstSeed),
     seedFrom: runs === undefined ? 'fresh' : 'given',

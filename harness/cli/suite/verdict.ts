@@ -2,6 +2,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { sharesWords } from '../../../reports/coverage.ts';
 import { gateJunit } from '../../../reports/suite/gate-junit.ts';
 import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
 import { SIGNATURE } from '../../../reports/suite/view.ts';
@@ -13,10 +14,12 @@ import { writeRunJson } from '../../store/directory.ts';
 import type { Expected, Joined } from '../../suite/attempts.ts';
 import { ENTRY_STATES, type Gate } from '../../suite/gate.ts';
 import { judgeSuite } from '../../suite/judge.ts';
+import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
 import { terminalWidth, useColour } from '../common/terminal.ts';
 import { PAGE_FILES, requireSigned, slowProgress, writePage } from '../pages/suite-page.ts';
+import { LCOV, writeCoverage } from '../search/coverage-files.ts';
 import type { Selection } from './plan.ts';
 
 const FILES = { junit: 'junit.xml', gate: 'gate.json', durations: 'durations.json' } as const;
@@ -45,8 +48,14 @@ export async function tellVerdict(
   joined: Joined,
   { store, json, expected }: VerdictOptions,
 ): Promise<number> {
-  const gate = judgeSuite(joined, store, expected);
-  const data = { madeBy: SIGNATURE, ...gate };
+  const judged = judgeSuite(joined, store, expected);
+  const header = joined.own.at(-1)?.header;
+  const files = header === undefined ? [] : coverageOf(header, joined.runs.map(({ run }) => run));
+  const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
+  const where = coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
+  const reached = coverage === undefined ? [] : [`The runs reached ${sharesWords(coverage)}${where}.`];
+  const gate = { ...judged, notes: [...reached, ...judged.notes] };
+  const data = { madeBy: SIGNATURE, ...gate, coverage };
   const page = await (async () => {
     writeRunJson(store, FILES.gate, data);
     writeRunFile(store, FILES.junit, gateJunit(gate));

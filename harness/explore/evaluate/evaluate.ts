@@ -16,6 +16,8 @@ import {
   type Failure,
   type Symptoms,
 } from '../../store/results.ts';
+import type { Counted } from '../coverage/program.ts';
+import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
@@ -36,6 +38,10 @@ export interface Outcome {
   readonly notPassed?: readonly string[];
   /** The claims that a valid run has tested. */
   readonly tested?: readonly string[];
+  /** The assertions that the nodes have reached, if any. */
+  readonly asserted?: AssertionsReached;
+  /** The points of the program that the run has reached, if asked for: one bit for each, in base64. */
+  readonly covered?: string;
   /** Why the verdict is `unknown`. */
   readonly unknown?: string;
   /**
@@ -79,6 +85,8 @@ export interface Extras {
   readonly checkMs?: number;
   /** Only for a pool: the testbed of this scenario, if it is not the one with which the pool began. */
   readonly modules?: TestbedModules;
+  /** Only for a pool with `coverage`: the program whose points to count. */
+  readonly counted?: Counted;
   /** Only for a pool: the process records the run into a directory, so that its history outlives the process. */
   readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'version' | 'command' | 'checkLimitMs'>;
 }
@@ -160,7 +168,7 @@ export function outcomeOf(
     valid: judgement.valid,
     ...(judgement.valid === true ? { tested: promised(judgement, true) } : {}),
     ...(notPassed.length === 0 ? {} : { notPassed }),
-    ...defined({ failure, symptoms, unknown }),
+    ...defined({ failure, symptoms, unknown, asserted: assertedIn(run.logs) }),
     ...(isThin(run.history, judgement) ? { thin: true } : {}),
     ...(harnessFailed ? { harnessFailed } : {}),
     operations: run.history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,

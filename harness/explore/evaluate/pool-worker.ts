@@ -5,7 +5,8 @@
 import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/own-imports.ts';
-import { evaluatorHere, type Evaluator, type Extras } from './evaluate.ts';
+import type { Counters } from '../coverage/counters.ts';
+import { evaluatorHere, type Evaluator, type Extras, type Outcome } from './evaluate.ts';
 import { loadTestbed, type Testbed, type TestbedModules } from '../testbed.ts';
 import type { Answer, Question } from './pool.ts';
 
@@ -13,6 +14,7 @@ shortenOwnImports();
 
 /** Loaded testbeds, by the URL of the target's module. */
 const testbeds = new Map<string, Promise<Testbed>>();
+let counting: Promise<Counters> | undefined;
 
 function testbedOf(modules: TestbedModules): Promise<Testbed> {
   const testbed = testbeds.get(modules.targetModule) ?? loadTestbed(modules);
@@ -21,6 +23,9 @@ function testbedOf(modules: TestbedModules): Promise<Testbed> {
 }
 
 async function answerTo(question: Question): Promise<Answer> {
+  if (question.kind === 'load' && question.coverage)
+    counting = import('../coverage/counters.ts').then(({ Counters }) => new Counters().start());
+  const counters = await counting;
   const testbed = testbedOf(question.modules);
   if (question.kind === 'load') {
     await testbed.catch(() => undefined);
@@ -29,7 +34,9 @@ async function answerTo(question: Question): Promise<Answer> {
   try {
     const { scenario, extras } = question;
     const evaluator = await evaluatorFor(await testbed, extras);
-    return { kind: 'outcome', outcome: await evaluator.evaluate(scenario, extras) };
+    const run = (): Promise<Outcome> => evaluator.evaluate(scenario, extras);
+    const outcome = await (counters && extras.counted ? counters.during(extras.counted, run) : run());
+    return { kind: 'outcome', outcome };
   } catch (error) {
     const kind = error instanceof UsageError ? 'usage' : 'harness';
     return { kind: 'error', error: kind, message: wordsFor(error) };

@@ -35,6 +35,8 @@ export interface PoolOptions {
   readonly stallMs?: number;
   /** Heap of each process. */
   readonly heapMib?: number;
+  /** Whether V8 counts the code that runs, for `Extras.counted`. That slows every run down. */
+  readonly coverage?: boolean;
 }
 
 const STALL_MS = 60_000;
@@ -54,7 +56,7 @@ const WORDS_MAX = 4000;
  * Messages to a process: first `load`, then one scenario at a time. So an answer always belongs to the last question.
  */
 export type Question =
-  | { readonly kind: 'load'; readonly modules: TestbedModules }
+  | { readonly kind: 'load'; readonly modules: TestbedModules; readonly coverage: boolean }
   | {
       readonly kind: 'evaluate';
       readonly modules: TestbedModules;
@@ -91,17 +93,19 @@ class Pool implements Evaluator {
   readonly #modules: TestbedModules;
   readonly #stallMs: number;
   readonly #heapMib: number;
+  readonly #coverage: boolean;
   readonly #members = new Set<Member>();
   readonly #waiting: Task[] = [];
   #closed = false;
 
   constructor(
     modules: TestbedModules,
-    { jobs = availableParallelism(), warm = jobs, stallMs = STALL_MS, heapMib }: PoolOptions,
+    { jobs = availableParallelism(), warm = jobs, stallMs = STALL_MS, heapMib, coverage = false }: PoolOptions,
   ) {
     this.width = jobs;
     this.#modules = modules;
     this.#stallMs = stallMs;
+    this.#coverage = coverage;
     this.#heapMib = heapMib ?? Math.min(HEAP_MIB, Math.floor((totalmem() * MEMORY_SHARE) / jobs / 2 ** 20));
     for (let index = 0; index < warm; index++) this.#start();
   }
@@ -130,7 +134,7 @@ class Pool implements Evaluator {
   }
 
   #start(): void {
-    const member = new Member(this.#waiting.at(0)?.modules ?? this.#modules, this.#heapMib, {
+    const member = new Member(this.#waiting.at(0)?.modules ?? this.#modules, this.#heapMib, this.#coverage, {
       free: () => this.#feed(),
       gone: (task, failure) => this.#lost(member, task, failure),
     });
@@ -182,10 +186,12 @@ class Member {
   #words = '';
   #gone = false;
 
-  constructor(modules: TestbedModules, heapMib: number, events: MemberEvents) {
+  constructor(modules: TestbedModules, heapMib: number, coverage: boolean, events: MemberEvents) {
     this.#events = events;
     this.#child = fork(fileURLToPath(moduleBeside(import.meta.url, './pool-worker')), {
       execArgv: [...process.execArgv, `--max-old-space-size=${heapMib}`],
+      // Code from the compile cache has no counters.
+      env: coverage ? { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' } : process.env,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
     this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
@@ -194,7 +200,7 @@ class Member {
     this.#child.on('message', (answer) => this.#answered(answer as Answer));
     this.#child.on('close', (code, signal) => this.#closed(signal ?? `exit code ${String(code)}`));
     this.#child.on('error', (error) => this.#failed(error));
-    this.#send({ kind: 'load', modules });
+    this.#send({ kind: 'load', modules, coverage });
   }
 
   get busy(): boolean {

@@ -11,7 +11,7 @@
 import module from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { OnResolveResult, Plugin } from 'esbuild';
+import type { BuildOptions, OnResolveResult, Plugin } from 'esbuild';
 import { ENTRY_POINTS, importUserModule, whyNotLoaded } from '../../base/entry-points.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { NodeProgram } from '../../node/program.ts';
@@ -22,8 +22,13 @@ import { standStill } from './world.ts';
 /** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
 export type Instantiate = () => NodeProgram | Promise<NodeProgram>;
 
-/** Runs the top-level code of the user's modules, and calls `give` with the program at its end. */
-type TopLevel = (give: (program: NodeProgram) => void) => Promise<void>;
+/** The user's modules as one script. */
+export interface TopLevel {
+  readonly url: string;
+  readonly text: string;
+  /** Runs their top-level code, and calls `give` with the program at its end. */
+  readonly run: (give: (program: NodeProgram) => void) => Promise<void>;
+}
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const OWN_FOLDERS = ['harness', 'targets', 'checkers', 'nemesis', 'reports'].map((name) =>
@@ -32,6 +37,22 @@ const OWN_FOLDERS = ['harness', 'targets', 'checkers', 'nemesis', 'reports'].map
 /** An import as esbuild prints it. A bundle imports only what stays outside. */
 const IMPORT = /^import (?:[^;"]+ from )?"[^"]+"[^;]*;$/gm;
 const GIVE = 'splitbrainGive';
+
+/** Options for a bundle that has the same code as Node.js would load. */
+export const AS_NODE_LOADS = {
+  bundle: true,
+  write: false,
+  platform: 'node',
+  format: 'esm',
+  // Without these two, esbuild would choose other files of a package than Node.js does.
+  conditions: [],
+  mainFields: ['main'],
+  // Keeps the lines of a user's multi-line strings from looking like imports.
+  supported: { 'template-literal': false },
+  sourcemap: 'inline',
+  sourcesContent: false,
+  logLevel: 'silent',
+} satisfies BuildOptions;
 
 const topLevels = new Map<string, Promise<TopLevel | undefined>>();
 
@@ -51,9 +72,14 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
   if (topLevel === undefined) return () => shared;
   return () => {
     const made: NodeProgram[] = [];
-    const ended = topLevel((program) => made.push(program));
+    const ended = topLevel.run((program) => made.push(program));
     return made.at(0) ?? standStill(ended).then(() => made[0], notLoaded);
   };
+}
+
+/** The script in which the incarnations of a loaded program run. Undefined if they share its modules. */
+export async function bundleOfLives(nodeModule: string): Promise<TopLevel | undefined> {
+  return topLevels.get(nodeModule);
 }
 
 function isShared(file: string): boolean {
@@ -68,54 +94,46 @@ async function topLevelOf(nodeModule: string): Promise<TopLevel | undefined> {
   const { build } = await import('esbuild');
   const file = fileURLToPath(nodeModule);
   const { outputFiles } = await build({
+    ...AS_NODE_LOADS,
     stdin: {
       contents: `import { node } from ${JSON.stringify(file)}; ${GIVE}(node);`,
       resolveDir: dirname(file),
     },
     banner: { js: `export default async (${GIVE}, require) => {` },
     footer: { js: '};' },
-    bundle: true,
-    write: false,
-    platform: 'node',
-    format: 'esm',
     keepNames: true,
-    // Without these two, esbuild would choose other files of a package than Node.js does.
-    conditions: [],
-    mainFields: ['main'],
-    // Keeps the lines of a user's multi-line strings from looking like imports.
-    supported: { 'template-literal': false },
-    sourcemap: 'inline',
-    sourcesContent: false,
     outfile: `${file}.js`,
-    logLevel: 'silent',
-    plugins: [sharedOutside],
+    plugins: [leavingOutside(isShared)],
   });
   const [{ text }] = outputFiles;
   const imports = (text.match(IMPORT) ?? []).join('\n');
   if (imports.includes(`"${ENTRY_POINTS['splitbrain/explore'] ?? ''}"`)) return undefined;
   // A function cannot contain imports. They move to the end, so that all other lines still match the source map.
   const body = text.replace(IMPORT, (statement) => statement.replace(/[^\n]/g, ''));
-  const run = await importText(`${pathToFileURL(file).href}?lives`, `${body}\n${imports}`);
+  const script = { url: `${pathToFileURL(file).href}?lives`, text: `${body}\n${imports}` };
+  const run = await importText(script.url, script.text);
   const require = module.createRequire(file);
-  return (give) => run(give, require);
+  return { ...script, run: (give) => run(give, require) };
 }
 
-/** Leaves the imports of shared modules to Node.js. */
-const sharedOutside: Plugin = {
-  name: 'shared-outside',
-  setup(bundler) {
-    bundler.onResolve({ filter: /./ }, async (request): Promise<OnResolveResult | undefined> => {
-      const { path, kind, resolveDir } = request;
-      if (request.pluginData === sharedOutside) return undefined;
-      const url = ENTRY_POINTS[path] ?? path;
-      const name = url.startsWith('file:') ? fileURLToPath(url) : path;
-      const found = await bundler.resolve(name, { kind, resolveDir, pluginData: sharedOutside });
-      if (found.external || found.errors.length > 0) return { path, external: true };
-      if (!isShared(found.path)) return { path: found.path };
-      return { path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href, external: true };
-    });
-  },
-};
+/** Leaves the imports of these files to Node.js. */
+export function leavingOutside(isOutside: (file: string) => boolean): Plugin {
+  return {
+    name: 'leaving-outside',
+    setup(bundler) {
+      bundler.onResolve({ filter: /./ }, async (request): Promise<OnResolveResult | undefined> => {
+        const { path, kind, resolveDir } = request;
+        if (request.pluginData === isOutside) return undefined;
+        const url = ENTRY_POINTS[path] ?? path;
+        const name = url.startsWith('file:') ? fileURLToPath(url) : path;
+        const found = await bundler.resolve(name, { kind, resolveDir, pluginData: isOutside });
+        if (found.external || found.errors.length > 0) return { path, external: true };
+        if (!isOutside(found.path)) return { path: found.path };
+        return { path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href, external: true };
+      });
+    },
+  };
+}
 
 /** The default export of a module with this text. */
 async function importText(url: string, source: string): Promise<(...given: unknown[]) => Promise<void>> {

@@ -1,0 +1,112 @@
+/**
+ * Reads V8's counters in a process of a pool, after each run. So a process that is killed takes with it only the run
+ * that had not ended.
+ *
+ * V8 counts blocks here. In that mode it still optimises, and optimised and inlined code keeps its counters. Code that
+ * was compiled earlier, or comes from Node's compile cache, has none: so counting starts before a target is loaded.
+ */
+import { readFileSync } from 'node:fs';
+import type { Profiler } from 'node:inspector';
+import { Session } from 'node:inspector/promises';
+import { dirname } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { UsageError } from '../../base/errors.ts';
+import { bundleOfLives, loadProgram } from '../../runtimes/sim/instances.ts';
+import { type Counted, scanProgram } from './program.ts';
+import { Bundle, type ProbedPoint } from './syntax.ts';
+import { keyOf, packed } from './tally.ts';
+
+/** For each script, the offsets that stand for points, the lowest first. */
+type Probes = ReadonlyMap<string, readonly { readonly offset: number; readonly index: number }[]>;
+
+interface Prepared {
+  readonly probes: Probes;
+  /** The points that loading has reached. A real node loads its program in every run. */
+  readonly loaded: readonly boolean[];
+}
+
+export class Counters {
+  readonly #session = new Session();
+  readonly #programs = new Map<string, Prepared>();
+  /** A module is loaded once, but may belong to several programs. */
+  readonly #loads: Profiler.ScriptCoverage[] = [];
+
+  async start(): Promise<this> {
+    this.#session.connect();
+    await this.#session.post('Profiler.enable');
+    await this.#session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
+    return this;
+  }
+
+  /** Makes a run, and adds the points that it has reached to its result. */
+  async during<T>(counted: Counted, run: () => Promise<T>): Promise<T & { readonly covered: string }> {
+    const { probes, loaded } = this.#programs.get(counted.nodeModule) ?? (await this.#prepare(counted));
+    const result = await run().catch(async (error: unknown) => {
+      // Otherwise the next run would get these counts.
+      await this.#take();
+      throw error;
+    });
+    return { ...result, covered: packed(reachedIn(await this.#take(), probes, loaded)) };
+  }
+
+  async #prepare({ nodeModule, digest }: Counted): Promise<Prepared> {
+    await loadProgram(nodeModule);
+    this.#loads.push(...(await this.#take()));
+    const program = await scanProgram(nodeModule, true);
+    if (program.counted.digest !== digest)
+      throw new UsageError(`The node program ${nodeModule} has changed during the search; start it again`);
+    const probes = await probesOf(nodeModule, program.probed);
+    const prepared = { probes, loaded: reachedIn(this.#loads, probes, program.probed.map(() => false)) };
+    this.#programs.set(nodeModule, prepared);
+    return prepared;
+  }
+
+  /** The counts since the last call. */
+  async #take(): Promise<Profiler.ScriptCoverage[]> {
+    return (await this.#session.post('Profiler.takePreciseCoverage')).result;
+  }
+}
+
+/** A user's files run in the bundle of the lives. Other files run as they are: stripping types moves no character. */
+async function probesOf(nodeModule: string, points: readonly ProbedPoint[]): Promise<Probes> {
+  const lives = await bundleOfLives(nodeModule);
+  const bundle = lives && new Bundle(lives.text, dirname(fileURLToPath(nodeModule)));
+  const nameOf = ({ point, probe }: ProbedPoint): string => `${probe.file} ${keyOf(point)}`;
+  const inLives = Map.groupBy(bundle?.pointsIn(bundle.program.body) ?? [], nameOf);
+  const lineStarts = new Map<string, number[]>();
+  const probes = points.flatMap((point, index) => {
+    if (lives !== undefined) {
+      const offset = inLives.get(nameOf(point))?.[0].probe.offset;
+      return offset === undefined ? [] : [{ url: lives.url, offset, index }];
+    }
+    const { file, line, column } = point.probe;
+    const starts = lineStarts.get(file) ?? lineStartsOf(file);
+    lineStarts.set(file, starts);
+    return [{ url: pathToFileURL(file).href, offset: starts[line - 1] + column - 1, index }];
+  });
+  return Map.groupBy(probes.sort((left, right) => left.offset - right.offset), ({ url }) => url);
+}
+
+function lineStartsOf(file: string): number[] {
+  const breaks = readFileSync(file, 'utf8').matchAll(/\r\n|[\n\r\u2028\u2029]/g);
+  return [0, ...[...breaks].map((found) => found.index + found[0].length)];
+}
+
+/** V8 lists outer ranges before inner ones, and the innermost range has the count of an offset. */
+function reachedIn(scripts: readonly Profiler.ScriptCoverage[], probes: Probes, before: readonly boolean[]): boolean[] {
+  const reached = [...before];
+  for (const { url, functions } of scripts) {
+    const own = probes.get(url);
+    if (own === undefined) continue;
+    const ran = new Uint8Array(own[own.length - 1].offset + 1);
+    for (const { ranges } of functions) {
+      for (const [place, { startOffset, endOffset, count }] of ranges.entries()) {
+        // The first character of a function belongs to the code that defines it.
+        const start = place === 0 && startOffset > 0 ? startOffset + 1 : startOffset;
+        ran.fill(Math.min(count, 1), start, endOffset);
+      }
+    }
+    for (const { offset, index } of own) reached[index] ||= ran[offset] === 1;
+  }
+  return reached;
+}

@@ -1,0 +1,163 @@
+/**
+ * Finds the assertions and the points of a node program without running it. The program is the code that the `node`
+ * export of its module can reach. The harness and installed packages are no part of it.
+ */
+import { createHash } from 'node:crypto';
+import { dirname, join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { AnyNode, CallExpression } from 'acorn';
+import type { Plugin } from 'esbuild';
+import { UsageError, didYouMean, messageOf } from '../../base/errors.ts';
+import { fromHere } from '../../base/shell.ts';
+import type { Target } from '../../run/target.ts';
+import { AS_NODE_LOADS, leavingOutside } from '../../runtimes/sim/instances.ts';
+import type { Bundle, ProbedPoint } from './syntax.ts';
+import { type Assertion, type FilePoints, byPlace, keyOf } from './tally.ts';
+
+/** Names a program and its points. The flags of a run mean something only for the same points. */
+export interface Counted {
+  readonly nodeModule: string;
+  readonly digest: string;
+}
+
+export interface ScannedProgram {
+  readonly assertions: Assertion[];
+  /** Places of the calls of `sometimes` whose name is computed. */
+  readonly unnamed: readonly string[];
+  /** Empty unless asked for. */
+  readonly files: FilePoints[];
+  /** The points of `files` in the same order, with their probes. */
+  readonly probed: readonly ProbedPoint[];
+  readonly counted: Counted;
+}
+
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const HARNESS = ['harness', 'checkers', 'nemesis', 'reports'].map((name) => join(ROOT, name, sep));
+const KINDS = ['sometimes', 'always'] as const;
+const NOTHING: ScannedProgram = { assertions: [], unnamed: [], files: [], probed: [], counted: { nodeModule: '', digest: '' } };
+
+const scans = new Map<string, Promise<ScannedProgram>>();
+
+/** The URL of the module that the nodes run. Empty for an outside system. */
+export function programOf(target: Target, variant: string | undefined): string {
+  return target.variants?.[variant ?? '']?.nodeModule ?? target.nodeModule;
+}
+
+/** Rejects with a UsageError if the program cannot be read. */
+export function scanProgram(nodeModule: string, withPoints = false): Promise<ScannedProgram> {
+  const key = `${String(withPoints)} ${nodeModule}`;
+  const scanned =
+    scans.get(key) ??
+    scan(nodeModule, withPoints).catch((error: unknown) => {
+      throw new UsageError(`The node program ${nodeModule} cannot be read: ${messageOf(error)}`, { cause: error });
+    });
+  scans.set(key, scanned);
+  return scanned;
+}
+
+/** For lists that only inform. If the program cannot be loaded, its runs say why. */
+export async function writtenAssertions(nodeModule: string): Promise<Assertion[]> {
+  return (await scanProgram(nodeModule).catch(() => NOTHING)).assertions;
+}
+
+/** The names of the `sometimes` that are required: the given ones, or all. Throws a UsageError. */
+export function requiredOf({ assertions, unnamed }: ScannedProgram, asked: true | readonly string[]): string[] {
+  const refuse = (words: string): never => {
+    throw new UsageError(`--require-sometimes: ${words}`);
+  };
+  const names = assertions.filter(({ kind }) => kind === 'sometimes').map(({ name }) => name);
+  if (asked === true && unnamed.length > 0)
+    refuse(`the call at ${unnamed[0]} computes its name; write a plain string there, or name the required ones`);
+  if (asked === true && names.length === 0)
+    refuse("the node program has no sometimes(condition, 'name'); add one, or require none");
+  const absent = asked === true ? undefined : asked.find((name) => !names.includes(name));
+  if (absent !== undefined)
+    refuse(
+      `the node program has no sometimes named "${absent}"${didYouMean(absent, names)}; ` +
+        'give the name as the call has it, in a plain string',
+    );
+  return asked === true ? names : [...asked];
+}
+
+async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedProgram> {
+  if (nodeModule === '') return NOTHING;
+  const file = fileURLToPath(nodeModule);
+  const text = await bundled(file);
+  if (!withPoints && !/\b(sometimes|always)(\d*\(| as )/.test(text)) return NOTHING;
+  const { Bundle, allIn } = await import('./syntax.ts');
+  const bundle = new Bundle(text, dirname(file));
+  const code = bundle.reachable();
+  const found = withPoints ? bundle.pointsIn(code).filter(({ probe }) => !probe.file.endsWith('<stdin>')) : [];
+  const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, all]) => ({
+    file: fromHere(path),
+    own: [...Map.groupBy(all, ({ point }) => keyOf(point)).values()]
+      .map(([first]) => first)
+      .sort((left, right) => byPlace(left.point, right.point)),
+  }));
+  const probed = byFile.flatMap(({ own }) => own);
+  return {
+    ...assertionsIn(bundle, code.flatMap((node) => allIn(node))),
+    files: byFile.map(({ file, own }) => ({ file, points: own.map(({ point }) => point) })),
+    probed,
+    counted: { nodeModule, digest: createHash('sha256').update(JSON.stringify(probed.map(({ point }) => point))).digest('hex') },
+  };
+}
+
+async function bundled(file: string): Promise<string> {
+  const { build } = await import('esbuild');
+  const { outputFiles } = await build({
+    ...AS_NODE_LOADS,
+    stdin: { contents: `import { node } from ${JSON.stringify(file)}; start(node);`, resolveDir: dirname(file) },
+    outfile: `${file}.js`,
+    plugins: [foreignOutside(file)],
+  });
+  return outputFiles[0].text;
+}
+
+/** An installed splitbrain has its targets in node_modules. They count only for a program that is one of them. */
+function foreignOutside(program: string): Plugin {
+  const targets = join(ROOT, 'targets', sep);
+  return leavingOutside((file) =>
+    file.startsWith(targets)
+      ? !program.startsWith(targets)
+      : file !== program && (file.includes(`${sep}node_modules${sep}`) || HARNESS.some((own) => file.startsWith(own))),
+  );
+}
+
+function assertionsIn(bundle: Bundle, nodes: readonly AnyNode[]): Pick<ScannedProgram, 'assertions' | 'unnamed'> {
+  const kindOf = kindsIn(bundle);
+  const calls = nodes
+    .filter((node) => node.type === 'CallExpression')
+    .flatMap((call) => {
+      const kind = kindOf(call);
+      const place = kind && bundle.placeOf(call);
+      if (kind === undefined || place === undefined) return [];
+      const given = call.arguments.at(1);
+      const name = given?.type === 'Literal' && typeof given.value === 'string' ? given.value : undefined;
+      return [{ kind, name, at: `${fromHere(place.file)}:${place.line}` }];
+    });
+  return {
+    assertions: calls.flatMap(({ kind, name, at }) => (name === undefined ? [] : [{ kind, name, at }])),
+    unnamed: calls.filter(({ kind, name }) => kind === 'sometimes' && name === undefined).map(({ at }) => at),
+  };
+}
+
+/** Tells which of splitbrain's functions a call is of, under whatever name the bundle has imported it. */
+function kindsIn({ program }: Bundle): (call: CallExpression) => Assertion['kind'] | undefined {
+  const imported = new Map<string, unknown>();
+  for (const node of program.body) {
+    if (node.type !== 'ImportDeclaration' || !/\/harness\/(index|node\/assertions)\.[jt]s$/.test(String(node.source.value)))
+      continue;
+    for (const one of node.specifiers)
+      imported.set(one.local.name, one.type === 'ImportSpecifier' ? nameOf(one.imported) : '*');
+  }
+  return ({ callee }) => {
+    const isMember = callee.type === 'MemberExpression' && imported.get(nameOf(callee.object)) === '*';
+    const name = isMember ? nameOf(callee.property) : imported.get(nameOf(callee));
+    return KINDS.find((kind) => kind === name);
+  };
+}
+
+function nameOf(node: AnyNode): string {
+  return node.type === 'Identifier' ? node.name : '';
+}

@@ -1,0 +1,50 @@
+/**
+ * What the runs of a suite have reached. Assertions add up over all entries of one target and variant, whatever their
+ * runtimes, seeds and shards: a state that only real clusters reach meets the requirement of a simulated entry too.
+ */
+import { plural } from '../base/words.ts';
+import { type AssertionCount, type FileCoverage, Tally, assertionWords, joinCoverage } from '../explore/coverage/tally.ts';
+import type { Header, RunLine } from './journal.ts';
+
+const NAMED_MAX = 5;
+
+function tallyOf(runs: readonly RunLine[]): Tally {
+  return runs.reduce((tally, run) => tally.see(run), new Tally());
+}
+
+/** For each entry, the assertions of its program. The entries of one program share one list. */
+export function assertionsOf({ entries }: Header, runs: readonly RunLine[]): (readonly AssertionCount[])[] {
+  const programs = entries.map(({ target, variant }) => JSON.stringify([target, variant]));
+  const runsOf = Map.groupBy(runs, ({ entry }) => programs[entry]);
+  const counts = new Map<string, AssertionCount[]>();
+  for (const [program, own] of Map.groupBy(entries, (_, place) => programs[place])) {
+    const written = own.flatMap(({ assertions = [] }) => assertions);
+    counts.set(program, tallyOf(runsOf.get(program) ?? []).assertions(written));
+  }
+  return programs.map((program) => counts.get(program) ?? []);
+}
+
+/** A note for each program with assertions that no run has reached. */
+export function unreachedNotes({ entries }: Header, counts: readonly (readonly AssertionCount[])[]): string[] {
+  return [...new Set(counts)].flatMap((own) => {
+    const never = own.filter(({ runs }) => runs === 0);
+    const { targetName, variant } = entries[counts.indexOf(own)];
+    const program = variant === undefined ? targetName : `${targetName} / ${variant}`;
+    return never.length === 0
+      ? []
+      : `No judged run of ${program} reached ${plural(never.length, 'assertion')}: ${namedWords(never)}.`;
+  });
+}
+
+export function namedWords(assertions: readonly AssertionCount[]): string {
+  const more = assertions.length > NAMED_MAX ? [`${assertions.length - NAMED_MAX} more`] : [];
+  return [...assertions.slice(0, NAMED_MAX).map(assertionWords), ...more].join(', ');
+}
+
+/** The sum over the entries that ask for coverage. Empty if there are none. */
+export function coverageOf({ entries }: Header, runs: readonly RunLine[]): FileCoverage[] {
+  const runsOf = Map.groupBy(runs, ({ entry }) => entry);
+  return joinCoverage(
+    entries.flatMap(({ points }, place) => (points ? tallyOf(runsOf.get(place) ?? []).coverage(points) : [])),
+  );
+}

@@ -1,0 +1,144 @@
+/** What runs have reached in a node program: as lcov for editors and CI services, as a list, and as a few lines. */
+import {
+  type AssertionCount,
+  type FileCoverage,
+  type PointKind,
+  assertionWords,
+} from '../harness/explore/coverage/tally.ts';
+import { formatCount, plural } from '../harness/base/words.ts';
+import { labelled, wrap } from './terminal.ts';
+
+interface Share {
+  readonly reached: number;
+  readonly all: number;
+}
+
+type Shares = Readonly<Record<'lines' | 'functions' | 'branches', Share>>;
+
+interface Unreached {
+  readonly kind: PointKind;
+  readonly line: number;
+  /** Absent for a line. */
+  readonly column?: number;
+  /** The function's name, or the kind of branch: `then`, `else`, `case`, `catch`, `&&`, `||`, `??`. */
+  readonly name?: string;
+}
+
+export interface CoverageReport extends Shares {
+  /** The file with the most unreached lines comes first. */
+  readonly files: readonly (Shares & { readonly file: string; readonly unreached: readonly Unreached[] })[];
+  /** The paths of the written files. Absent if they could not be written. */
+  readonly written?: { readonly lcov: string; readonly list: string };
+}
+
+const NAMED_MAX = 3;
+
+function sharesOf(points: FileCoverage['points']): Shares {
+  const shareOf = (kind: PointKind): Share => {
+    const own = points.filter(({ point }) => point[0] === kind);
+    return { reached: own.filter(({ runs }) => runs > 0).length, all: own.length };
+  };
+  return { lines: shareOf('line'), functions: shareOf('function'), branches: shareOf('branch') };
+}
+
+export function coverageReport(coverage: readonly FileCoverage[]): CoverageReport {
+  const files = coverage.map(({ file, points }) => ({
+    file,
+    ...sharesOf(points),
+    unreached: points
+      .filter(({ runs }) => runs === 0)
+      .map(({ point: [kind, line, column, name] }) => (kind === 'line' ? { kind, line } : { kind, line, column, name })),
+  }));
+  return {
+    ...sharesOf(coverage.flatMap(({ points }) => points)),
+    files: files.sort((left, right) => missed(right.lines) - missed(left.lines)),
+  };
+}
+
+function missed({ reached, all }: Share): number {
+  return all - reached;
+}
+
+/** The tracefile of lcov. Its counts are runs. */
+export function lcovText(coverage: readonly FileCoverage[]): string {
+  const records = coverage.flatMap(({ file, points }) => {
+    const of = (kind: PointKind): FileCoverage['points'] => points.filter(({ point }) => point[0] === kind);
+    const alike = Map.groupBy(of('function'), ({ point }) => point[3]);
+    // Readers know a function by its name, so the name must be unique in its file.
+    const named = of('function').map(({ point: [, line, column, name], runs }) => ({
+      line,
+      runs,
+      name: alike.get(name)?.length === 1 ? name : `${name}@${line}:${column}`,
+    }));
+    const { lines, functions, branches } = sharesOf(points);
+    return [
+      'TN:',
+      `SF:${file}`,
+      ...named.map(({ line, name }) => `FN:${line},${name}`),
+      ...named.map(({ runs, name }) => `FNDA:${runs},${name}`),
+      `FNF:${functions.all}`,
+      `FNH:${functions.reached}`,
+      ...[...Map.groupBy(of('branch'), ({ point }) => point[1])].flatMap(([line, own]) =>
+        own.map(({ runs }, branch) => `BRDA:${line},0,${branch},${runs}`),
+      ),
+      `BRF:${branches.all}`,
+      `BRH:${branches.reached}`,
+      ...of('line').map(({ point, runs }) => `DA:${point[1]},${runs}`),
+      `LF:${lines.all}`,
+      `LH:${lines.reached}`,
+      'end_of_record',
+    ];
+  });
+  return records.map((line) => `${line}\n`).join('');
+}
+
+/** Every unreached place on a line of its own, in the form that editors follow. */
+export function unreachedText({ files }: CoverageReport): string {
+  return files.flatMap(({ file, unreached }) => unreached.map((one) => `${placeWords(file, one)}\n`)).join('');
+}
+
+function placeWords(file: string, { kind, line, column, name = '' }: Unreached): string {
+  return column === undefined ? `${file}:${line}: line` : `${file}:${line}:${column}: ${kind} ${name}`;
+}
+
+/** `93.1% of 1,204 lines, 97.0% of 301 functions, 88.4% of 512 branches`. */
+export function sharesWords({ lines, functions, branches }: Shares): string {
+  const words = ({ reached, all }: Share, noun: string, nouns?: string): string[] =>
+    // Rounds down, so that only all of them are 100%.
+    all === 0 ? [] : [`${(Math.floor((1000 * reached) / all) / 10).toFixed(1)}% of ${plural(all, noun, nouns)}`];
+  return [words(lines, 'line'), words(functions, 'function'), words(branches, 'branch', 'branches')].flat().join(', ');
+}
+
+/** @param isBrief leaves the screen to a failure */
+export function coverageLines(report: CoverageReport, room: number, isBrief: boolean): string[] {
+  const files = isBrief ? [] : report.files;
+  const worst = files
+    .filter(({ lines }) => missed(lines) > 0)
+    .slice(0, NAMED_MAX)
+    .map(({ file, lines }) => `${formatCount(missed(lines))} of ${plural(lines.all, 'line')} in ${file}`);
+  const places = (['function', 'branch'] as const).flatMap((wanted) =>
+    files.flatMap(({ file, unreached }) =>
+      unreached.filter(({ kind }) => kind === wanted).map((one) => placeWords(file, one)),
+    ),
+  );
+  return [
+    ...labelled('Coverage', wrap(sharesWords(report), room, 2)),
+    ...labelled('Unreached', [...worst, ...places.slice(0, NAMED_MAX)].flatMap((text) => wrap(text, room, 1))),
+    ...labelled('Written', report.written === undefined ? [] : [`${report.written.lcov}, ${report.written.list}`]),
+  ];
+}
+
+/** The `sometimes` that were never true, and the `always` that never ran. */
+export function assertionLines(counts: readonly AssertionCount[], room: number): string[] {
+  return (
+    [
+      ['sometimes', 'Never true'],
+      ['always', 'Never ran'],
+    ] as const
+  ).flatMap(([wanted, label]) => {
+    const all = counts.filter(({ kind }) => kind === wanted);
+    const never = all.filter(({ runs }) => runs === 0).map(assertionWords);
+    const words = `${never.length} of ${all.length} ${wanted}: ${never.join(', ')}`;
+    return labelled(label, never.length === 0 ? [] : wrap(words, room, NAMED_MAX));
+  });
+}
