@@ -47,7 +47,9 @@ export function coverageReport(coverage: readonly FileCoverage[]): CoverageRepor
     ...sharesOf(points),
     unreached: points
       .filter(({ runs }) => runs === 0)
-      .map(({ point: [kind, line, column, name] }) => (kind === 'line' ? { kind, line } : { kind, line, column, name })),
+      .map(({ point: [kind, line, column, name] }) =>
+        kind === 'line' ? { kind, line } : { kind, line, column, name },
+      ),
   }));
   return {
     ...sharesOf(coverage.flatMap(({ points }) => points)),
@@ -94,7 +96,9 @@ export function lcovText(coverage: readonly FileCoverage[]): string {
 
 /** Every unreached place on a line of its own, in the form that editors follow. */
 export function unreachedText({ files }: CoverageReport): string {
-  return files.flatMap(({ file, unreached }) => unreached.map((one) => `${placeWords(file, one)}\n`)).join('');
+  return files
+    .flatMap(({ file, unreached }) => unreached.map((one) => `${placeWords(file, one)}\n`))
+    .join('');
 }
 
 function placeWords(file: string, { kind, line, column, name = '' }: Unreached): string {
@@ -105,8 +109,12 @@ function placeWords(file: string, { kind, line, column, name = '' }: Unreached):
 export function sharesWords({ lines, functions, branches }: Shares): string {
   const words = ({ reached, all }: Share, noun: string, nouns?: string): string[] =>
     // Rounds down, so that only all of them are 100%.
-    all === 0 ? [] : [`${(Math.floor((1000 * reached) / all) / 10).toFixed(1)}% of ${plural(all, noun, nouns)}`];
-  return [words(lines, 'line'), words(functions, 'function'), words(branches, 'branch', 'branches')].flat().join(', ');
+    all === 0
+      ? []
+      : [`${(Math.floor((1000 * reached) / all) / 10).toFixed(1)}% of ${plural(all, noun, nouns)}`];
+  return [words(lines, 'line'), words(functions, 'function'), words(branches, 'branch', 'branches')]
+    .flat()
+    .join(', ');
 }
 
 /** @param isBrief leaves the screen to a failure */
@@ -123,8 +131,14 @@ export function coverageLines(report: CoverageReport, room: number, isBrief: boo
   );
   return [
     ...labelled('Coverage', wrap(sharesWords(report), room, 2)),
-    ...labelled('Unreached', [...worst, ...places.slice(0, NAMED_MAX)].flatMap((text) => wrap(text, room, 1))),
-    ...labelled('Written', report.written === undefined ? [] : [`${report.written.lcov}, ${report.written.list}`]),
+    ...labelled(
+      'Unreached',
+      [...worst, ...places.slice(0, NAMED_MAX)].flatMap((text) => wrap(text, room, 1)),
+    ),
+    ...labelled(
+      'Written',
+      report.written === undefined ? [] : [`${report.written.lcov}, ${report.written.list}`],
+    ),
   ];
 }
 

@@ -116,7 +116,10 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
   const { interruptibly } = await import('./common/cluster-steps.ts');
   const prepared = await prepareExploration(target, options);
   const observer = terminalObserver(options.json === true);
-  const evaluator = poolEvaluator(prepared.testbed.modules, { jobs: prepared.jobs, coverage: prepared.coverage !== undefined });
+  const evaluator = poolEvaluator(prepared.testbed.modules, {
+    jobs: prepared.jobs,
+    coverage: prepared.coverage !== undefined,
+  });
   try {
     return await interruptibly(
       () => observer.phase('interrupted: stopping (once more to stop at once)'),
@@ -140,7 +143,8 @@ async function searchAndTell(context: SearchContext): Promise<number> {
   const { prepared, options } = context;
   // The program is read while the search runs.
   const written =
-    prepared.coverage?.program.assertions ?? writtenAssertions(programOf(prepared.testbed.target, options.variant));
+    prepared.coverage?.program.assertions ??
+    writtenAssertions(programOf(prepared.testbed.target, options.variant));
   const tally = new Tally();
   const journal =
     options.shard === undefined

@@ -5,7 +5,7 @@
 import { Command, Option } from 'commander';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { plural, printable } from '../base/words.ts';
-import { type Assertion, Tally, assertedIn, assertionWords } from '../explore/coverage/tally.ts';
+import { Tally, assertedIn, assertionWords } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
 import type { RunRecord } from '../store/reporter.ts';
 import { exitCodeOf } from './common/exit-code.ts';
@@ -129,8 +129,6 @@ async function runSuite(
   const { observer, signal } = watch;
   const verdicts: Validity[] = [];
   const reached = new Tally();
-  // The program is read while the test runs.
-  const written = options.json === true ? [] : assertionsOf(prepared);
   let harnessFailed = false;
   for (const [index, seed] of seedsOf(options.seed, count).entries()) {
     if (count > 1) observer.phase(`run ${index + 1} of ${count}, seed ${seed}`);
@@ -154,23 +152,22 @@ async function runSuite(
     const passed = verdicts.at(-1) === true && !harnessFailed;
     if (signal.aborted || harnessFailed || (options.failFast === true && !passed)) break;
   }
-  const never = reached.assertions(await written).filter(({ runs }) => runs === 0);
-  if (never.length > 0 && verdicts.includes(true)) process.stdout.write(`${unreachedWords(never)}\n`);
+  if (options.json !== true && verdicts.includes(true) && !signal.aborted)
+    await printUnreached(prepared, reached);
   if (count > 1 && !signal.aborted) await writeSuitePage(options.out, watch);
   if (count > 1 && options.json !== true) process.stdout.write(`${tally(verdicts, count)}\n`);
   // An interruption is no failure of the harness: the verdict of the interrupted run is unknown.
   return signal.aborted ? exitCodeOf([...verdicts, 'unknown'], false) : exitCodeOf(verdicts, harnessFailed);
 }
 
-async function assertionsOf({ target, plan }: Prepared): Promise<Assertion[]> {
+/** One line, which names only the first assertion that no run has reached. A search names the others. */
+async function printUnreached({ target, plan }: Prepared, reached: Tally): Promise<void> {
   const { programOf, writtenAssertions } = await import('../explore/coverage/program.ts');
-  return writtenAssertions(programOf(target, plan.variant));
-}
-
-/** One line, which names only the first assertion. A search names the others. */
-function unreachedWords([first, ...others]: readonly Assertion[]): string {
-  const more = others.length === 0 ? '' : ` and ${plural(others.length, 'more assertion')}`;
-  return printable(`Not reached: ${assertionWords(first)}${more}`);
+  const written = await writtenAssertions(programOf(target, plan.variant));
+  const never = reached.assertions(written).filter(({ runs }) => runs === 0);
+  if (never.length === 0) return;
+  const more = never.length === 1 ? '' : ` and ${plural(never.length - 1, 'more assertion')}`;
+  process.stdout.write(`Not reached ${printable(assertionWords(never[0]))}${more}\n`);
 }
 
 /** The verdicts stand even if the page cannot be written. */

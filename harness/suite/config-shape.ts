@@ -92,7 +92,8 @@ const TEST = only({
     coverage: FLAG,
     requireSometimes: kind(
       'true, or a list of names that is not empty',
-      (value) => typeof value === 'boolean' || (Array.isArray(value) && value.length > 0 && value.every(isText)),
+      (value) =>
+        typeof value === 'boolean' || (Array.isArray(value) && value.length > 0 && value.every(isText)),
     ),
     shrink: kind(`false or ${A_DURATION}`, (value) => typeof value === 'boolean' || isDuration(value)),
   }),

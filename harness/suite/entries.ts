@@ -8,7 +8,8 @@ import type { EntryOptions, SuiteTest } from './config.ts';
 type Single<T> = { readonly [Field in keyof T]: Exclude<T[Field], readonly unknown[]> };
 
 /** One combination of a test's lists. */
-export interface Entry extends Single<Omit<EntryOptions, 'requireSometimes'>>, Pick<EntryOptions, 'requireSometimes'> {
+export interface Entry
+  extends Single<Omit<EntryOptions, 'requireSometimes'>>, Pick<EntryOptions, 'requireSometimes'> {
   readonly name: string;
   readonly target: string;
   readonly runs: number;

@@ -54,7 +54,12 @@ const entryShape = z.object({
   required: texts.optional(),
   /** The lines, functions and branches of the node program, if the entry asks for coverage. */
   points: z
-    .array(z.object({ file: z.string(), points: z.array(z.tuple([z.enum(POINT_KINDS), count, count, z.string()])) }))
+    .array(
+      z.object({
+        file: z.string(),
+        points: z.array(z.tuple([z.enum(POINT_KINDS), count, count, z.string()])),
+      }),
+    )
     .optional(),
 });
 

@@ -115,7 +115,10 @@ function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
   const missing = unmet(assertions, entry.required ?? []);
   if (missing.length === 0) return undefined;
   const remedy = 'Give it more runs, or the workload and faults that reach that state.';
-  return { state: 'unknown', words: `Required, but true in no judged run: ${namedWords(missing)}. ${remedy}` };
+  return {
+    state: 'unknown',
+    words: `Required, but true in no judged run: ${namedWords(missing)}. ${remedy}`,
+  };
 }
 
 /** Why the runs prove too little. */

@@ -3,7 +3,13 @@
  * runtimes, seeds and shards: a state that only real clusters reach meets the requirement of a simulated entry too.
  */
 import { plural } from '../base/words.ts';
-import { type AssertionCount, type FileCoverage, Tally, assertionWords, joinCoverage } from '../explore/coverage/tally.ts';
+import {
+  type AssertionCount,
+  type FileCoverage,
+  Tally,
+  assertionWords,
+  joinCoverage,
+} from '../explore/coverage/tally.ts';
 import type { Header, RunLine } from './journal.ts';
 
 const NAMED_MAX = 5;
@@ -25,7 +31,10 @@ export function assertionsOf({ entries }: Header, runs: readonly RunLine[]): (re
 }
 
 /** A note for each program with assertions that no run has reached. */
-export function unreachedNotes({ entries }: Header, counts: readonly (readonly AssertionCount[])[]): string[] {
+export function unreachedNotes(
+  { entries }: Header,
+  counts: readonly (readonly AssertionCount[])[],
+): string[] {
   return [...new Set(counts)].flatMap((own) => {
     const never = own.filter(({ runs }) => runs === 0);
     const { targetName, variant } = entries[counts.indexOf(own)];

@@ -13,7 +13,8 @@ export const LCOV = 'lcov.info';
 /** Makes the file's directory. Throws a UsageError, so that a long search does not fail at its end. */
 export function requireLcovPlace(file: string): void {
   try {
-    if (file === '' || statSync(file, { throwIfNoEntry: false })?.isFile() === false) throw new Error('it is no file');
+    if (file === '' || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
+      throw new Error('it is no file');
     if (/\.[cm]?[jt]s$/.test(file)) throw new Error('it has the name of a source file');
     mkdirSync(dirname(file), { recursive: true });
     accessSync(dirname(file), constants.W_OK);

@@ -119,8 +119,10 @@ async function reachOf(
   { target }: Testbed,
 ): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<Extras, 'counted'>> {
   const nodeModule = programOf(target, variant);
-  const program = coverage || requireSometimes !== false ? await scanProgram(nodeModule, coverage) : undefined;
-  const assertions = expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(nodeModule)));
+  const program =
+    coverage || requireSometimes !== false ? await scanProgram(nodeModule, coverage) : undefined;
+  const assertions =
+    expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(nodeModule)));
   return {
     ...(assertions.length > 0 && { assertions }),
     ...(program && requireSometimes !== false && { required: requiredOf(program, requireSometimes) }),
@@ -130,7 +132,18 @@ async function reachOf(
 
 /** The options that the entry gives to a run, as if they were typed. */
 function optionsOf(entry: Entry, home: string): Partial<TestOptions> {
-  const own = ['target', 'name', 'runs', 'testCount', 'expect', 'search', 'seed', 'shrink', 'coverage', 'requireSometimes'];
+  const own = [
+    'target',
+    'name',
+    'runs',
+    'testCount',
+    'expect',
+    'search',
+    'seed',
+    'shrink',
+    'coverage',
+    'requireSometimes',
+  ];
   const schedule =
     entry.schedule === undefined ? {} : { schedule: relative('', resolve(home, entry.schedule)) };
   const fields = Object.entries({ ...entry, ...schedule }).filter(([field]) => !own.includes(field));
@@ -150,7 +163,9 @@ function requireFitting(entry: Entry, prepared: Prepared): void {
   for (const field of ['search', 'verifyDeterminism', 'shrink', 'coverage'] as const)
     if (entry[field] !== undefined && entry[field] !== false) requireSimulator(`--${field}:`, prepared);
   if (entry.expect === 'caught' && (entry.requireSometimes ?? false) !== false)
-    throw new UsageError('--require-sometimes: an entry that must be caught stops early; leave one of them out');
+    throw new UsageError(
+      '--require-sometimes: an entry that must be caught stops early; leave one of them out',
+    );
   const fixing = FIXING.find((field) => entry[field] !== undefined);
   if (entry.search === true && fixing !== undefined)
     throw new UsageError(`--${fixing}: a search draws this itself; leave it out, or search`);

@@ -21,7 +21,12 @@ const RESULT = '{"directory":';
 
 export interface Launched {
   /** Absent if the command ended without a verdict. */
-  readonly run?: { readonly directory: string; readonly plan: TestPlan; readonly results: RunResults; readonly asserted?: AssertionsReached };
+  readonly run?: {
+    readonly directory: string;
+    readonly plan: TestPlan;
+    readonly results: RunResults;
+    readonly asserted?: AssertionsReached;
+  };
   readonly code: number | null;
   /** The command's error message, if it has no verdict. */
   readonly error: string;

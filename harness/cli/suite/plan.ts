@@ -105,7 +105,13 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     entries,
     header: {
       shard,
-      plan: digestOf([version(), rules, work, chosen.map(({ content }) => content), ...entries.flatMap(({ about }) => reachOf(about))]),
+      plan: digestOf([
+        version(),
+        rules,
+        work,
+        chosen.map(({ content }) => content),
+        ...entries.flatMap(({ about }) => reachOf(about)),
+      ]),
       config: file && fromHere(resolve(file)),
       profile: profile === DEFAULT_PROFILE ? undefined : profile,
       checkout: revision.checkout,

@@ -19,7 +19,11 @@ export interface SearchJournal {
   close(report: ExplorationReport): void;
 }
 
-export function searchJournal(prepared: PreparedExploration, options: ExploreOptions, assertions: Assertion[]): SearchJournal {
+export function searchJournal(
+  prepared: PreparedExploration,
+  options: ExploreOptions,
+  assertions: Assertion[],
+): SearchJournal {
   const { space, testbed, firstSeed, runs, budgetMs, required, coverage } = prepared;
   const command = commandOf(space.target, options, {});
   const entry = {

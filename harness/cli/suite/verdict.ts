@@ -50,9 +50,16 @@ export async function tellVerdict(
 ): Promise<number> {
   const judged = judgeSuite(joined, store, expected);
   const header = joined.own.at(-1)?.header;
-  const files = header === undefined ? [] : coverageOf(header, joined.runs.map(({ run }) => run));
+  const files =
+    header === undefined
+      ? []
+      : coverageOf(
+          header,
+          joined.runs.map(({ run }) => run),
+        );
   const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
-  const where = coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
+  const where =
+    coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
   const reached = coverage === undefined ? [] : [`The runs reached ${sharesWords(coverage)}${where}.`];
   const gate = { ...judged, notes: [...reached, ...judged.notes] };
   const data = { madeBy: SIGNATURE, ...gate, coverage };

@@ -56,7 +56,14 @@ export class Counters {
     if (program.counted.digest !== digest)
       throw new UsageError(`The node program ${nodeModule} has changed during the search; start it again`);
     const probes = await probesOf(nodeModule, program.probed);
-    const prepared = { probes, loaded: reachedIn(this.#loads, probes, program.probed.map(() => false)) };
+    const prepared = {
+      probes,
+      loaded: reachedIn(
+        this.#loads,
+        probes,
+        program.probed.map(() => false),
+      ),
+    };
     this.#programs.set(nodeModule, prepared);
     return prepared;
   }
@@ -84,7 +91,10 @@ async function probesOf(nodeModule: string, points: readonly ProbedPoint[]): Pro
     lineStarts.set(file, starts);
     return [{ url: pathToFileURL(file).href, offset: starts[line - 1] + column - 1, index }];
   });
-  return Map.groupBy(probes.sort((left, right) => left.offset - right.offset), ({ url }) => url);
+  return Map.groupBy(
+    probes.sort((left, right) => left.offset - right.offset),
+    ({ url }) => url,
+  );
 }
 
 function lineStartsOf(file: string): number[] {
@@ -93,7 +103,11 @@ function lineStartsOf(file: string): number[] {
 }
 
 /** V8 lists outer ranges before inner ones, and the innermost range has the count of an offset. */
-function reachedIn(scripts: readonly Profiler.ScriptCoverage[], probes: Probes, before: readonly boolean[]): boolean[] {
+function reachedIn(
+  scripts: readonly Profiler.ScriptCoverage[],
+  probes: Probes,
+  before: readonly boolean[],
+): boolean[] {
   const reached = [...before];
   for (const { url, functions } of scripts) {
     const own = probes.get(url);

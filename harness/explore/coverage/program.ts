@@ -34,7 +34,13 @@ export interface ScannedProgram {
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const HARNESS = ['harness', 'checkers', 'nemesis', 'reports'].map((name) => join(ROOT, name, sep));
 const KINDS = ['sometimes', 'always'] as const;
-const NOTHING: ScannedProgram = { assertions: [], unnamed: [], files: [], probed: [], counted: { nodeModule: '', digest: '' } };
+const NOTHING: ScannedProgram = {
+  assertions: [],
+  unnamed: [],
+  files: [],
+  probed: [],
+  counted: { nodeModule: '', digest: '' },
+};
 
 const scans = new Map<string, Promise<ScannedProgram>>();
 
@@ -49,7 +55,9 @@ export function scanProgram(nodeModule: string, withPoints = false): Promise<Sca
   const scanned =
     scans.get(key) ??
     scan(nodeModule, withPoints).catch((error: unknown) => {
-      throw new UsageError(`The node program ${nodeModule} cannot be read: ${messageOf(error)}`, { cause: error });
+      throw new UsageError(`The node program ${nodeModule} cannot be read: ${messageOf(error)}`, {
+        cause: error,
+      });
     });
   scans.set(key, scanned);
   return scanned;
@@ -61,13 +69,18 @@ export async function writtenAssertions(nodeModule: string): Promise<Assertion[]
 }
 
 /** The names of the `sometimes` that are required: the given ones, or all. Throws a UsageError. */
-export function requiredOf({ assertions, unnamed }: ScannedProgram, asked: true | readonly string[]): string[] {
+export function requiredOf(
+  { assertions, unnamed }: ScannedProgram,
+  asked: true | readonly string[],
+): string[] {
   const refuse = (words: string): never => {
     throw new UsageError(`--require-sometimes: ${words}`);
   };
   const names = assertions.filter(({ kind }) => kind === 'sometimes').map(({ name }) => name);
   if (asked === true && unnamed.length > 0)
-    refuse(`the call at ${unnamed[0]} computes its name; write a plain string there, or name the required ones`);
+    refuse(
+      `the call at ${unnamed[0]} computes its name; write a plain string there, or name the required ones`,
+    );
   if (asked === true && names.length === 0)
     refuse("the node program has no sometimes(condition, 'name'); add one, or require none");
   const absent = asked === true ? undefined : asked.find((name) => !names.includes(name));
@@ -87,7 +100,10 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
   const { Bundle, allIn } = await import('./syntax.ts');
   const bundle = new Bundle(text, dirname(file));
   const code = bundle.reachable();
-  const found = withPoints ? bundle.pointsIn(code).filter(({ probe }) => !probe.file.endsWith('<stdin>')) : [];
+  const found = withPoints
+    ? bundle.pointsIn(code).filter(({ probe }) => !probe.file.endsWith('<stdin>'))
+    : [];
+  if (withPoints && found.length === 0) throw new Error('all its code is in packages, so it has no coverage');
   const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, all]) => ({
     file: fromHere(path),
     own: [...Map.groupBy(all, ({ point }) => keyOf(point)).values()]
@@ -96,10 +112,18 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
   }));
   const probed = byFile.flatMap(({ own }) => own);
   return {
-    ...assertionsIn(bundle, code.flatMap((node) => allIn(node))),
+    ...assertionsIn(
+      bundle,
+      code.flatMap((node) => allIn(node)),
+    ),
     files: byFile.map(({ file, own }) => ({ file, points: own.map(({ point }) => point) })),
     probed,
-    counted: { nodeModule, digest: createHash('sha256').update(JSON.stringify(probed.map(({ point }) => point))).digest('hex') },
+    counted: {
+      nodeModule,
+      digest: createHash('sha256')
+        .update(JSON.stringify(probed.map(({ point }) => point)))
+        .digest('hex'),
+    },
   };
 }
 
@@ -107,7 +131,10 @@ async function bundled(file: string): Promise<string> {
   const { build } = await import('esbuild');
   const { outputFiles } = await build({
     ...AS_NODE_LOADS,
-    stdin: { contents: `import { node } from ${JSON.stringify(file)}; start(node);`, resolveDir: dirname(file) },
+    stdin: {
+      contents: `import { node } from ${JSON.stringify(file)}; start(node);`,
+      resolveDir: dirname(file),
+    },
     outfile: `${file}.js`,
     plugins: [foreignOutside(file)],
   });
@@ -120,11 +147,15 @@ function foreignOutside(program: string): Plugin {
   return leavingOutside((file) =>
     file.startsWith(targets)
       ? !program.startsWith(targets)
-      : file !== program && (file.includes(`${sep}node_modules${sep}`) || HARNESS.some((own) => file.startsWith(own))),
+      : file !== program &&
+        (file.includes(`${sep}node_modules${sep}`) || HARNESS.some((own) => file.startsWith(own))),
   );
 }
 
-function assertionsIn(bundle: Bundle, nodes: readonly AnyNode[]): Pick<ScannedProgram, 'assertions' | 'unnamed'> {
+function assertionsIn(
+  bundle: Bundle,
+  nodes: readonly AnyNode[],
+): Pick<ScannedProgram, 'assertions' | 'unnamed'> {
   const kindOf = kindsIn(bundle);
   const calls = nodes
     .filter((node) => node.type === 'CallExpression')
@@ -146,7 +177,10 @@ function assertionsIn(bundle: Bundle, nodes: readonly AnyNode[]): Pick<ScannedPr
 function kindsIn({ program }: Bundle): (call: CallExpression) => Assertion['kind'] | undefined {
   const imported = new Map<string, unknown>();
   for (const node of program.body) {
-    if (node.type !== 'ImportDeclaration' || !/\/harness\/(index|node\/assertions)\.[jt]s$/.test(String(node.source.value)))
+    if (
+      node.type !== 'ImportDeclaration' ||
+      !/\/harness\/(index|node\/assertions)\.[jt]s$/.test(String(node.source.value))
+    )
       continue;
     for (const one of node.specifiers)
       imported.set(one.local.name, one.type === 'ImportSpecifier' ? nameOf(one.imported) : '*');

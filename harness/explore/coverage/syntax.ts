@@ -22,7 +22,8 @@ export interface ProbedPoint {
 }
 
 /** Nodes that make their line a line of code, besides functions. */
-const CODE = /^(?!Block|Empty).*Statement$|^(VariableDeclaration|SwitchCase|Identifier|Literal|ThisExpression)$/;
+const CODE =
+  /^(?!Block|Empty).*Statement$|^(VariableDeclaration|SwitchCase|Identifier|Literal|ThisExpression)$/;
 
 export class Bundle {
   readonly program: Program;
@@ -49,7 +50,9 @@ export class Bundle {
       node.type === 'VariableDeclaration' ? node.declarations : [node],
     );
     const declared = new Map(
-      parts.flatMap((node) => ('id' in node && node.id ? namesIn(node.id).map((name) => [name, node] as const) : [])),
+      parts.flatMap((node) =>
+        'id' in node && node.id ? namesIn(node.id).map((name) => [name, node] as const) : [],
+      ),
     );
     const kept = new Set(parts.filter((node) => !('id' in node)));
     // The loop also visits what it adds. esbuild gives no inner variable the name of a top-level one.
@@ -104,9 +107,16 @@ export class Bundle {
 }
 
 function childrenOf(node: AnyNode): AnyNode[] {
-  return (Object.values(node) as unknown[])
-    .flat()
-    .filter((value): value is AnyNode => typeof value === 'object' && value !== null && 'type' in value);
+  const children: AnyNode[] = [];
+  for (const value of Object.values(node) as unknown[]) {
+    if (Array.isArray(value)) children.push(...value.filter(isNode));
+    else if (isNode(value)) children.push(value);
+  }
+  return children;
+}
+
+function isNode(value: unknown): value is AnyNode {
+  return typeof value === 'object' && value !== null && 'type' in value;
 }
 
 /** The node and all nodes in it. */
@@ -130,7 +140,8 @@ function runningChildrenOf(node: AnyNode): AnyNode[] {
 }
 
 function functionOf(node: AnyNode): FunctionNode | undefined {
-  const isMethod = node.type === 'MethodDefinition' || (node.type === 'Property' && (node.method || node.kind !== 'init'));
+  const isMethod =
+    node.type === 'MethodDefinition' || (node.type === 'Property' && (node.method || node.kind !== 'init'));
   const inner = isMethod ? node.value : node;
   return 'params' in inner ? inner : undefined;
 }

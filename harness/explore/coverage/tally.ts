@@ -122,7 +122,9 @@ export function joinCoverage(all: readonly FileCoverage[]): FileCoverage[] {
 
 /** The required `sometimes` that were never true. */
 export function unmet(counts: readonly AssertionCount[], required: readonly string[]): AssertionCount[] {
-  return counts.filter(({ kind, name, runs }) => kind === 'sometimes' && runs === 0 && required.includes(name));
+  return counts.filter(
+    ({ kind, name, runs }) => kind === 'sometimes' && runs === 0 && required.includes(name),
+  );
 }
 
 /** `"a snapshot arrives in pieces" (follower.ts:80)`. */

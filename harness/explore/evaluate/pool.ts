@@ -100,7 +100,13 @@ class Pool implements Evaluator {
 
   constructor(
     modules: TestbedModules,
-    { jobs = availableParallelism(), warm = jobs, stallMs = STALL_MS, heapMib, coverage = false }: PoolOptions,
+    {
+      jobs = availableParallelism(),
+      warm = jobs,
+      stallMs = STALL_MS,
+      heapMib,
+      coverage = false,
+    }: PoolOptions,
   ) {
     this.width = jobs;
     this.#modules = modules;

@@ -129,7 +129,10 @@ export function leavingOutside(isOutside: (file: string) => boolean): Plugin {
         const found = await bundler.resolve(name, { kind, resolveDir, pluginData: isOutside });
         if (found.external || found.errors.length > 0) return { path, external: true };
         if (!isOutside(found.path)) return { path: found.path };
-        return { path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href, external: true };
+        return {
+          path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href,
+          external: true,
+        };
       });
     },
   };

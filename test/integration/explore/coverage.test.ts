@@ -22,7 +22,14 @@ describe('the coverage of a search', () => {
     const asked = ['--seeds=4', '--coverage', '--require-sometimes', 'a second add', 'a reset'];
     shards = await Promise.all(
       [1, 2].map((shard) =>
-        run('explore', `./${TARGET}`, ...SEARCH, ...asked, `--shard=${shard}/2`, `--out=${at(`shards/${shard}`)}`),
+        run(
+          'explore',
+          `./${TARGET}`,
+          ...SEARCH,
+          ...asked,
+          `--shard=${shard}/2`,
+          `--out=${at(`shards/${shard}`)}`,
+        ),
       ),
     );
     merged = await run('merge', at('shards'), `--out=${at('merged')}`, '--json');
@@ -53,7 +60,14 @@ describe('the coverage of a search', () => {
   });
 
   it('should give no pass to a whole search in which a required state is missing', async () => {
-    const { code, stdout } = await run('explore', `./${TARGET}`, ...SEARCH, '--seeds=1', `--out=${at('whole')}`, '--require-sometimes');
+    const { code, stdout } = await run(
+      'explore',
+      `./${TARGET}`,
+      ...SEARCH,
+      '--seeds=1',
+      `--out=${at('whole')}`,
+      '--require-sometimes',
+    );
     const { unmet, assertions } = JSON.parse(stdout);
     assert.deepEqual([code, unmet.map(({ name }) => name)], [2, ['a negative count', 'a reset']]);
     assert.equal(assertions.find(({ name }) => name === 'a second add').runs, 1);

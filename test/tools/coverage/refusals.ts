@@ -27,6 +27,8 @@ export function refusalLines(source: string): Set<number> {
   return new Set(
     nodes
       .filter((node) => isRefusal(node) || onlyRefuses(node))
-      .flatMap(({ loc: { start, end } }) => Array.from({ length: end.line - start.line + 1 }, (_, at) => start.line + at)),
+      .flatMap(({ loc: { start, end } }) =>
+        Array.from({ length: end.line - start.line + 1 }, (_, at) => start.line + at),
+      ),
   );
 }

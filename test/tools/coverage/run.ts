@@ -21,10 +21,21 @@ const { lines: showsLines, out = join(ROOT, 'store', 'coverage'), ...search } = 
 
 /** Goes on after a failure, so that the search has its whole budget. Undefined if it gave no report. */
 function explore(target: string) {
-  const flags = Object.entries({ ...search, out: resolve(out, target) }).map(([name, value]) => `--${name}=${value}`);
+  const flags = Object.entries({ ...search, out: resolve(out, target) }).map(
+    ([name, value]) => `--${name}=${value}`,
+  );
   const { stdout, stderr } = spawnSync(
     process.execPath,
-    ['harness/cli/splitbrain.js', 'explore', target, ...flags, '--coverage', '--keep-going', '--no-shrink', '--json'],
+    [
+      'harness/cli/splitbrain.js',
+      'explore',
+      target,
+      ...flags,
+      '--coverage',
+      '--keep-going',
+      '--no-shrink',
+      '--json',
+    ],
     { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity },
   );
   if (stdout !== '') return JSON.parse(stdout);
@@ -53,7 +64,9 @@ function linesIn(lcov: string) {
 function sharesOf(lines): string[] {
   return [lines, lines.filter(({ isRefusal }) => !isRefusal)].map((some) => {
     const reached = some.filter(({ isReached }) => isReached).length;
-    return some.length === 0 ? '-' : `${(Math.floor((1000 * reached) / some.length) / 10).toFixed(1)}% of ${some.length}`;
+    return some.length === 0
+      ? '-'
+      : `${(Math.floor((1000 * reached) / some.length) / 10).toFixed(1)}% of ${some.length}`;
   });
 }
 

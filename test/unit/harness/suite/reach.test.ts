@@ -13,7 +13,8 @@ describe('the assertions of a suite', () => {
     { target: 'a', variant: 'broken' },
   ];
   const runsOfFirst = (entry, valid) =>
-    assertionsOf({ entries }, [{ entry, valid, asserted: { sometimes: ['a reset'], always: [] } }])[0][0].runs;
+    assertionsOf({ entries }, [{ entry, valid, asserted: { sometimes: ['a reset'], always: [] } }])[0][0]
+      .runs;
 
   it('should add up over the runtimes of one program', () => assert.equal(runsOfFirst(1, true), 1));
   it('should not count the runs of a variant', () => assert.equal(runsOfFirst(2, true), 0));
@@ -21,7 +22,10 @@ describe('the assertions of a suite', () => {
 
   it('should be required by one entry, however many names it has', () => {
     const expanded = entriesOf({ target: 'a', coverage: true, requireSometimes: ['x', 'y'] });
-    assert.deepEqual(expanded.map(({ name, requireSometimes }) => [name, requireSometimes]), [['a', ['x', 'y']]]);
+    assert.deepEqual(
+      expanded.map(({ name, requireSometimes }) => [name, requireSometimes]),
+      [['a', ['x', 'y']]],
+    );
   });
 });
 
@@ -29,8 +33,14 @@ describe('the coverage of a suite', () => {
   it('should add up the programs that share a file, in lcov', () => {
     const line = ['line', 1, 0, ''];
     const [first, second] = [1, 9].map((column) => ['function', 1, column, 'f']);
-    const entries = [[line, first], [line, second, ['branch', 1, 12, 'then']]].map((points) => ({ points: [{ file: 'a.ts', points }] }));
-    const runs = [[true, true], [true, false, false]].map((flags, entry) => ({ entry, valid: true, covered: packed(flags) }));
+    const entries = [
+      [line, first],
+      [line, second, ['branch', 1, 12, 'then']],
+    ].map((points) => ({ points: [{ file: 'a.ts', points }] }));
+    const runs = [
+      [true, true],
+      [true, false, false],
+    ].map((flags, entry) => ({ entry, valid: true, covered: packed(flags) }));
     assert.equal(
       lcovText(coverageOf({ entries }, runs)).replaceAll('\n', ' '),
       'TN: SF:a.ts FN:1,f@1:1 FN:1,f@1:9 FNDA:1,f@1:1 FNDA:0,f@1:9 FNF:2 FNH:1 BRDA:1,0,0,0 BRF:1 BRH:0 ' +

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { requiredOf, scanProgram } from '../../../../../harness/explore/coverage/program.ts';
 
-const scan = (path, withPoints?) => scanProgram(new URL(`../../../../${path}`, import.meta.url).href, withPoints);
+const scan = (path, withPoints?) =>
+  scanProgram(new URL(`../../../../${path}`, import.meta.url).href, withPoints);
 
 describe('the scan of a node program', () => {
   it('should find its assertions under any imported name, and not those of its client', async () => {
@@ -23,14 +24,24 @@ describe('the scan of a node program', () => {
     const { files } = await scan('fixtures/coverage/target.ts', true);
     const { points } = files.find(({ file }) => file.endsWith('sums.js'));
     const linesOf = (wanted) => points.filter(([kind]) => kind === wanted).map(([, line]) => line);
-    assert.deepEqual(['line', 'function', 'branch'].map(linesOf), [[2, 3, 4, 6, 7, 9, 12, 13, 14, 15], [2, 12], [3, 6]]);
+    assert.deepEqual(['line', 'function', 'branch'].map(linesOf), [
+      [2, 3, 4, 6, 7, 9, 12, 13, 14, 15],
+      [2, 12],
+      [3, 6],
+    ]);
   });
 
-  it("should take a variant with its target and targets/lib, but not the harness or the client", async () => {
+  it('should take a variant with its target and targets/lib, but not the harness or the client', async () => {
     const files = (await scan('../targets/raft/broken/stale-vote.ts', true)).files.map(({ file }) => file);
     for (const part of ['broken/stale-vote.ts', 'raft/leader.ts', 'lib/options.ts'])
-      assert.ok(files.some((file) => file.endsWith(part)), part);
-    assert.deepEqual(files.filter((file) => /harness\/|client\.ts|stdin/.test(file)), []);
+      assert.ok(
+        files.some((file) => file.endsWith(part)),
+        part,
+      );
+    assert.deepEqual(
+      files.filter((file) => /harness\/|client\.ts|stdin/.test(file)),
+      [],
+    );
   });
 });
 
@@ -42,7 +53,10 @@ describe('the required sometimes', () => {
   const required = (asked, program = {}) => requiredOf({ assertions, unnamed: [], ...program }, asked);
 
   it('should be all, or the named ones', () => {
-    assert.deepEqual([required(true), required(['a reset'], { unnamed: ['a.ts:3'] })], [['a reset'], ['a reset']]);
+    assert.deepEqual(
+      [required(true), required(['a reset'], { unnamed: ['a.ts:3'] })],
+      [['a reset'], ['a reset']],
+    );
   });
 
   it('should be refused if nothing could meet or miss them', () => {
