@@ -5,7 +5,7 @@ import {
   type PointKind,
   assertionWords,
 } from '../harness/explore/coverage/tally.ts';
-import { formatCount, plural } from '../harness/base/words.ts';
+import { formatCount, plural, printable } from '../harness/base/words.ts';
 import { labelled, wrap } from './terminal.ts';
 
 interface Share {
@@ -117,7 +117,11 @@ export function sharesWords({ lines, functions, branches }: Shares): string {
     .join(', ');
 }
 
-/** @param isBrief leaves the screen to a failure */
+/**
+ * Paths are not cut, so that editors can follow them.
+ *
+ * @param isBrief leaves the screen to a failure
+ */
 export function coverageLines(report: CoverageReport, room: number, isBrief: boolean): string[] {
   const files = isBrief ? [] : report.files;
   const worst = files
@@ -131,10 +135,7 @@ export function coverageLines(report: CoverageReport, room: number, isBrief: boo
   );
   return [
     ...labelled('Coverage', wrap(sharesWords(report), room, 2)),
-    ...labelled(
-      'Unreached',
-      [...worst, ...places.slice(0, NAMED_MAX)].flatMap((text) => wrap(text, room, 1)),
-    ),
+    ...labelled('Unreached', [...worst, ...places.slice(0, NAMED_MAX)].map(printable)),
     ...labelled(
       'Written',
       report.written === undefined ? [] : [`${report.written.lcov}, ${report.written.list}`],

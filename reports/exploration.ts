@@ -37,7 +37,7 @@ export interface ExplorationReport extends ExplorationState {
   readonly operations: number;
   /** Each claim of the target, with the number of valid runs that tested it. */
   readonly claims?: readonly { readonly property: string; readonly runs: number }[];
-  /** Each `sometimes` with the judged runs in which it was true, and each `always` with those that ran it. Rarest first. */
+  /** Each `sometimes` and `always`, with the number of judged runs that have reached it. The rarest first. */
   readonly assertions?: readonly AssertionCount[];
   /** The required `sometimes` that were never true, if there are any. */
   readonly unmet?: readonly AssertionCount[];
