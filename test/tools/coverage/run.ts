@@ -39,7 +39,7 @@ function explore(target: string) {
     { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity },
   );
   if (stdout !== '') return JSON.parse(stdout);
-  console.error(`${target}: ${stderr}`);
+  process.stderr.write(`${target}: ${stderr}\n`);
   return undefined;
 }
 
@@ -72,7 +72,7 @@ function sharesOf(lines): string[] {
 
 function printRow(cells: readonly unknown[]): void {
   const widths = [18, 7, 6, 14, 14, 14, 14];
-  console.log(`| ${cells.map((cell, at) => String(cell).padEnd(widths[at])).join(' | ')} |`);
+  process.stdout.write(`| ${cells.map((cell, at) => String(cell).padEnd(widths[at])).join(' | ')} |\n`);
 }
 
 const HEAD = ['target', 'verdict', 'runs', 'own folder', 'refusals aside', 'whole program', 'refusals aside'];
@@ -90,4 +90,4 @@ for (const target of positionals.length > 0 ? positionals : Object.keys(targets)
   const missed = lines.filter(({ isReached, isRefusal }) => !isReached && !isRefusal);
   unreached.push(`\nUnreached in ${target}, refusals aside:`, ...missed.map(({ words }) => words));
 }
-if (showsLines) console.log(unreached.join('\n'));
+if (showsLines) process.stdout.write(`${unreached.join('\n')}\n`);
