@@ -6,58 +6,96 @@ import {
   ASSERTIONS,
   assertionsIn,
   brokenIn,
+  brokenInClient,
   watchedIn,
   type AssertionEntry,
   type Broken,
 } from '../../harness/history/assertions.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
+import type { History } from '../../harness/history/operation.ts';
+import { kindOf } from '../../harness/history/problem-kind.ts';
 import type { Marked } from '../../harness/history/recovery.ts';
 
-function ofNode(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
-  const { name, time } = entry;
+/** A name may contain values. Its kind omits them, so that shrinking takes the failures for one bug. */
+function problemOf(name: string, sentence: string, more = ''): Problem {
+  const kind = kindOf({ title: name, explanation: '' });
+  return { title: `Broken invariant: ${name}`, kind, sentence, explanation: `${sentence}${more}` };
+}
+
+function timeOf({ time, trueTime }: AssertionEntry): number {
+  return typeof trueTime === 'number' ? trueTime : time;
+}
+
+function ofLog(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
+  const { name } = entry;
   const at = typeof entry['at'] === 'string' ? `, at ${entry['at']}` : '';
-  const ms = startedMs === undefined ? undefined : time - startedMs;
+  const ms = startedMs === undefined ? undefined : timeOf(entry) - startedMs;
   const when = ms === undefined ? '' : ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
-  const sentence = `${node} broke its invariant "${name}"${when}${at}.`;
-  const marks = [{ from: { logged: time }, label: name, look: 'wrong' } as const];
+  const details = 'details' in entry ? ` Its details: ${canonical(entry['details'])}.` : '';
+  const marks = [{ from: { logged: timeOf(entry) }, label: name, look: 'wrong' } as const];
   return {
-    title: `Broken invariant: ${name}`,
-    kind: name,
-    sentence,
-    explanation: 'details' in entry ? `${sentence} Its details: ${canonical(entry['details'])}.` : sentence,
+    ...problemOf(name, `${node} broke its invariant "${name}"${when}${at}.`, details),
     nodes: [node],
     figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes: [{ name: node, node, marks }] }],
   };
 }
 
-function ofCluster({ time, value: { broken, statuses = {} } }: Marked<Broken>): Problem {
-  const sentence = `The nodes broke the invariant "${broken}" after ${formatDuration(time / NANOS_PER_MS)}.`;
-  const seen = Object.entries(statuses).map(([node, status]) => `${node} ${canonical(status)}`);
-  return {
-    title: `Broken invariant: ${broken}`,
-    kind: broken,
-    sentence,
-    explanation: `${sentence} Their statuses were: ${seen.join('; ')}.`,
-    window: [time, time],
-    nodes: Object.keys(statuses),
-  };
+function ofHistory({ time, value: { broken, node, statuses = {}, unconfirmed } }: Marked<Broken>): Problem {
+  const what = `invariant "${broken}" after ${formatDuration(time / NANOS_PER_MS)}`;
+  const window = [time, time] as const;
+  if (node !== undefined)
+    return {
+      ...problemOf(broken, `${node} broke its ${what}.`, ' Its log lacks the entry.'),
+      window,
+      nodes: [node],
+    };
+  const sentence =
+    unconfirmed === true
+      ? `The nodes seemed to break the ${what}, but the fields that it reads never stood still to confirm that.`
+      : `The nodes broke the ${what}.`;
+  const seen = Object.entries(statuses).map(([id, status]) => `${id} ${canonical(status)}`);
+  const problem = problemOf(broken, sentence, ` Their statuses were: ${seen.join('; ')}.`);
+  return { ...problem, window, nodes: Object.keys(statuses) };
 }
 
-/** False if an `always` of a node or an invariant of the target was broken. Applies only if the run tested one. */
+/** The first `always` that failed in a client. */
+function ofClients(history: History): Problem[] {
+  for (const entry of history) {
+    const name = brokenInClient(entry);
+    if (name === undefined) continue;
+    const sentence = `A client broke its invariant "${name}".`;
+    return [{ ...problemOf(name, sentence), culprit: entry.index }];
+  }
+  return [];
+}
+
+/** False if an `always` or an invariant of the target was broken. Applies only if the run tested one. */
 export const assertions: Checker = {
   name: ASSERTIONS,
   prefixClosed: true,
-  applies: (history, logs = {}) => assertionsIn(logs, 'always').length > 0 || watchedIn(history).length > 0,
+  applies: (history, logs = {}) =>
+    [assertionsIn(logs, 'always'), watchedIn(history), brokenIn(history), ofClients(history)].some(
+      ({ length }) => length > 0,
+    ),
   check(history, { logs, startedMs }) {
     const logged = assertionsIn(logs, 'always');
-    const failed = logged.filter(({ entry }) => !entry.held).sort((a, b) => a.entry.time - b.entry.time);
-    const problems = [
-      ...failed.map(({ node, entry }) => ofNode(node, entry, startedMs)),
-      ...brokenIn(history).map(ofCluster),
+    const failed = logged
+      .filter(({ entry }) => !entry.held)
+      .sort((a, b) => timeOf(a.entry) - timeOf(b.entry));
+    // The log tells more about a failed `always`, but it can be lost.
+    const seen = brokenIn(history).filter(({ value }) => !failed.some(({ node }) => node === value.node));
+    const doubted = seen.filter(({ value }) => value.unconfirmed === true);
+    const broken = [
+      // The harness looks no further after the first violation, so an invariant over all nodes broke first.
+      ...seen.filter((mark) => !doubted.includes(mark)).map(ofHistory),
+      ...failed.map(({ node, entry }) => ofLog(node, entry, startedMs)),
+      ...ofClients(history),
     ];
-    const tested = new Set([...logged.map(({ entry }) => entry.name), ...watchedIn(history)]).size;
+    const problems = broken.length > 0 ? broken : doubted.map(ofHistory);
+    const names = [...logged.map(({ entry }) => entry.name), ...seen.map(({ value }) => value.broken)];
+    const tested = new Set([...names, ...watchedIn(history)]).size;
     return {
-      valid: problems.length === 0,
+      valid: broken.length === 0 && (doubted.length === 0 || 'unknown'),
       summary: problems.at(0)?.sentence ?? `${plural(tested, 'invariant')} held.`,
       problems,
       examined: { judged: tested, what: 'invariants' },

@@ -4,7 +4,7 @@
  */
 import type { JsonObject } from '../base/json.ts';
 import type { CheckContext, LogEntry } from './checker.ts';
-import type { History } from './operation.ts';
+import type { History, Operation } from './operation.ts';
 import { isMark, type Marked } from './recovery.ts';
 
 /** Name of the checker, and of the nemesis entries about assertions. Their value is `Watched` or `Broken`. */
@@ -14,8 +14,15 @@ export const ASSERTIONS = 'assertions';
 export type Watched = { readonly watched: readonly string[] };
 
 /** An invariant that broke: one over the `statuses` of all nodes, or an `always` of one `node`. */
-export type Broken = { readonly broken: string; readonly statuses?: JsonObject; readonly node?: string };
+export type Broken = {
+  readonly broken: string;
+  readonly statuses?: JsonObject;
+  readonly node?: string;
+  /** The statuses of real nodes kept changing, so they may be a mixture of moments. */
+  readonly unconfirmed?: true;
+};
 
+/** A failed `always` also has `at` (file and line), `trueTime` (`time` without clock faults) and maybe `details`. */
 export type AssertionEntry = LogEntry & { readonly name: string; readonly held: boolean };
 
 export function isAssertion(entry: LogEntry): entry is AssertionEntry {
@@ -47,7 +54,15 @@ export function watchedIn(history: History): readonly string[] {
   );
 }
 
-/** The invariants over all nodes that broke. */
+/** The broken invariants that the harness saw during the run. */
 export function brokenIn(history: History): Marked<Broken>[] {
-  return history.filter((entry): entry is Marked<Broken> => isMark(entry, ASSERTIONS, 'statuses'));
+  return history.filter((entry): entry is Marked<Broken> => isMark(entry, ASSERTIONS, 'broken'));
+}
+
+/** The error of an operation whose client failed an `always`, which throws outside a node. */
+const IN_CLIENT = /^client threw: the invariant "(.*)" is broken$/s;
+
+/** The name of the `always` that failed in the client of this operation. */
+export function brokenInClient({ error }: Operation): string | undefined {
+  return typeof error === 'string' ? IN_CLIENT.exec(error)?.[1] : undefined;
 }

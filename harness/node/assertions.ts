@@ -5,18 +5,12 @@
  * They are plain functions and no part of the context, because they belong deep inside a program, in classes that have
  * no context. The runtime knows whose code is running. Results go to the node's log, which every runtime keeps.
  */
-import type { JsonObject } from '../base/json.ts';
+import { inspect } from 'node:util';
+import type { Json, JsonObject } from '../base/json.ts';
+import { givenWords } from '../base/mistake.ts';
 import { createRandom, type Random } from '../base/random.ts';
-import { placeName, userPlaceIn } from '../base/stack.ts';
+import { placeName, stackHere } from '../base/stack.ts';
 import type { NodeLog } from './program.ts';
-
-/** The fields of the log events `always` and `sometimes`. `at` is the file and line of a failure. */
-export type Asserted = {
-  readonly name: string;
-  readonly held: boolean;
-  readonly at?: string;
-  readonly details?: JsonObject;
-};
 
 /** Which rare paths a run takes. The same on all of its nodes. */
 export type RarePaths = {
@@ -28,18 +22,24 @@ export type RarePaths = {
 /** How often an open point takes its rare path. Never always, because the usual path must make progress. */
 const CHANCES = [0.03, 0.15, 0.5];
 
+/** The most names of `always` that a node logs. A name with a changing value in it must not fill the log. */
+const NAMES_MAX = { held: 1000, failed: 10 };
+/** The most characters of details. A log line that is too long may be split or cut. */
+const DETAILS_MAX = 2000;
+
 let ofRunningNode: () => NodeAssertions | undefined = () => undefined;
 
 /**
  * States an invariant of a node: a false condition fails the run, and the report names the moment and this line. The
- * node goes on, so no `catch` can hide the failure. Outside a test, it throws.
+ * node goes on, so no `catch` can hide the failure. Anywhere but in a node under test, it throws.
  *
  * @example always(applied <= committed, 'only committed entries are applied')
  */
 export function always(condition: boolean, name: string, details?: JsonObject): void {
   const assertions = ofRunningNode();
   if (assertions !== undefined) assertions.always(condition, name, details);
-  else if (!condition) throw new Error(`the invariant "${name}" is broken`);
+  else if (!condition || misuseOf(condition, name) !== undefined)
+    throw new Error(`the invariant "${name}" is broken`);
 }
 
 /**
@@ -68,8 +68,13 @@ export function hostAssertions(find: () => NodeAssertions | undefined): void {
   ofRunningNode = find;
 }
 
+/** An entry of the node's log. */
+export type Logged = readonly [level: keyof NodeLog, event: string, fields: JsonObject];
+
 export interface AssertionsPlan {
-  readonly log: (level: keyof NodeLog, event: string, fields: JsonObject) => void;
+  readonly log: (...entry: Logged) => void;
+  /** Milliseconds since the epoch, without clock faults. Only in a container do their offsets remain. */
+  readonly wall: () => number;
   /** Absent if the run takes no rare paths. */
   readonly rare?: (RarePaths & { readonly random: () => Random }) | undefined;
 }
@@ -77,7 +82,7 @@ export interface AssertionsPlan {
 /** The assertions of one node. Each name is logged once when it holds, and once when it fails. */
 export class NodeAssertions {
   /** The first `always` that failed. */
-  failure: Asserted | undefined;
+  failure: { readonly name: string } | undefined;
   readonly #plan: AssertionsPlan;
   readonly #held = new Set<string>();
   readonly #failed = new Set<string>();
@@ -88,16 +93,29 @@ export class NodeAssertions {
     this.#plan = plan;
   }
 
-  always(condition: boolean, name: string, details?: JsonObject): void {
-    if (!isNew(condition ? this.#held : this.#failed, name)) return;
-    if (condition) {
-      this.#plan.log('debug', 'always', { name, held: true });
-      return;
-    }
-    const at = placeName(userPlaceIn(new Error().stack ?? ''));
-    const failure = { name, held: false, at, ...(details && { details }) };
-    this.failure ??= failure;
-    this.#plan.log('error', 'always', failure);
+  always(condition: unknown, name: unknown, details?: unknown): void {
+    const misuse = misuseOf(condition, name);
+    if (misuse !== undefined) this.#fail(String(name), { mistake: misuse });
+    else if (!condition) this.#fail(name as string, details);
+    else if (this.#held.size < NAMES_MAX.held && isNew(this.#held, name as string))
+      this.#plan.log('debug', 'always', { name: name as string, held: true });
+  }
+
+  #fail(name: string, details: unknown): void {
+    if (this.#failed.has(name) || this.#failed.size >= NAMES_MAX.failed) return;
+    // In a bundle, the harness has no folder by which to tell its frames from the program's.
+    const stack = stackHere();
+    const at = placeName(stack.find(({ file }) => file !== stack[0].file && file !== ''));
+    const more = details === undefined ? {} : { details: loggable(details) };
+    this.record('error', 'always', { name, held: false, at, trueTime: this.#plan.wall(), ...more });
+    // Last, because a function can be stopped anywhere and started again.
+    this.#failed.add(name);
+  }
+
+  /** Logs an entry of these assertions, or of those in the node's thread for functions. */
+  record(...[level, event, fields]: Logged): void {
+    if (fields['held'] === false) this.failure ??= { name: fields['name'] as string };
+    this.#plan.log(level, event, fields);
   }
 
   reached(name: string): void {
@@ -122,4 +140,23 @@ function isNew(names: Set<string>, name: string): boolean {
   if (names.has(name)) return false;
   names.add(name);
   return true;
+}
+
+/** Finds the wrong arguments with which an `always` could never fail. Programs run without a type check. */
+function misuseOf(condition: unknown, name: unknown): string | undefined {
+  if (typeof name !== 'string') return `expected always(condition, name), got ${givenWords(name)} as name`;
+  if (typeof condition === 'function') return 'expected true or false, got a function; call it';
+  return condition instanceof Promise ? 'expected true or false, got a promise; await it' : undefined;
+}
+
+/** The details as JSON, or else as text. Bad details must not lose the failure. */
+function loggable(details: unknown): Json {
+  let text: string;
+  try {
+    text = JSON.stringify(details);
+    if (text.length <= DETAILS_MAX) return JSON.parse(text) as Json;
+  } catch {
+    text = inspect(details, { breakLength: Infinity });
+  }
+  return text.length <= DETAILS_MAX ? text : `${text.slice(0, DETAILS_MAX)}…`;
 }

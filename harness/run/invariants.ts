@@ -3,8 +3,9 @@
  * over the statuses of all nodes.
  *
  * The simulator shows all nodes at one moment. Real nodes answer one after another, and such a mixture of moments can
- * look wrong although the cluster never was. So a violation counts only if a second round gets the same statuses: all
- * nodes then had them between the two rounds (the double collect of Afek and others, JACM 1993).
+ * look wrong although the cluster never was. So a violation counts only if a second round finds no change in the fields
+ * that the invariant read: all nodes then had these values between the two rounds (the double collect of Afek and
+ * others, JACM 1993). Busy nodes may never stand still for that, so a last look follows when the clients have ended.
  */
 import { UsageError } from '../base/errors.ts';
 import { equal, isJsonObject, received, type Json, type JsonObject } from '../base/json.ts';
@@ -17,6 +18,8 @@ import type { Invariant, Target } from './target.ts';
 /** Milliseconds between two looks. A status can be costly, and a look at real nodes disturbs them. */
 const EVERY_MS = { simulated: 10, real: 250 };
 const ANSWER_MS = 500;
+/** How often the last look tries to confirm a violation. */
+const LAST_TRIES = 5;
 
 export interface InvariantWatch {
   readonly cluster: Cluster;
@@ -29,20 +32,28 @@ export interface InvariantWatch {
   readonly signal: AbortSignal;
 }
 
-/** Watches in the background, until the signal aborts or an invariant breaks. */
-export function watchInvariants(watch: InvariantWatch): void {
-  if (watch.target.system === undefined) new Watcher(watch).start();
+/**
+ * Watches in the background, until the signal aborts or an invariant breaks. Returns a function that takes the last
+ * look at real nodes.
+ */
+export function watchInvariants(watch: InvariantWatch): () => Promise<void> | undefined {
+  if (watch.target.system !== undefined) return () => undefined;
+  const watcher = new Watcher(watch);
+  watcher.start();
+  return () => (watch.cluster.inspect === undefined ? watcher.lookLast() : undefined);
 }
 
 class Watcher {
   readonly #watch: InvariantWatch;
   readonly #invariants: readonly (readonly [string, Invariant])[];
   #hasLooked = false;
-  #isOver = false;
+  #isOver: boolean;
 
   constructor(watch: InvariantWatch) {
     this.#watch = watch;
     this.#invariants = Object.entries(watch.target.invariants ?? {});
+    // A signal that has aborted already calls no listener.
+    this.#isOver = watch.signal.aborted;
     watch.signal.addEventListener('abort', () => (this.#isOver = true), { once: true });
   }
 
@@ -55,16 +66,34 @@ class Watcher {
     }
   }
 
+  async lookLast(): Promise<void> {
+    for (let tries = 1; !this.#isOver; tries++) {
+      const doubted = await this.#look();
+      if (doubted === undefined) return;
+      if (tries === LAST_TRIES) this.#tell({ ...doubted, unconfirmed: true });
+    }
+  }
+
   async #poll(): Promise<void> {
     const { cluster, signal } = this.#watch;
-    const statuses = async (): Promise<JsonObject> =>
-      this.#invariants.length === 0 ? {} : this.#answersTo('_/status');
     while (!this.#isOver) {
-      const failures = await this.#answersTo('_/assertions');
-      const broken = this.#brokenIn({ failures, statuses: await statuses() } as Inspection);
-      if (broken?.statuses === undefined || equal(broken.statuses, await statuses())) this.#tell(broken);
+      await this.#look();
       await cluster.time.sleep(EVERY_MS.real, signal);
     }
+  }
+
+  /** Looks at real nodes and tells of a violation. Returns it instead if the second round does not confirm it. */
+  async #look(): Promise<Broken | undefined> {
+    const failures = await this.#answersTo('_/assertions');
+    const statuses = this.#invariants.length === 0 ? {} : await this.#answersTo('_/status');
+    const broken = this.#brokenIn({ failures, statuses } as Inspection);
+    if (broken?.statuses !== undefined) {
+      const again = await this.#answersTo('_/status');
+      const [[, invariant]] = this.#invariants.filter(([name]) => name === broken.broken);
+      if (!equal(readBy(invariant, broken.statuses), readBy(invariant, again))) return broken;
+    }
+    this.#tell(broken);
+    return undefined;
   }
 
   /** The answers of the nodes that have one. */
@@ -79,7 +108,9 @@ class Watcher {
 
   #brokenIn({ failures, statuses }: Inspection): Broken | undefined {
     if (this.#isOver) return undefined;
-    for (const node in failures) return { broken: failures[node].name, node };
+    // A cluster of a user's own may answer an unknown route with an empty object.
+    for (const node in failures)
+      if (Object.hasOwn(failures[node], 'name')) return { broken: failures[node].name, node };
     if (!this.#hasLooked) {
       if (Object.keys(statuses).length === 0) return undefined;
       this.#hasLooked = true;
@@ -110,5 +141,24 @@ class Watcher {
     if (broken === undefined || this.#isOver) return;
     this.#isOver = true;
     this.#watch.broken(broken);
+  }
+}
+
+/** The fields of each status that the invariant reads. Other fields, such as a clock, may change at any time. */
+function readBy(invariant: Invariant, statuses: JsonObject): JsonObject {
+  const read: Record<NodeId, Record<string, Json>> = {};
+  const watched = Object.entries(received(statuses) as Record<NodeId, JsonObject>).map(([node, status]) => {
+    read[node] = {};
+    const get = (_: unknown, field: string): Json | undefined => {
+      if (Object.hasOwn(status, field)) read[node][field] = status[field];
+      return status[field];
+    };
+    return [node, new Proxy(status, { get })];
+  });
+  try {
+    return { read, holds: invariant(Object.fromEntries(watched) as Inspection['statuses']) };
+  } catch {
+    // The next look reports the mistake.
+    return {};
   }
 }

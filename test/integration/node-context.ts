@@ -6,6 +6,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 export const CONTEXT_PLAN = {
   nodes: ['n1', 'n2'],
   nodeModule: moduleBeside(import.meta.url, '../fixtures/nodes/computing-node'),
+  rarePaths: 1,
 };
 
 /** Defines the tests. Returns a function that asks the first node. */

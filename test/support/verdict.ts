@@ -12,6 +12,8 @@ export async function verdictOn(run: Simulation, targetName: string, workload: s
   const target = await loadTarget(targets[targetName]);
   const all = [...findWorkload(target, workload).checkers, ...(target.checkers ?? [])];
   const context = { logs: run.logs, timeoutMs: CHECK_MS };
-  const verdicts = applicable(all, run.history).map((each) => runChecker(each, run.history, context));
+  const verdicts = applicable(all, run.history, run.logs).map((each) =>
+    runChecker(each, run.history, context),
+  );
   return worst((await Promise.all(verdicts)).map(({ valid }) => valid));
 }

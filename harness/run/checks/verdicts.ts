@@ -11,6 +11,7 @@
  *
  * The summary says all this in a sentence.
  */
+import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
@@ -54,6 +55,8 @@ export interface Evidence {
 
 export interface Judgement {
   readonly valid: Validity;
+  /** The first check that failed is the headline. So a broken invariant that stopped the run comes first. */
+  readonly checks: readonly CheckResult[];
   readonly claims: readonly ClaimResult[];
   /** Failures of the harness, and a violation that the final check did not confirm. */
   readonly problems: readonly Problem[];
@@ -79,7 +82,10 @@ export function judgeRun(evidence: Evidence): Judgement {
   ];
   const deciding = checks.filter((check) => decides(check.checker, claims)).map((check) => check.valid);
   const isCertain = problems.length === 0 && doubts.length === 0;
-  return { valid: worst([...deciding, isCertain ? true : 'unknown']), claims, problems, doubts, service };
+  const valid = worst([...deciding, isCertain ? true : 'unknown']);
+  const leads = ({ checker }: CheckResult): number =>
+    Number(checker === ASSERTIONS && checker === stopped?.checker);
+  return { valid, checks: checks.toSorted((a, b) => leads(b) - leads(a)), claims, problems, doubts, service };
 }
 
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
@@ -87,8 +93,8 @@ export function resultsOf(
   evidence: Evidence & { readonly plan: TestPlan },
   more: Pick<RunResults, 'startedMs' | 'stopped' | 'notes' | 'gaps'>,
 ): RunResults {
-  const { plan, history, checks, faults } = evidence;
-  const { valid, claims, problems, doubts, service } = judgeRun(evidence);
+  const { plan, history, faults } = evidence;
+  const { valid, checks, claims, problems, doubts, service } = judgeRun(evidence);
   const { startedMs, stopped, notes = [], gaps = [] } = more;
   const results = {
     valid,
@@ -185,11 +191,12 @@ function unconfirmed(stopped: EarlyStop | undefined, checks: readonly CheckResul
   const check = checks.find(({ checker }) => checker === stopped?.checker);
   if (stopped === undefined || check?.valid === false) return undefined;
   const found = check === undefined ? 'was not made.' : `says: ${check.summary}`;
+  const remedy = stopped.checker === ASSERTIONS ? '' : ' Without --fail-fast the run goes on to its end.';
   return {
     title: 'The run was stopped at a violation that was not confirmed',
     explanation:
       `At ${formatDuration(stopped.time / NANOS_PER_MS)} the check that followed the run said that ${stopped.why}; ` +
-      `the check of the whole history ${found} Without --fail-fast the run goes on to its end.`,
+      `the check of the whole history ${found}${remedy}`,
     operations: [stopped.operation],
   };
 }

@@ -1,5 +1,6 @@
 /** The context of a node in a small container. */
 import assert from 'node:assert/strict';
+import { testAssertions } from '../node-assertions.ts';
 import { CONTEXT_PLAN, testContext } from '../node-context.ts';
 import { requireDocker } from './engine.ts';
 import { fixtureOf } from './fixture.ts';
@@ -12,6 +13,11 @@ describe('the context of a node in a container', () => {
   after(() => fixture[Symbol.asyncDispose]());
 
   const ask = testContext(() => fixture.cluster);
+  testAssertions(
+    () => fixture.cluster,
+    () => fixture.plan.directory,
+    { shiftsSystem: true },
+  );
 
   it('should survive a function that uses up its memory', async () => {
     const { outcome } = await ask('run', { name: 'eat' });

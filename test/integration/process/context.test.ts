@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { testAssertions } from '../node-assertions.ts';
 import { CONTEXT_PLAN, testContext } from '../node-context.ts';
 
 describe('the context of a node process', () => {
@@ -19,4 +20,8 @@ describe('the context of a node process', () => {
   });
 
   testContext(() => cluster);
+  testAssertions(
+    () => cluster,
+    () => directory,
+  );
 });

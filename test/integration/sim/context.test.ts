@@ -1,5 +1,6 @@
 /** The context of a simulated node. */
 import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { testAssertions } from '../node-assertions.ts';
 import { CONTEXT_PLAN, testContext } from '../node-context.ts';
 import { planOf } from './simulated.ts';
 
@@ -9,4 +10,5 @@ describe('the context of a simulated node', () => {
   after(() => cluster.stop());
 
   testContext(() => cluster);
+  testAssertions(() => cluster);
 });

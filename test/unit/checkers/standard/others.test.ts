@@ -200,7 +200,7 @@ describe('standard checkers', () => {
   it('should have names of their own', () => {
     assert.deepEqual(
       standardCheckers.map(({ name }) => name),
-      ['stats', 'errors', 'log-patterns', 'recovery'],
+      ['assertions', 'stats', 'errors', 'log-patterns', 'recovery'],
     );
   });
 });

@@ -54,6 +54,15 @@ describe('loadTarget', () => {
     assert.equal((await loadTarget(importing)).name, 'mine-1.0');
   });
 
+  it('should name a wrong invariant or search option, and accept right ones', async () => {
+    await loadTarget(targetOf({ invariants: '{ a: () => true }', searchOptions: '{ b: { oneOf: [1] } }' }));
+    await assert.rejects(loadTarget(targetOf({ invariants: '{ a: true }' })), /invariants\.a: .*function/);
+    await assert.rejects(
+      loadTarget(targetOf({ searchOptions: '{ b: [1, 2] }' })),
+      /searchOptions\.b: expected \{ least, most \}/,
+    );
+  });
+
   it('should load a target with ES imports in a CommonJS project, and leave CommonJS files as they are', async () => {
     const project = join(directory, 'commonjs');
     mkdirSync(project);

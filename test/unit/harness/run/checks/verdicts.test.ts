@@ -57,6 +57,31 @@ const judged = (evidence: Partial<Evidence> = {}): Judgement =>
 const KILLS = { nemesis: 'kill', intervalMs: 3000 };
 const claim = (checker: string, under: Claim['under']): Claim => ({ property: 'a promise', checker, under });
 
+describe('verdicts with assertions', () => {
+  const stopped = (checker) => ({ checker, operation: 0, time: 0, why: 'it broke' });
+
+  it('should put a broken invariant first only if it stopped the run', () => {
+    const checks = [check('a', false), check('assertions', false)];
+    assert.equal(judged({ checks, stopped: stopped('assertions') }).checks[0].checker, 'assertions');
+    assert.equal(judged({ checks }).checks[0].checker, 'a');
+  });
+
+  it('should count them under the faults of their own claim, or else of any claim', () => {
+    const checks = [check('a', true), check('assertions', false)];
+    const under = (...claims) =>
+      judged({ checks, plan: KILLS, faults: [fault(true)], target: { claims } }).valid;
+    assert.equal(under(claim('a', 'any')), false);
+    assert.equal(under(claim('a', ['pause'])), 'unknown');
+    assert.notEqual(under(claim('a', 'any'), claim('assertions', ['pause'])), false);
+  });
+
+  it('should not blame --fail-fast for an unconfirmed stop at an assertion', () => {
+    const words = (checker) => judged({ stopped: stopped(checker) }).problems[0].explanation;
+    assert.doesNotMatch(words('assertions'), /--fail-fast/);
+    assert.match(words('a'), /--fail-fast/);
+  });
+});
+
 describe('verdicts', () => {
   it('should rank false above unknown, and unknown above true', () => {
     assert.equal(worst([true, 'unknown', false, 'unknown']), false);
