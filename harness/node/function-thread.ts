@@ -4,6 +4,7 @@
  * thread.
  */
 import { insideThread, startThread, type Thread } from '../base/thread.ts';
+import type { Logged } from './assertions.ts';
 import { copyOf, FunctionRunner, type FunctionCall } from './function-runner.ts';
 import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from './program.ts';
 
@@ -19,6 +20,12 @@ export class FunctionThread implements NodeFunctions {
   #thread: Thread<FunctionCall> | undefined;
   #settle: (outcome: FunctionOutcome) => void = () => undefined;
   #last: Promise<unknown> = Promise.resolve();
+  readonly #logged: (entry: Logged) => void;
+
+  /** @param logged receives what the assertions in functions log */
+  constructor(logged: (entry: Logged) => void) {
+    this.#logged = logged;
+  }
 
   run(name: string, given: FunctionData, deadlineMs: number): Promise<FunctionOutcome> {
     const input = copyOf(given);
@@ -36,11 +43,11 @@ export class FunctionThread implements NodeFunctions {
   #start(): Thread<FunctionCall> {
     const limitMib = (process.constrainedMemory() || Infinity) / 2 ** 20;
     const heapMib = Math.min(HEAP_MIB_MAX, Math.floor(HEAP_SHARE * limitMib));
-    return startThread<FunctionCall, FunctionOutcome>(import.meta.url, {
+    return startThread<FunctionCall, FunctionOutcome | Logged>(import.meta.url, {
       data: this.#progress,
       heapMib,
       youngMib: YOUNG_MIB,
-      onMessage: (outcome) => this.#settle(outcome),
+      onMessage: (message) => ('kind' in message ? this.#settle(message) : this.#logged(message)),
       onEnded: (why) => {
         this.#thread = undefined;
         const [steps, begun] = this.#progress;
@@ -56,15 +63,16 @@ export class FunctionThread implements NodeFunctions {
   }
 }
 
-/** The main function of the thread. */
-export function serveFunctions({ functions = {} }: NodeProgram): void {
-  const { data, listen, post } = insideThread<Uint32Array, FunctionCall, FunctionOutcome>();
+/** The main function of the thread. Returns its log. A thread's own output is buffered, and lost when it dies. */
+export function serveFunctions({ functions = {} }: NodeProgram): (...entry: Logged) => void {
+  const { data, listen, post } = insideThread<Uint32Array, FunctionCall, FunctionOutcome | Logged>();
   const runner = new FunctionRunner(functions, data.subarray(0, 1));
   listen((call) => {
     data[1] = 1;
     const outcome = runner.run(call);
     post(outcome, outcome.kind === 'returned' ? buffersOf(outcome) : []);
   });
+  return (...entry) => post(entry);
 }
 
 /** The buffers to transfer to the other thread. The data must be a copy. */

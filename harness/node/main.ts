@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
 import { messageOf } from '../base/errors.ts';
 import { createRandom } from '../base/random.ts';
-import { hostAssertions, NodeAssertions } from './assertions.ts';
+import { hostAssertions, NodeAssertions, type AssertionsPlan } from './assertions.ts';
 import { realClock } from './clock.ts';
 import { EXIT_PORT_TAKEN, readNodeConfig, type NodeConfig } from './config.ts';
 import { openNode } from './embedded.ts';
@@ -27,9 +27,7 @@ const UNSTARTED_MS = 5000;
  */
 export async function runNode(program: NodeProgram): Promise<void> {
   if (!isMainThread) {
-    const config = readNodeConfig(process.env);
-    assertWith(config, logOf(config.id, realClock));
-    serveFunctions(program);
+    assertWith(readNodeConfig(process.env), serveFunctions(program));
     return;
   }
   // The reader of the log is gone, so there is no way to report the error.
@@ -49,12 +47,13 @@ export async function runNode(program: NodeProgram): Promise<void> {
     log = logOf(config.id, faults.clock);
     if (config.exitWithParent === true) exitWithStandardInput();
     const late = setTimeout(() => log.warn('unstarted', { message: unstartedWords(program) }), UNSTARTED_MS);
+    const assertions = assertWith(config, (level, event, fields) => log[level](event, fields));
     await openNode(program, {
       config,
       log,
       faults,
-      assertions: assertWith(config, log),
-      ...(hasFunctions(program) && { functions: new FunctionThread() }),
+      assertions,
+      ...(hasFunctions(program) && { functions: new FunctionThread((entry) => assertions.record(...entry)) }),
     });
     clearTimeout(late);
   } catch (error) {
@@ -63,10 +62,11 @@ export async function runNode(program: NodeProgram): Promise<void> {
 }
 
 /** Makes the assertions of this thread write to the log. */
-function assertWith({ seed, rarePaths }: NodeConfig, log: NodeLog): NodeAssertions {
+function assertWith({ seed, rarePaths }: NodeConfig, log: AssertionsPlan['log']): NodeAssertions {
   const random = createRandom(seed).fork('rare');
   const assertions = new NodeAssertions({
-    log: (level, event, fields) => log[level](event, fields),
+    log,
+    wall: () => realClock.wall(),
     rare: rarePaths && { ...rarePaths, random: () => random },
   });
   hostAssertions(() => assertions);

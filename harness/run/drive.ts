@@ -228,7 +228,7 @@ class Drive {
       this.#stopEarly({ ...found, operation: index, why: foundWords(follower.found) });
     };
     follower?.signal.addEventListener('abort', stopEarly);
-    watchInvariants({
+    const lookLast = watchInvariants({
       cluster: this.#cluster,
       target: this.#request.target,
       watched: (value) => this.#mark(ASSERTIONS, value),
@@ -247,6 +247,7 @@ class Drive {
       await this.#heal();
       if (!this.#over.aborted) await this.#leaveAlone();
       if (!this.#over.aborted && this.#request.final !== false) await this.#final();
+      await lookLast();
       if (this.#mistake !== undefined) throw this.#mistake;
     } catch (error) {
       // Some faults strike repeatedly until they are healed, so heal them before the cluster stops.
@@ -280,11 +281,8 @@ class Drive {
 
   #assertionFailed(value: Broken): void {
     const { target, plan } = this.#request;
-    const stops = stopsAtAssertions(target, plan);
-    // The log of its node already has a failed `always`.
-    if (!stops && value.node !== undefined) return;
     const { index } = this.#mark(ASSERTIONS, value);
-    if (stops)
+    if (value.unconfirmed !== true && stopsAtAssertions(target, plan))
       this.#stopEarly({
         checker: ASSERTIONS,
         operation: index,

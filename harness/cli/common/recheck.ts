@@ -35,7 +35,7 @@ export async function recheck(directory: string, timeoutMs: number): Promise<Rec
   return {
     directory,
     valid: judged.valid,
-    checks: evidence.checks,
+    checks: judged.checks,
     claims: judged.claims,
     notes: [
       ...run.notes,

@@ -154,7 +154,7 @@ export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: numb
     stopped,
     problems: run.problems,
   });
-  return { ...judged, checks, problems: judged.problems.map(sentence) };
+  return { ...judged, problems: judged.problems.map(sentence) };
 }
 
 function sentence({ title, explanation }: Problem): string {

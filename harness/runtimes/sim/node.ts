@@ -33,7 +33,7 @@ const EATING_MS: Distribution = { uniform: [50, 500] };
 /** Processor time of a typical event on a real node; computing takes no virtual time here. */
 const EVENT_CPU_MS = 0.5;
 
-const UNHEARD = new NodeAssertions({ log: () => undefined });
+const UNHEARD = new NodeAssertions({ log: () => undefined, wall: () => 0 });
 
 export interface SimNodePlan {
   readonly id: NodeId;
@@ -138,6 +138,7 @@ export class SimNode implements Receiver, Culprit {
         this.#incarnation?.log[level](event, fields);
         if (level === 'error') world.glanceNow();
       },
+      wall: () => world.time.wall(),
       rare: rarePaths && place && { ...rarePaths, random: () => place.here() },
     });
   }
