@@ -12,7 +12,7 @@
  */
 import type { Json, JsonObject } from '../base/json.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
-import type { ClockSkew, CrashPoint, DiskTrouble } from '../node/fault-state.ts';
+import type { Ambush, ClockSkew, CrashPoint, DiskTrouble } from '../node/fault-state.ts';
 import type { SystemAccess } from './access.ts';
 import type { ClusterTime } from '../base/time.ts';
 
@@ -23,7 +23,7 @@ export type Ability =
   | 'kill'
   /** Crashes that leave torn writes on the disk. */
   | 'power'
-  /** Crashes at a named point in the program. */
+  /** Crashes at a named point in the program, or at a moment such as just after an answer. */
   | 'crash-point'
   /** Crashes from running out of memory. */
   | 'memory'
@@ -324,6 +324,13 @@ export interface Parts {
   readonly crashes: {
     /** Makes the node crash at this fail point, in this incarnation or a later one. `undefined` disarms it. */
     arm(node: NodeId, crash: CrashPoint | undefined): Promise<void>;
+    /**
+     * Makes the node crash at a moment that it chooses (harness/node/moments.ts), in place of an earlier ambush. Calls
+     * `died` when the node is down and has named the moment.
+     */
+    ambush?(node: NodeId, ambush: Ambush, died: (moment: string) => void): Promise<void>;
+    /** Calls off this ambush object, but no later one. If the node has died in it, `died` is called first. */
+    callOff?(node: NodeId, ambush: Ambush): Promise<void>;
   };
 }
 

@@ -65,6 +65,11 @@ export interface Fault {
   inject(): Promise<void>;
   /** Probes whether the fault has its effect. */
   confirm(): Promise<Confirmation>;
+  /**
+   * Present if the fault strikes at a time that the nodes choose. The nemesis then does not wait for `confirm`, and
+   * calls this before it heals. It tells what the probes have seen, and which nodes were struck.
+   */
+  conclude?(): Promise<Confirmation & { readonly nodes?: readonly NodeId[] }>;
   /** Ends the fault and probes that it has ended. Can be repeated if it rejects. */
   heal(): Promise<Confirmation>;
 }

@@ -52,6 +52,10 @@ interface NodeTracker {
   /** Marks a node as affected by a fault. `release` removes the mark. */
   strike(node: NodeId): void;
   release(node: NodeId): void;
+  /** Notes that a node has died or come back at a time that the nemesis did not choose, perhaps during a probe. */
+  noteSurprise(): void;
+  /** The number of those surprises so far. */
+  surprises(): number;
   /** The healthy node that says it leads, with the highest epoch if there are several. */
   leader(): Promise<NodeId | undefined>;
 }
@@ -59,8 +63,11 @@ interface NodeTracker {
 function trackNodes(cluster: Cluster, tracker: MemberTracker): NodeTracker {
   const struck = new Marks();
   const healthy = (): NodeId[] => tracker.members().filter((node) => !struck.has(node));
+  let surprises = 0;
   return {
     healthy,
+    noteSurprise: () => void surprises++,
+    surprises: () => surprises,
     strike: (node) => struck.add(node),
     release: (node) => struck.remove(node),
     leader: () => findLeader(cluster, healthy()),

@@ -9,7 +9,8 @@ import { defined } from '../base/json.ts';
 import { HarnessError } from '../base/errors.ts';
 import { eventually, poll } from '../base/polling.ts';
 import type { JsonObject } from '../base/json.ts';
-import type { FaultState } from '../node/fault-state.ts';
+import { sleep } from '../base/time.ts';
+import { DIED_AT_MOMENT, type Ambush, type FaultState } from '../node/fault-state.ts';
 import type { NodeId } from '../node/program.ts';
 import {
   emulated,
@@ -30,6 +31,8 @@ const POWER_MS_MAX = 3000;
 /** Timeout for a node to use up its memory. */
 const MEMORY_MS_MAX = 30_000;
 const POLL_MS = 5;
+/** Time between two looks at a node that may die in an ambush. */
+const WATCH_MS = 10;
 
 /** Abilities of every runtime whose nodes run the node program of splitbrain. */
 export const NODE_ABILITIES: Abilities = new Map([
@@ -44,12 +47,22 @@ export const NODE_ABILITIES: Abilities = new Map([
 export interface InjectableCluster extends Pick<Cluster, 'call' | 'state' | 'kill'> {
   /** Writes the text to `NodeConfig.troubleFile`. A slow node also reads the file after each event. */
   writeFaultFile(node: NodeId, text: string): Promise<void>;
+  /** The node's log so far. */
+  readLog(node: NodeId): Promise<string>;
+}
+
+/** An ambush whose node has not been seen to die in it. */
+interface Laid {
+  readonly id: number;
+  readonly node: NodeId;
+  readonly died: (moment: string) => void;
 }
 
 /** Holds the desired fault state of each node of a cluster, and delivers it. */
 export class NodeFaultInjector {
   readonly #cluster: InjectableCluster;
   readonly #wanted = new Map<NodeId, FaultState>();
+  readonly #laid = new Map<Ambush, Laid>();
   #crashes = 0;
 
   constructor(cluster: InjectableCluster) {
@@ -75,6 +88,23 @@ export class NodeFaultInjector {
   readonly crashes = {
     arm: (node: NodeId, crash: CrashPoint | undefined): Promise<void> =>
       this.#change(node, { crash: crash === undefined ? undefined : { ...crash, id: ++this.#crashes } }),
+    ambush: async (node: NodeId, ambush: Ambush, died: (moment: string) => void): Promise<void> => {
+      const id = ++this.#crashes;
+      this.#laid.set(ambush, { id, node, died });
+      await this.#change(node, { ambush: { ...ambush, id } });
+      // If the runtime fails, `callOff` meets the same error and reports it.
+      this.#watch(ambush).catch(() => undefined);
+    },
+    callOff: async (node: NodeId, ambush: Ambush): Promise<void> => {
+      try {
+        // Every ambush has a seed of its own.
+        if (this.#wanted.get(node)?.ambush?.seed === ambush.seed)
+          await this.#change(node, { ambush: undefined });
+        await this.#look(ambush, true);
+      } finally {
+        this.#laid.delete(ambush);
+      }
+    },
   };
 
   readonly power = {
@@ -137,8 +167,35 @@ export class NodeFaultInjector {
     await this.tell(node);
   }
 
+  async #watch(ambush: Ambush): Promise<void> {
+    while (this.#laid.has(ambush)) {
+      await this.#look(ambush, false);
+      await sleep(WATCH_MS);
+    }
+  }
+
+  /** Reports the death if the node's log has it. The last look also finds a node that is just dying. */
+  async #look(ambush: Ambush, isLast: boolean): Promise<void> {
+    const laid = this.#laid.get(ambush);
+    if (laid === undefined) return;
+    const { id, node, died } = laid;
+    if (!isLast && (await this.#cluster.state(node)) !== 'down') return;
+    const moment = momentIn(await this.#cluster.readLog(node), id);
+    if (moment === undefined || !(await this.#isDownWithin(node, POWER_MS_MAX))) return;
+    if (this.#laid.delete(ambush)) died(moment);
+  }
+
   #isDownWithin(node: NodeId, withinMs: number): Promise<boolean> {
     const isDown = async (): Promise<boolean> => (await this.#cluster.state(node)) === 'down';
     return eventually(isDown, { withinMs, everyMs: POLL_MS });
   }
+}
+
+/** The moment at which this log says that its node died in this ambush. */
+function momentIn(log: string, id: number): string | undefined {
+  const start = log.lastIndexOf(`"${DIED_AT_MOMENT}"`);
+  const end = log.indexOf('\n', start);
+  if (start === -1 || end === -1) return undefined;
+  const { ambush, moment } = JSON.parse(log.slice(log.lastIndexOf('\n', start) + 1, end)) as JsonObject;
+  return ambush === id && typeof moment === 'string' ? moment : undefined;
 }

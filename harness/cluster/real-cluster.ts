@@ -21,6 +21,7 @@ export abstract class RealCluster {
     state: (node) => this.state(node),
     kill: (node) => this.kill(node),
     writeFaultFile: (node, text) => this.writeFaultFile(node, text),
+    readLog: (node) => this.readLog(node),
   });
   readonly power = this.injector.power;
   readonly crashes = this.injector.crashes;
@@ -37,4 +38,5 @@ export abstract class RealCluster {
   abstract kill(node: NodeId): Promise<void>;
   /** Writes the file from which the node reads its fault state (harness/node/fault-state.ts). */
   protected abstract writeFaultFile(node: NodeId, text: string): Promise<void>;
+  protected abstract readLog(node: NodeId): Promise<string>;
 }

@@ -42,6 +42,8 @@ export interface ClientPortOptions extends Omit<RouterOptions, 'identity'> {
   readonly log: NodeLog;
   /** Called before the program handles a request. A slow node spends its time here. */
   beforeEvent(): void;
+  /** Called when the answer of this handler has left. */
+  answered?(name: string): void;
 }
 
 export interface ClientPort extends NodeClients {
@@ -103,6 +105,7 @@ class HttpClientPort implements ClientPort {
         200,
         encoded(nameIn(request), handler, given, (value) => JSON.stringify(value)),
       );
+      this.#options.answered?.(nameIn(request));
     } catch (error) {
       const mistake = { mistake: mistakeIn(error) };
       if (error instanceof Refusal) {

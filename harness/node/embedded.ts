@@ -15,7 +15,7 @@ import { openDisk } from './disk.ts';
 import type { NodeFaults } from './faults.ts';
 import { createLog } from './log.ts';
 import { startNetwork } from './network/network.ts';
-import type { NodeFunctions, NodeId, NodeLog, NodeProgram, NodeTimers } from './program.ts';
+import type { NodeContext, NodeFunctions, NodeId, NodeLog, NodeProgram, NodeTimers } from './program.ts';
 import { hasFunctions, isProgram, startProgram } from './start.ts';
 
 /** Where and how `startNode` runs a node. */
@@ -68,7 +68,8 @@ export async function startNode(program: NodeProgram, settings: NodeSettings): P
 interface Surroundings {
   readonly config: NodeConfig;
   readonly log: NodeLog;
-  readonly faults: Pick<NodeFaults, 'clock' | 'gate' | 'handlers' | 'beforeEvent' | 'failPoint'>;
+  readonly faults: Pick<NodeFaults, 'clock' | 'gate' | 'handlers' | 'beforeEvent' | 'failPoint'> &
+    Partial<Pick<NodeFaults, 'moments'>>;
   readonly assertions?: NodeAssertions;
   readonly functions?: NodeFunctions;
 }
@@ -79,7 +80,7 @@ export async function openNode(
   { config, log, faults, assertions, functions }: Surroundings,
 ): Promise<() => Promise<void>> {
   const { id, host, clientPort: port, spares = [], options } = config;
-  const { clock, gate } = faults;
+  const { clock, gate, moments } = faults;
   const beforeEvent = (): void => faults.beforeEvent();
   const disk = await openDisk(config.dataDirectory, gate);
   const timers = stoppableTimers(beforeEvent);
@@ -92,9 +93,21 @@ export async function openNode(
     const network = await startNetwork(config, log);
     opened.push(network);
     const own = { ...faults.handlers(disk), '_/assertions': () => assertions?.failure ?? null };
-    const clients = await openClientPort({ id, host, port, network, disk, log, clock, own, beforeEvent });
+    const answered = (name: string): void => moments?.answered(name);
+    const clients = await openClientPort({
+      id,
+      host,
+      port,
+      network,
+      disk,
+      log,
+      clock,
+      own,
+      beforeEvent,
+      answered,
+    });
     opened.push(clients);
-    const running = await startProgram(program, {
+    const context: NodeContext = {
       id,
       peers: Object.keys(config.peers),
       spares,
@@ -115,7 +128,9 @@ export async function openNode(
       ...(functions && { functions }),
       options,
       failPoint: (name) => faults.failPoint(name),
-    });
+    };
+    const running = await startProgram(program, moments?.watch(context) ?? context);
+    moments?.started(running);
     clients.started(running);
     log.info('started');
     return stop;

@@ -17,6 +17,7 @@ export interface FaultState {
   /** Extra milliseconds for each event that the program handles; see `Parts.processors`. */
   readonly busyMs?: number;
   readonly crash?: ArmedCrash;
+  readonly ambush?: Ambush & { readonly id: number };
 }
 
 /** The skew of a wall clock. An absent field means no skew of that kind. */
@@ -61,18 +62,41 @@ export interface ArmedCrash extends CrashPoint {
   readonly id: number;
 }
 
+/**
+ * The classes of moments (moments.ts). `compaction`: a file was replaced or removed. `point`: a fail point. `role`: the
+ * role or the epoch has changed. `lead`: the node leads. `start`: the first thing that the program does.
+ */
+const MOMENT_CLASSES = ['answer', 'send', 'disk', 'compaction', 'point', 'role', 'lead', 'start'] as const;
+export type MomentClass = (typeof MOMENT_CLASSES)[number];
+
+/** A crash at a moment that the node chooses. It applies to the present life, or with `start` to the next. */
+export interface Ambush {
+  readonly on: readonly MomentClass[];
+  /** Mean time until a moment is chosen. 0 chooses the first. */
+  readonly meanMs: number;
+  /** The node dies this many moments, of any class, after the chosen one. */
+  readonly later: number;
+  /** Whether the node dies as by a power failure. */
+  readonly torn: boolean;
+  readonly seed: string;
+}
+
+/** The event in the log of a node that died in an ambush, with the fields `moment` and `ambush` (the id). */
+export const DIED_AT_MOMENT = 'died-at-moment';
+
 const DISK_OPERATIONS: readonly DiskOperation[] = ['read', 'write', 'sync'];
 
 /** Checks a JSON value. Throws an Error that names the field, the expected value and the actual one. */
 export function parseFaultState(value: Json): FaultState {
   if (!isJsonObject(value)) throw unfit('trouble', 'an object', value);
-  refuseUnknown(value, '', ['revision', 'disk', 'clock', 'busyMs', 'crash']);
+  refuseUnknown(value, '', ['revision', 'disk', 'clock', 'busyMs', 'crash', 'ambush']);
   return {
     revision: requireNumber(value.revision, 'revision', 0),
     ...optional(value, 'disk', parseDisk),
     ...optional(value, 'clock', parseClock),
     ...optional(value, 'busyMs', (ms) => requireNumber(ms, 'busyMs', 0)),
     ...optional(value, 'crash', parseCrash),
+    ...optional(value, 'ambush', parseAmbush),
   };
 }
 
@@ -123,6 +147,23 @@ function parseCrash(value: Json): ArmedCrash {
   const { id, name, passes } = value;
   if (typeof name !== 'string' || name === '') throw unfit('crash.name', 'a text', name);
   return { id: requireNumber(id, 'crash.id', 0), name, passes: requireNumber(passes, 'crash.passes', 1) };
+}
+
+function parseAmbush(value: Json): NonNullable<FaultState['ambush']> {
+  if (!isJsonObject(value)) throw unfit('ambush', 'an object', value);
+  const { on, torn, seed } = value;
+  const asked: readonly Json[] = Array.isArray(on) ? (on as readonly Json[]) : [null];
+  const classes = asked.flatMap((name) => MOMENT_CLASSES.filter((known) => known === name));
+  if (classes.length < asked.length) throw unfit('ambush.on', `a list of ${MOMENT_CLASSES.join(', ')}`, on);
+  if (typeof seed !== 'string') throw unfit('ambush.seed', 'a text', seed);
+  return {
+    id: requireNumber(value.id, 'ambush.id', 0),
+    on: classes,
+    meanMs: requireNumber(value.meanMs, 'ambush.meanMs', 0),
+    later: requireNumber(value.later, 'ambush.later', 0),
+    torn: torn === true,
+    seed,
+  };
 }
 
 function optional<Name extends string, Value>(

@@ -20,6 +20,7 @@ import type { NodeConfig } from './config.ts';
 import { DiskGate } from './disk-gate.ts';
 import type { OpenDisk } from './disk.ts';
 import { FailPoints } from './fail-points.ts';
+import { Moments } from './moments.ts';
 import type { NodeClock, RequestHandler } from './program.ts';
 import { Refused } from './request-router.ts';
 import { parseFaultState, type ArmedCrash, type FaultState } from './fault-state.ts';
@@ -38,10 +39,15 @@ export class NodeFaults {
   /** The node's clocks, with the injected skew. */
   readonly clock: NodeClock = skewedClock(() => this.#state.clock);
   readonly gate: DiskGate;
+  readonly moments = new Moments({
+    now: () => performance.now(),
+    die: (moment, { torn }) => void this.#dieAfter(moment, torn),
+  });
   readonly #file: string | undefined;
   readonly #random: Random;
   readonly #points = new FailPoints({ die: (crash) => this.#dieAt(crash) });
-  readonly #onDeath: (point: string) => void;
+  readonly #onDeath: (place: string, ambush?: number) => void;
+  #disk: OpenDisk | undefined;
   #state: FaultState = { revision: -1 };
   /** Identifies the version of the file that was read last. */
   #fileRead = '';
@@ -49,11 +55,11 @@ export class NodeFaults {
   /**
    * Reads the file with the fault state, if there is one. Throws an Error that names the file if it is malformed.
    *
-   * @param onDeath called with the name of the fail point just before the node dies there
+   * @param onDeath called just before the node dies: with the name of the fail point, or the moment and its ambush
    */
   constructor(
     { troubleFile, seed }: Pick<NodeConfig, 'troubleFile' | 'seed'>,
-    onDeath: (point: string) => void,
+    onDeath: (place: string, ambush?: number) => void,
   ) {
     this.#file = troubleFile;
     this.#onDeath = onDeath;
@@ -61,6 +67,8 @@ export class NodeFaults {
     const beforeEvent = (): void => this.beforeEvent();
     this.gate = new DiskGate({ trouble: () => this.#state.disk ?? {}, random: this.#random, beforeEvent });
     this.#readFile();
+    // Any other ambush in the file was meant for an earlier life.
+    if (this.#state.ambush?.on.includes('start') !== true) this.moments.lay(undefined);
   }
 
   /** Called before the program handles an event. Blocks a slow node for `busyMs`. */
@@ -81,6 +89,7 @@ export class NodeFaults {
 
   /** The `_/` handlers that only real nodes have. request-router.ts has those that all nodes share. */
   handlers(disk: OpenDisk): Readonly<Record<string, RequestHandler>> {
+    this.#disk = disk;
     return {
       '_/trouble': (body) => this.#obey(body),
       '_/power-cut': async () => {
@@ -106,6 +115,7 @@ export class NodeFaults {
 
   #apply(state: FaultState): void {
     if (state.revision <= this.#state.revision) return;
+    if (state.ambush?.id !== this.#state.ambush?.id) this.moments.lay(state.ambush);
     this.#state = state;
     const { crash } = state;
     this.#points.arm(crash === undefined || this.#hasFired(crash) ? undefined : crash);
@@ -134,6 +144,18 @@ export class NodeFaults {
       // The node dies even if it lacks a descriptor or disk space to record the crash. It may then crash once more.
     }
     return dieNow();
+  }
+
+  /** Messages leave at the end of the present turn of the event loop. Until then, only the disk stands still. */
+  async #dieAfter(moment: string, torn: boolean): Promise<void> {
+    this.gate.cut();
+    try {
+      this.#onDeath(moment, this.#state.ambush?.id);
+      await new Promise((resolve) => setImmediate(resolve));
+      if (torn) await this.#disk?.cutPower(this.#random);
+    } finally {
+      dieNow();
+    }
   }
 
   #hasFired({ id }: ArmedCrash): boolean {

@@ -30,6 +30,8 @@ export interface Outage {
 
 interface Entry {
   readonly holders: Set<Outage>;
+  /** How often faults have acted on this node while it was alive. */
+  blows: number;
   /** The latest kill or restart of this node. They run one after another. */
   last: Promise<unknown>;
 }
@@ -40,7 +42,7 @@ const nodesByRun = new WeakMap<FaultLedger, Map<NodeId, Entry>>();
 function entryOf(node: NodeId, ledger: FaultLedger): Entry {
   const book = nodesByRun.get(ledger) ?? new Map<NodeId, Entry>();
   nodesByRun.set(ledger, book);
-  const entry = book.get(node) ?? { holders: new Set<Outage>(), last: Promise.resolve() };
+  const entry = book.get(node) ?? { holders: new Set<Outage>(), blows: 0, last: Promise.resolve() };
   book.set(node, entry);
   return entry;
 }
@@ -59,6 +61,11 @@ export function isInOutage(node: NodeId, ledger: FaultLedger): boolean {
   return entryOf(node, ledger).holders.size > 0;
 }
 
+/** How often outages have acted on this node. If the number grows, the node's death may be another fault's work. */
+export function blowsAt(node: NodeId, ledger: FaultLedger): number {
+  return entryOf(node, ledger).blows;
+}
+
 export function createOutage(ledger: FaultLedger): Outage {
   const { cluster } = ledger;
   const outage: Outage = {
@@ -71,7 +78,9 @@ export function createOutage(ledger: FaultLedger): Outage {
       return settleAll(
         entries.map(({ node, entry }) =>
           inTurn(entry, async () => {
-            if (states.includes(await cluster.state(node))) await act(node);
+            if (!states.includes(await cluster.state(node))) return;
+            entry.blows++;
+            await act(node);
           }),
         ),
       );

@@ -1,17 +1,19 @@
 /**
  * Kills nodes at a named point in their program (`NodeContext.failPoint`): between an append and its sync, for
  * example, where a kill from outside hardly ever strikes. A node reports the points it has passed. Confirmed like a
- * kill; when the node does not reach the point, the fault is masked.
+ * kill; when the node does not reach the point, the fault is masked. The family's other kinds need no marked points
+ * (chain-kinds.ts).
  */
 import { z } from 'zod';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
-import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import type { Confirmation, Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth, probePoints } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, strikeable } from '../common/aim.ts';
 import { confirmEach, confirmHealed, eventually, isDown, type Observation } from '../common/confirm.ts';
 import { defineFamily, namedPlan } from '../common/family.ts';
-import { createOutage } from '../common/outage.ts';
+import { blowsAt, createOutage } from '../common/outage.ts';
+import { withChains } from './chain-kinds.ts';
 
 const ANSWER_MS = 1000;
 const RECOVERY_MS = 3000;
@@ -39,32 +41,41 @@ async function pointOf(
   return kind === ANY ? names[Math.floor(place * names.length)] : kind;
 }
 
-function crashes(points: ReadonlyMap<NodeId, string>, passes: number, ledger: FaultLedger): Fault {
+function crashes(
+  points: ReadonlyMap<NodeId, string>,
+  { passes, inBackground = false }: { readonly passes: number; readonly inBackground?: boolean },
+  ledger: FaultLedger,
+): Fault {
   const { cluster } = ledger;
   const nodes = [...points.keys()];
   const outage = createOutage(ledger);
   /** How often each node had passed its point when it was armed. */
   const before = new Map<NodeId, number>();
+  const blows = new Map<NodeId, number>();
   const passed = async (node: NodeId): Promise<number> =>
     (await probePoints(cluster, node, ANSWER_MS))?.[points.get(node) ?? ''] ?? 0;
   const arm = async (node: NodeId): Promise<void> => {
+    blows.set(node, blowsAt(node, ledger));
     await cluster.crashes.arm(node, { name: points.get(node) ?? '', passes });
     before.set(node, await passed(node));
   };
-  const hasDied = async (node: NodeId): Promise<Observation> => {
-    if (await eventually(cluster.time, REACHED_MS, () => isDown(node, cluster))) return true;
+  const hasDied = async (node: NodeId, withinMs: number): Promise<Observation> => {
+    if (inBackground && blowsAt(node, ledger) !== blows.get(node)) return undefined;
+    if (await eventually(cluster.time, withinMs, () => isDown(node, cluster))) return true;
     return (await passed(node)) - (before.get(node) ?? Infinity) >= passes ? false : undefined;
+  };
+  const confirm = async (withinMs: number, when: string): Promise<Confirmation> => {
+    const { masked, ...seen } = await confirmEach(nodes, 'died there', (node) => hasDied(node, withinMs));
+    if (masked !== true) return seen;
+    return { ...seen, masked, evidence: `none of ${nodes.length} nodes got there ${when}` };
   };
   return {
     description: [...points].map(([node, point]) => `${node} to die at ${point}`).join(', '),
     effect: { stops: true },
     nodes,
     inject: () => outage.begin(nodes, ['running'], arm),
-    async confirm() {
-      const { masked, ...seen } = await confirmEach(nodes, 'died there', hasDied);
-      if (masked !== true) return seen;
-      return { ...seen, masked, evidence: `none of ${nodes.length} nodes got there within ${REACHED_MS} ms` };
-    },
+    confirm: () => confirm(REACHED_MS, `within ${REACHED_MS} ms`),
+    ...(inBackground && { conclude: () => confirm(0, 'in time') }),
     async heal() {
       for (const node of nodes) await cluster.crashes.arm(node, undefined);
       await outage.end(nodes);
@@ -73,9 +84,9 @@ function crashes(points: ReadonlyMap<NodeId, string>, passes: number, ledger: Fa
   };
 }
 
-export const crashPoint = defineFamily({
+const atMarkedPoints = defineFamily({
   name: 'crash-point',
-  summary: 'nodes die at a named point in their program, and are restarted later',
+  summary: 'nodes die at a marked point or at a delicate moment, and are restarted later',
   kinds: { [ANY]: 'one of the points that the node says it passes' },
   explicit: {
     form: 'the name of a point',
@@ -90,15 +101,18 @@ export const crashPoint = defineFamily({
     passes: z.number(),
     /** A number in [0, 1) that picks one of the points that the node reports. */
     place: z.number(),
+    /** Whether the nemesis goes on with other faults meanwhile. Older repros lack it, and wait. */
+    inBackground: z.boolean().exactOptional(),
   }),
   draw: (_, nodes, random, aim) => ({
     ...drawAim(nodes, random, aim),
     passes: 1 + random.int(PASSES_MAX),
     place: random.next(),
+    inBackground: true,
   }),
 
   async aim(plan, ledger) {
-    const { aim, nodes: drawn, passes, place } = plan.parameters;
+    const { aim, nodes: drawn, place } = plan.parameters;
     const nodes = await strikeable(aim, drawn, ['running'], ledger);
     if (typeof nodes === 'string') return nodes;
     const points = new Map<NodeId, string>();
@@ -108,6 +122,8 @@ export const crashPoint = defineFamily({
       if (point !== undefined) points.set(node, point);
     }
     if (points.size === 0) return `${nodes.join(' ')} passed no point that a crash could be tied to`;
-    return { ...crashes(points, passes, ledger), named: namedPlan(plan, [...points.keys()]) };
+    return { ...crashes(points, plan.parameters, ledger), named: namedPlan(plan, [...points.keys()]) };
   },
 });
+
+export const crashPoint: FaultFamily = { ...withChains(atMarkedPoints), favourites: [ANY, 'then-others'] };

@@ -142,11 +142,21 @@ export class Nemesis {
     this.#records.push(record);
     this.#plans.push(fault.named ?? scheduled.plan);
     this.#tell(record);
+    const surprises = ledger.surprises();
     await fault.inject();
+    if (fault.conclude !== undefined) {
+      Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
+      this.#tell(record);
+      return { value: `${fault.description} (armed)` };
+    }
     const lasts =
       (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
     const over = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
-    const { confirmed, masked, evidence } = await confirmTwice(fault, () => time.now() < over);
+    const seen = await confirmTwice(fault, () => time.now() < over);
+    const isSpoilt = !seen.confirmed && seen.masked !== true && ledger.surprises() > surprises;
+    const { confirmed, masked, evidence } = isSpoilt
+      ? { ...seen, masked: true, evidence: `${seen.evidence}, while another fault crashed nodes` }
+      : seen;
     Object.assign(record, { confirmed, evidence, ...(masked === true ? { masked } : {}) });
     this.#tell(record);
     return { value: `${fault.description} (${told(record)})` };
@@ -179,12 +189,15 @@ export class Nemesis {
   async #stop(id: number): Promise<NemesisOutcome> {
     const held = this.#inForce.get(id);
     if (held === undefined) return { value: 'nothing to heal' };
-    if (!held.record.confirmed) await this.#lookOnce(held);
+    const concluded = held.fault.conclude && (await held.fault.conclude());
+    if (concluded !== undefined) conclude(held.record, concluded);
+    else if (!held.record.confirmed) await this.#lookOnce(held);
     const { confirmed, evidence } = await healTwice(held.fault);
     Object.assign(held.record, { end: this.#options.time.now(), healed: confirmed, healEvidence: evidence });
     this.#inForce.delete(id);
     this.#tell(held.record);
-    return { value: `healed: ${held.fault.description} (${told({ confirmed, evidence })})` };
+    const before = concluded === undefined ? '' : `; before that, ${concluded.evidence}`;
+    return { value: `healed: ${held.fault.description} (${told({ confirmed, evidence })}${before})` };
   }
 
   /** Probes once more before healing: some faults take time to show, and a node that could not answer may do so now. */
@@ -199,6 +212,14 @@ export class Nemesis {
       evidence: `${evidence}, before it was healed; at first: ${record.evidence}`,
     });
   }
+}
+
+function conclude(
+  record: MutableRecord,
+  { confirmed, masked, evidence, nodes = [] }: Awaited<ReturnType<NonNullable<Fault['conclude']>>>,
+): void {
+  if (masked !== true) delete record.masked;
+  Object.assign(record, { confirmed, evidence }, nodes.length > 0 && { nodes });
 }
 
 /** Heals the fault, and tries once more if that fails or no probe saw its end: a fault must never outlive its test. */

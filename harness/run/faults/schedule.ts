@@ -25,6 +25,11 @@ export interface ScheduledFault {
   readonly end: number;
   /** The event that the fault waits for, from `start` on. It then lasts as long as from `start` to `end`. */
   readonly trigger?: Trigger;
+  /**
+   * If the nemesis begins this fault late, its end and the later faults of its family move by as much. Without this, a
+   * fault that begins after its planned end is healed at once.
+   */
+  readonly keepsLength?: boolean;
   readonly plan: FaultPlan;
 }
 
@@ -161,13 +166,15 @@ export function scheduleGenerator(
   triggers?: Timing['triggers'],
   recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, peaceNs: 0 },
 ): Generator {
-  return new Scheduled(schedule, [], { triggers, recovery });
+  return new Scheduled(schedule, [], { triggers, recovery, lagsNs: new Map() });
 }
 
 /** What moves faults away from their planned times. */
 interface Timing {
   readonly triggers: Pick<Triggers, 'due'> | undefined;
   readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number; readonly peaceNs: number };
+  /** How far each family is behind its plan; see `ScheduledFault.keepsLength`. */
+  readonly lagsNs: ReadonlyMap<string, number>;
 }
 
 /** A fault that has begun, and its end in nanoseconds. */
@@ -201,28 +208,41 @@ class Scheduled implements Generator {
     const { isWaiting, delayNs } = this.#timing.recovery;
     if (isWaiting) {
       const newest = this.#begun.at(-1);
-      return newest === undefined ? 'pending' : this.#stepTo({ ...newest, at: context.time, begins: false });
+      return newest === undefined
+        ? 'pending'
+        : this.#stepTo({ ...newest, at: context.time, begins: false }, context.time);
     }
     if (this.#answer?.delayNs === delayNs) return this.#answer.step;
     const next = this.#next();
-    const step = next === undefined ? 'pending' : this.#stepTo(next);
+    const step = next === undefined ? 'pending' : this.#stepTo(next, context.time);
     if (this.#waiting.every(({ trigger }) => trigger === undefined)) this.#answer = { step, delayNs };
     return step;
   }
 
-  #stepTo({ at, begins, fault, end }: Due): OperationStep {
+  #stepTo(due: Due, now: number): OperationStep {
+    const { at, begins, fault } = due;
     const { id, plan, trigger } = fault;
     const waited = trigger === undefined ? {} : { trigger: trigger as unknown as JsonObject };
     const value = begins ? { id, kind: plan.kind, parameters: plan.parameters, ...waited } : { id };
     const f = `${begins ? 'start' : 'stop'}-${plan.family}`;
     const rest = begins
-      ? new Scheduled(without(this.#waiting, fault), [...this.#begun, { fault, end }], this.#timing)
+      ? this.#afterBeginning(due, now)
       : new Scheduled(
           this.#waiting,
           this.#begun.filter((other) => other.fault !== fault),
           this.#timing,
         );
     return { operation: { f, value, time: at, thread: 'nemesis' }, next: rest };
+  }
+
+  #afterBeginning({ at, fault, end }: Due, now: number): Scheduled {
+    const waiting = without(this.#waiting, fault);
+    if (fault.keepsLength !== true || fault.trigger !== undefined)
+      return new Scheduled(waiting, [...this.#begun, { fault, end }], this.#timing);
+    const { recovery, lagsNs } = this.#timing;
+    const lagNs = Math.max(at, now) - Math.round(fault.start * NANOS_PER_MS) - recovery.delayNs;
+    const timing = { ...this.#timing, lagsNs: new Map(lagsNs).set(fault.plan.family, lagNs) };
+    return new Scheduled(waiting, [...this.#begun, { fault, end: end + lagNs }], timing);
   }
 
   /** The earliest operation. On a tie, one fault starts before another ends, so that no gap lies between them. */
@@ -232,8 +252,14 @@ class Scheduled implements Generator {
       ...this.#waiting.flatMap((fault) => {
         const at = this.#startOf(fault);
         if (at === undefined) return [];
+        const lagNs = fault.trigger === undefined ? (this.#timing.lagsNs.get(fault.plan.family) ?? 0) : 0;
         return [
-          { at: Math.max(at + delayNs, peaceNs), begins: true, fault, end: endOf(fault, at) + delayNs },
+          {
+            at: Math.max(at + delayNs + lagNs, peaceNs),
+            begins: true,
+            fault,
+            end: endOf(fault, at) + delayNs,
+          },
         ];
       }),
       ...this.#begun.map((begun) => ({ at: begun.end, begins: false, ...begun })),

@@ -163,6 +163,10 @@ export class DockerCluster extends RealCluster implements Cluster {
     return this.#member(node).writeFile(FAULT_STATE_PATH, text);
   }
 
+  protected override readLog(node: NodeId): Promise<string> {
+    return this.#member(node).log();
+  }
+
   async #start(): Promise<void> {
     const { progress, nodeModule } = this.plan;
     const { signal } = this.#stopping;

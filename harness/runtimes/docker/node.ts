@@ -190,7 +190,7 @@ export class DockerNode {
   async collectLog(directory: string): Promise<void> {
     if (this.#container === undefined) return;
     await mkdir(directory, { recursive: true });
-    await writeFile(join(directory, 'node.log'), await this.#log());
+    await writeFile(join(directory, 'node.log'), await this.log());
   }
 
   /** Copies the node's files to `<directory>/data/`. */
@@ -324,7 +324,7 @@ export class DockerNode {
   /** The end of the log, for an error message. Throws a UsageError if the first start shows a bug in the program. */
   async #lastWords(): Promise<string> {
     if (this.#container === undefined) return 'Docker did not even make its container.';
-    const log = await this.#log();
+    const log = await this.log();
     const mistake = this.#incarnation === 1 ? mistakeInLog(this.#options.id, log) : undefined;
     if (mistake !== undefined) throw mistake;
     const words = lastLines(log, LOG_LINES_SHOWN);
@@ -355,7 +355,7 @@ export class DockerNode {
     return { container: this.#container?.id, isPaused: this.#isPaused, state: () => this.state() };
   }
 
-  async #log(): Promise<string> {
+  async log(): Promise<string> {
     return demultiplex(
       await this.#made.askPatiently('read the log of', (container) =>
         container.logs({ stdout: true, stderr: true }),

@@ -175,6 +175,10 @@ export class ProcessCluster extends RealCluster implements Cluster {
     await this.#member(node).writeFaultFile(text);
   }
 
+  protected override readLog(node: NodeId): Promise<string> {
+    return Promise.resolve(this.#member(node).log());
+  }
+
   async #start(): Promise<void> {
     const { nodes, progress } = this.plan;
     progress('a process for each node, a proxy on every link');

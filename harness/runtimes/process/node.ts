@@ -181,6 +181,10 @@ export class ProcessNode {
     return Promise.resolve();
   }
 
+  log(): string {
+    return existsSync(this.#logFile) ? readFileSync(this.#logFile, 'utf8') : '';
+  }
+
   savedDirectory(number: number): string {
     return join(this.#directory, 'saved', String(number));
   }
@@ -290,7 +294,7 @@ export class ProcessNode {
   }
 
   #notStarted(seen: string): Error {
-    const log = existsSync(this.#logFile) ? readFileSync(this.#logFile, 'utf8') : '';
+    const log = this.log();
     return notStarted({ node: this.#options.id, seen, log, isFirst: this.#incarnation === 1 });
   }
 

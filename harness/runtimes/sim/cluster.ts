@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { plural } from '../../base/words.ts';
 import { received, type JsonObject } from '../../base/json.ts';
+import type { Ambush } from '../../node/fault-state.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../../base/time.ts';
 import {
@@ -134,7 +135,11 @@ export class SimCluster implements Cluster {
 
   readonly power = { cut: this.#onNode((node) => node.cutPower()) };
 
-  readonly crashes = { arm: this.#onNode((node, crash: CrashPoint | undefined) => node.armCrash(crash)) };
+  readonly crashes = {
+    arm: this.#onNode((node, crash: CrashPoint | undefined) => node.armCrash(crash)),
+    ambush: this.#onNode((node, ambush: Ambush, died: (moment: string) => void) => node.ambush(ambush, died)),
+    callOff: this.#onNode((node, ambush: Ambush) => node.callOff(ambush)),
+  };
 
   /** Throws a UsageError if the plan's simulator settings are invalid. */
   constructor(plan: ClusterPlan) {

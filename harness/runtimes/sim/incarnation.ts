@@ -11,6 +11,7 @@ import { FailPoints } from '../../node/fail-points.ts';
 import { REQUEST_BYTES_MAX } from '../../node/network/frames.ts';
 import { HeardProbes } from '../../node/network/heard-probes.ts';
 import { createLog } from '../../node/log.ts';
+import type { Moments } from '../../node/moments.ts';
 import {
   Refusal,
   type MessageHandler,
@@ -47,6 +48,7 @@ export interface IncarnationPlan {
   readonly subject: Subject;
   readonly settings: SimSettings;
   readonly disk: SimDisk;
+  readonly moments: Moments;
   /** The program's random stream. Each incarnation has its own, or a restarted node would repeat its draws. */
   readonly random: Random;
   /** Draws how late the node's timers fire. */
@@ -106,7 +108,9 @@ export class Incarnation {
 
   /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
   async start(program: NodeProgram, functions: NodeProgram['functions']): Promise<void> {
-    const running = await startProgram(program, this.#context(functions));
+    const { moments } = this.#plan;
+    const running = await startProgram(program, moments.watch(this.#context(functions)));
+    moments.started(running);
     this.#running = running;
     this.#router.started(running);
     this.log.info('started');

@@ -8,7 +8,9 @@ import { equal, received, type Json, type JsonObject } from '../../base/json.ts'
 import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
 import { NodeAssertions, type RarePaths } from '../../node/assertions.ts';
 import { unstartedWords } from '../../node/start.ts';
-import type { ArmedCrash } from '../../node/fault-state.ts';
+import { Moments } from '../../node/moments.ts';
+import { DIED_AT_MOMENT, type Ambush, type ArmedCrash } from '../../node/fault-state.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Random } from '../../base/random.ts';
 import type { ClockSkew, CrashPoint, DiskTrouble, NodeState, Reply } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
@@ -49,6 +51,8 @@ export interface SimNodePlan {
 /** A request that has arrived. `done` is called once, with the outcome. */
 interface PendingRequest {
   readonly id: number;
+  /** Whether the answer is on its way. */
+  isAnswered: boolean;
   done(reply: Reply): void;
 }
 
@@ -68,6 +72,8 @@ export class SimNode implements Receiver, Culprit {
   readonly #lateness: MomentRandom;
   readonly #lines: string[] = [];
   readonly #pendingRequests = new Set<PendingRequest>();
+  /** Answers that are still on their way after a death in an ambush. */
+  readonly #outliving = new Set<PendingRequest>();
   #visits = 0;
   readonly #clock: WallClock;
   readonly #loop: EventLoop;
@@ -77,6 +83,11 @@ export class SimNode implements Receiver, Culprit {
   #crashes = 0;
   /** The point at which the node is to die, in this incarnation or a later one. */
   #armed: ArmedCrash | undefined;
+  /** The moments of the present incarnation. */
+  #moments: Moments | undefined;
+  #laid: { readonly ambush: Ambush; readonly died: (moment: string) => void } | undefined;
+  /** Tells the harness of a death in an ambush, unless it has been told. */
+  #report: (() => void) | undefined;
   #busyMs = 0;
   #processorShare = 1;
   /** The status last reported to the observer. */
@@ -215,6 +226,18 @@ export class SimNode implements Receiver, Culprit {
     this.#incarnation?.arm(this.#armed);
   }
 
+  ambush(ambush: Ambush, died: (moment: string) => void): void {
+    this.#laid = { ambush, died };
+    this.#moments?.lay(ambush);
+  }
+
+  callOff(ambush: Ambush): void {
+    this.#report?.();
+    if (this.#laid?.ambush !== ambush) return;
+    this.#laid = undefined;
+    this.#moments?.lay(undefined);
+  }
+
   /** Uses up the node's memory; resolves when it is down. */
   exhaustMemory(): Promise<void> {
     const { world } = this.#plan;
@@ -238,6 +261,8 @@ export class SimNode implements Receiver, Culprit {
     this.#noteChange('down', reason);
     this.#incarnation.end();
     this.#incarnation = undefined;
+    this.#moments?.lay(undefined);
+    this.#moments = undefined;
     this.#loop.forget();
     this.disk.crash(byPowerFailure);
     network.breakOff(this.id);
@@ -351,7 +376,7 @@ export class SimNode implements Receiver, Culprit {
       done({ kind: 'refused', error: `${this.id} is down`, details: {}, unreachable: true });
       return;
     }
-    const pending: PendingRequest = { id: this.#visits++, done };
+    const pending: PendingRequest = { id: this.#visits++, isAnswered: false, done };
     this.#pendingRequests.add(pending);
     this.perform('io', () => {
       this.#plan.world.note({ what: 'request', id: pending.id, node: this.id, path, body });
@@ -359,15 +384,17 @@ export class SimNode implements Receiver, Culprit {
     });
   }
 
-  /** Sends the answer. If the node dies before it has arrived, the answer is lost with the connection. */
+  /** Sends the answer. If the node is killed before it has arrived, the answer is lost with the connection. */
   #reply(pending: PendingRequest, path: string, reply: Reply): void {
     const { world } = this.#plan;
     if (!this.#pendingRequests.has(pending)) return;
     const answer = reply.kind === 'answer' ? reply.body : reply.error;
     world.note({ what: 'reply', id: pending.id, node: this.id, path, kind: reply.kind, answer });
+    pending.isAnswered = true;
     this.#answer(reply, () => {
-      if (this.#pendingRequests.delete(pending)) pending.done(reply);
+      if (this.#pendingRequests.delete(pending) || this.#outliving.delete(pending)) pending.done(reply);
     });
+    if (reply.kind === 'answer') this.#moments?.answered(path);
   }
 
   #answer(reply: Reply, arrive: (reply: Reply) => void): void {
@@ -399,6 +426,12 @@ export class SimNode implements Receiver, Culprit {
     this.#incarnations++;
     this.#stateSeen = undefined;
     this.#noteChange('boot');
+    const moments = new Moments({
+      now: () => world.now / NANOS_PER_MS,
+      die: (moment, { torn }) => this.#dieAfter(moment, torn),
+    });
+    if (this.#laid?.ambush.on.includes('start') === true) moments.lay(this.#laid.ambush);
+    this.#moments = moments;
     const incarnation = new Incarnation(
       {
         id,
@@ -409,6 +442,7 @@ export class SimNode implements Receiver, Culprit {
         subject: this.subject,
         settings,
         disk: this.disk,
+        moments,
         random: this.#seed.fork(`life/${this.#incarnations}`),
         lateness: this.#lateness,
         send: (to, parcel) => this.#send(to, parcel),
@@ -434,6 +468,23 @@ export class SimNode implements Receiver, Culprit {
     this.#armed = undefined;
     this.#incarnation?.log.info('died-at-fail-point', { point: name });
     this.kill(`it died at the point ${name}`);
+  }
+
+  /** Unlike any other death, this one lets the answers arrive that have left. */
+  #dieAfter(moment: string, torn: boolean): void {
+    const laid = this.#laid;
+    this.#laid = undefined;
+    for (const pending of this.#pendingRequests) {
+      if (pending.isAnswered && this.#pendingRequests.delete(pending)) this.#outliving.add(pending);
+    }
+    this.#incarnation?.log.info(DIED_AT_MOMENT, { moment });
+    this.#die(`it died just after it ${moment}`, torn);
+    this.#report = () => {
+      this.#report = undefined;
+      laid?.died(moment);
+    };
+    // The harness must not continue in the middle of a node's event.
+    this.#plan.world.after(0, EVENT.boot, () => this.#report?.(), this.subject);
   }
 
   #requireUp(): void {

@@ -33,6 +33,7 @@ describe('node fault injector', () => {
         state = 'down';
         return Promise.resolve();
       },
+      readLog: () => Promise.resolve(''),
       writeFaultFile: (_node, text) => {
         files.push(text);
         return Promise.resolve();

@@ -1,0 +1,175 @@
+/**
+ * The chains of crashes (crash-chain.ts), as kinds of the families `crash-point` and `power`. They are no family of
+ * their own, because claims name families: a target that promises nothing under `power` must meet no torn write under
+ * another name.
+ */
+import { z } from 'zod';
+import type { Random } from '../../harness/base/random.ts';
+import type { Ability } from '../../harness/cluster/cluster.ts';
+import { needsOf, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
+import type { NodeId } from '../../harness/node/program.ts';
+import { AIMED, drawAim, strikeable } from '../common/aim.ts';
+import { defineFamily, namedPlan, type Range } from '../common/family.ts';
+import { CrashChain, type Wish } from './crash-chain.ts';
+
+/** Short enough that messages of the earlier life are still under way, and that no peer misses the node. */
+const BRIEFLY_MS: Range = [0, 10];
+/** Long enough for the others to go on without the node. */
+const LONG_MS: Range = [300, 2500];
+/** Time for an election. */
+const SUCCESSION_MS = 3000;
+
+const COMPACTION: Wish = { on: ['compaction'], patienceMs: 1500 };
+
+/** Classes of moments compete as equals: a program has many types of message, and few of answer. */
+function drawWish(random: Random): Wish {
+  const patienceMs = 600;
+  return random.pick<Wish>([
+    { on: ['answer'], patienceMs },
+    { on: ['answer', 'point'], patienceMs },
+    { on: ['send'], patienceMs },
+    // A little later is the middle of a broadcast, or the next step of the same work.
+    { on: ['send', 'point', 'disk'], patienceMs, later: 1 + random.int(3) },
+    { on: ['disk', 'compaction'], patienceMs },
+    { on: ['role', 'compaction'], patienceMs, later: random.int(4) },
+  ]);
+}
+
+/** Half of the chains begin at the leader, which does most of the work. */
+async function firstVictim(chain: CrashChain, wish = drawWish(chain.random)): Promise<NodeId | undefined> {
+  return chain.ambush(await chain.candidates(chain.random.chance(0.5)), wish);
+}
+
+/** Each victim stays down until the next has died. */
+async function relay(chain: CrashChain, first: NodeId | undefined, wish: () => Wish): Promise<void> {
+  let last = first;
+  for (let more = 1 + chain.random.int(3); more > 0 && last !== undefined; more--) {
+    const next = await chain.ambush(chain.members, wish());
+    await chain.restart([last]);
+    last = next;
+  }
+  if (last !== undefined) await chain.pause(LONG_MS);
+}
+
+interface Kind {
+  /** Continues "a node dies at a moment, …". */
+  readonly words: string;
+  readonly steps: (chain: CrashChain) => Promise<void>;
+}
+
+const KINDS = {
+  'then-restart': {
+    words: 'and is back within milliseconds',
+    async steps(chain) {
+      if ((await firstVictim(chain)) !== undefined) await chain.pause(BRIEFLY_MS);
+    },
+  },
+  'then-others': {
+    words: 'and a majority or all others die in the same instant',
+    async steps(chain) {
+      const { random } = chain;
+      const victim = await firstVictim(chain);
+      if (victim === undefined) return;
+      const peers = random.shuffle(chain.members.filter((node) => node !== victim));
+      const others = random.chance(0.5) ? peers : peers.slice(0, Math.ceil(peers.length / 2));
+      await chain.takeDown(others);
+      await chain.restart(others);
+      // The victim may have the only copy of what it acknowledged.
+      if (random.chance(0.5)) await chain.pause(LONG_MS);
+    },
+  },
+  'then-recovery': {
+    words: 'and once or twice more while it recovers',
+    async steps(chain) {
+      const victim = await firstVictim(chain);
+      if (victim !== undefined) await chain.restart([victim], 1 + chain.random.int(2));
+    },
+  },
+  'then-successor': {
+    words: 'the leader if there is one, and its successors die while they take over',
+    async steps(chain) {
+      const { random } = chain;
+      const leader = await chain.ambush(await chain.candidates(true), drawWish(random));
+      const later = (): number => Math.floor(30 ** random.next()) - 1;
+      await relay(chain, leader, () => ({ on: ['lead'], patienceMs: SUCCESSION_MS, later: later() }));
+    },
+  },
+  'then-next': {
+    words: 'and comes back when the next node has died',
+    async steps(chain) {
+      await relay(chain, await firstVictim(chain), () => drawWish(chain.random));
+    },
+  },
+  'compaction-then-restart': {
+    words: 'if possible when it has replaced or removed a file, and restarts at once',
+    async steps(chain) {
+      const { random } = chain;
+      // A file that holds a vote is replaced all the time, and must not always win against the snapshot.
+      await firstVictim(chain, {
+        ...COMPACTION,
+        atFirst: random.chance(0.5),
+        later: random.pick([0, 0, 1, 2, 8]),
+      });
+    },
+  },
+} satisfies Record<string, Kind>;
+
+type KindName = keyof typeof KINDS;
+
+/** Adds chains to a family: all, or the named ones. With `torn`, nodes die as by a power failure. */
+export function withChains(
+  family: FaultFamily,
+  { torn = false, only }: { readonly torn?: boolean; readonly only?: readonly KindName[] } = {},
+): FaultFamily {
+  const added = new Map<string, Kind>(
+    Object.entries(KINDS).filter(([name]) => only?.some((wanted) => wanted === name) ?? true),
+  );
+  const chains = chainsOf(family.name, added, torn);
+  const of = (kind: string): FaultFamily => (added.has(kind) ? chains : family);
+  const kinds = { ...family.kinds, ...chains.kinds };
+  const usual = needsOf(family, '');
+  const needs = (kind: string): readonly Ability[] =>
+    added.has(kind) ? [...new Set<Ability>([...usual, 'crash-point'])] : usual;
+  return {
+    ...family,
+    kinds,
+    needs: Object.fromEntries(Object.keys(kinds).map((kind) => [kind, needs(kind)])),
+    ...(family.explicit && { explicit: { ...family.explicit, needs: usual } }),
+    parametersProblem: (kind, parameters) => of(kind).parametersProblem?.(kind, parameters),
+    plan: (kind, ...rest) => of(kind).plan(kind, ...rest),
+    aim: (plan, ledger) => of(plan.kind).aim(plan, ledger),
+  };
+}
+
+function chainsOf(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean): FaultFamily {
+  const dies = `${torn ? 'loses power' : 'dies'} at a moment`;
+  return defineFamily({
+    name,
+    summary: '',
+    kinds: Object.fromEntries([...kinds].map(([kind, { words }]) => [kind, `a node ${dies}, ${words}`])),
+    needs: [],
+    /** The seed decides the moments and the pauses. */
+    parameters: z.strictObject({ ...AIMED, seed: z.number() }),
+    draw: (_, nodes, random, aim = 'all') => ({ ...drawAim(nodes, random, aim), seed: random.int(2 ** 30) }),
+
+    async aim(plan, ledger): Promise<Fault | string> {
+      const { aim, nodes: drawn, seed } = plan.parameters;
+      const kind = kinds.get(plan.kind);
+      if (kind === undefined) return `there is no chain ${plan.kind}`;
+      // A node that is down now may be back while the fault lasts.
+      const nodes = await strikeable(aim, drawn, ['running', 'paused', 'down'], ledger);
+      if (typeof nodes === 'string') return nodes;
+      const chain = new CrashChain({ nodes, seed: String(seed), torn, steps: kind.steps }, ledger);
+      return {
+        description: `one of ${nodes.toSorted().join(' ')} ${dies}, ${kind.words}`,
+        effect: { stops: true },
+        nodes,
+        named: namedPlan(plan, nodes),
+        inject: () => chain.begin(),
+        confirm: () => chain.confirm(),
+        conclude: async () => ({ ...(await chain.conclude()), nodes: chain.struck }),
+        heal: () => chain.heal(),
+      };
+    },
+  });
+}
