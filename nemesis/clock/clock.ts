@@ -172,7 +172,9 @@ export const clock = defineNodeFamily({
   strike(nodes, { parameters }, ledger) {
     const { cluster } = ledger;
     const drawn = new Map(Object.entries(parameters.skews));
-    const skews = new Map(nodes.map((node) => [node, drawn.get(node) ?? {}]));
+    // A spare that leads has no skew of its own, because spares are unknown when faults are drawn.
+    const [usual = {}] = drawn.values();
+    const skews = new Map(nodes.map((node) => [node, drawn.get(node) ?? usual]));
     const condition: Condition = { of: 'clocks', skews };
     const expect = (conditions: readonly Condition[]): Expected => ({ cluster, conditions, sinceNs });
     let sinceNs = 0;

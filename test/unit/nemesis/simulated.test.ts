@@ -32,6 +32,7 @@ const PASSING: readonly string[] = [
   'connections:half-open',
   ...familyKinds('restart-storm'),
   ...familyKinds('hunt'),
+  ...[...familyKinds('crash-point'), ...familyKinds('power')].filter((name) => name.includes('then-')),
   ...[
     'rolling-restart',
     'rolling-upgrade',

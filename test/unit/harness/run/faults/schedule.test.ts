@@ -20,6 +20,21 @@ function draw(seed: number, names: readonly string[], limitMs = 30_000): Schedul
   return drawSchedule(parts, NODES, createRandom(seed), { limitMs, intervalMs: 5000 });
 }
 
+describe('scheduleGenerator', () => {
+  it('should keep the lengths and gaps of faults that begin late, if they ask for it', () => {
+    const timesOf = (keepsLength: boolean): number[] => {
+      const plan = { family: 'kill', kind: 'one', parameters: ['n1'] };
+      const schedule = [100, 500].map((start, id) => ({ id, start, end: start + 200, keepsLength, plan }));
+      const recovery = { isWaiting: false, delayNs: 0, peaceNs: 1000 * NANOS_PER_MS };
+      return simulate(scheduleGenerator(schedule, undefined, recovery), quickOutcomes)
+        .filter((_, index) => index % 2 === 0)
+        .map(({ time }) => Math.round(time / NANOS_PER_MS));
+    };
+    assert.deepEqual(timesOf(true), [1000, 1200, 1400, 1600]);
+    assert.deepEqual(timesOf(false), [1000, 1000, 1000, 1000]);
+  });
+});
+
 describe('drawSchedule', () => {
   it('should give the same faults at the same times for the same seed, and others for another', () => {
     assert.deepEqual(draw(1, ['partition', 'kill']), draw(1, ['partition', 'kill']));

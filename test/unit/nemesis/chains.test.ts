@@ -1,0 +1,67 @@
+/** Chains of crashes find mistakes in a program that marks no points, and leave its correct sibling alone. */
+import assert from 'node:assert/strict';
+import type { JsonObject } from '../../../harness/base/json.ts';
+import { createLedger } from '../../../harness/cluster/ledger.ts';
+import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { COUNTING, countUnder, type Counted } from '../../support/counting.ts';
+import { stopSimulations } from '../../support/hooks.ts';
+import { begin, RAFT, settle, started, statesOf, whileWriting } from './simulated-nodes.ts';
+
+async function count(fault: string, options: JsonObject): Promise<Counted> {
+  const progress = (): void => undefined;
+  const plan = { runId: 'test', nodes: ['n1'], nodeModule: COUNTING, seed: '1', directory: '', progress };
+  const cluster = new SimCluster({ ...plan, options });
+  await cluster.start();
+  return countUnder(cluster, fault, 1000);
+}
+
+describe('chains of crashes', () => {
+  afterEach(stopSimulations);
+
+  for (const [mistake, fault, options] of [
+    ['answers-early', 'crash-point:then-restart', {}],
+    ['answers-early', 'power:then-others', {}],
+    ['replays-twice', 'crash-point:then-recovery', {}],
+    ['compacts-less', 'crash-point:compaction-then-restart', { compactsEvery: 50 }],
+  ] as const) {
+    it(`should find the mistake ${mistake} by ${fault}, and nothing without it`, async () => {
+      assert.notEqual((await count(fault, { ...options, mistake })).wrong, undefined);
+      assert.equal((await count(fault, options)).wrong, undefined);
+    });
+  }
+
+  it('should kill a successor once it leads, and tell each step', async () => {
+    const cluster = await started(RAFT);
+    await settle(cluster);
+    const fault = await begin(createLedger(cluster), 'crash-point', 'then-successor');
+    await cluster.time.sleep(4000);
+    const { evidence } = (await fault.conclude?.()) ?? assert.fail();
+    assert.match(
+      evidence,
+      /^(n\d) died just after it [^;]+; n\d died just after it became leader [^;]+; \1 came back/,
+    );
+    await fault.heal();
+  });
+
+  it('should be masked if no moment comes, and kill nobody afterwards', async () => {
+    const cluster = await started();
+    const fault = await begin(createLedger(cluster), 'crash-point', 'then-others');
+    await cluster.time.sleep(2000);
+    const { confirmed, masked } = (await fault.conclude?.()) ?? assert.fail();
+    assert.deepEqual([confirmed, masked], [false, true]);
+    await fault.heal();
+    await whileWriting(cluster, () => cluster.time.sleep(2000));
+    assert.deepEqual(await statesOf(cluster), ['running', 'running', 'running']);
+  });
+
+  it('should not take the kill of another fault for a death at a marked point', async () => {
+    for (const isKilled of [true, false]) {
+      const cluster = await started();
+      const ledger = createLedger(cluster);
+      const fault = await begin(ledger, 'crash-point', 'after-sync', 1, { aim: 'n1', nodes: ['n1'] });
+      if (isKilled) await begin(ledger, 'kill', 'all');
+      await whileWriting(cluster, () => cluster.time.sleep(500));
+      assert.equal((await fault.conclude?.())?.confirmed, !isKilled);
+    }
+  });
+});
