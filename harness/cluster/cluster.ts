@@ -224,6 +224,8 @@ export interface Cluster extends Partial<Parts> {
   readonly time: ClusterTime;
   /** Present if clients reach the nodes by the system's own protocol (harness/outside). */
   readonly system?: SystemAccess;
+  /** Whether the network holds messages back for seconds, or loses many, even while no fault is in force. */
+  readonly hasBadNetwork?: boolean;
   /** Observations that the reports of the run should show, a sentence each. */
   readonly notes?: readonly string[];
   /** Starts all nodes. Resolves when each answers on its client port. */

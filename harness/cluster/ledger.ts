@@ -32,14 +32,20 @@ export function createLedger(cluster: Cluster, membership?: Membership): FaultLe
   const members = trackMembers(full, membership);
   const nodes = trackNodes(full, members);
   const cuts = trackCuts(full, enqueue);
+  const disks = trackDisks(full, nodes);
   return {
     cluster: full,
     ...nodes,
     ...cuts,
     ...trackConditions(full, enqueue),
-    ...trackDisks(full, nodes),
+    ...disks,
     ...createClientCuts(full, () => cuts.cutLinks()),
     ...members,
+    async settleMembers(limitMs) {
+      // A node that a broken disk has left down is the harness's to restart. If that fails, the node stays down.
+      await disks.revive(members.members()).catch(() => undefined);
+      return members.settleMembers(limitMs);
+    },
   };
 }
 
@@ -52,10 +58,10 @@ interface NodeTracker {
   /** Marks a node as affected by a fault. `release` removes the mark. */
   strike(node: NodeId): void;
   release(node: NodeId): void;
-  /** Notes that a node has died or come back at a time that the nemesis did not choose, perhaps during a probe. */
-  noteSurprise(): void;
-  /** The number of those surprises so far. */
-  surprises(): number;
+  /** Notes that a fault has taken a node down or let it come back. That spoils probes which are under way. */
+  noteUpheaval(): void;
+  /** The number of those upheavals so far. */
+  upheavals(): number;
   /** The healthy node that says it leads, with the highest epoch if there are several. */
   leader(): Promise<NodeId | undefined>;
 }
@@ -63,11 +69,11 @@ interface NodeTracker {
 function trackNodes(cluster: Cluster, tracker: MemberTracker): NodeTracker {
   const struck = new Marks();
   const healthy = (): NodeId[] => tracker.members().filter((node) => !struck.has(node));
-  let surprises = 0;
+  let upheavals = 0;
   return {
     healthy,
-    noteSurprise: () => void surprises++,
-    surprises: () => surprises,
+    noteUpheaval: () => void upheavals++,
+    upheavals: () => upheavals,
     strike: (node) => struck.add(node),
     release: (node) => struck.remove(node),
     leader: () => findLeader(cluster, healthy()),

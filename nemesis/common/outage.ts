@@ -74,6 +74,7 @@ export function createOutage(ledger: FaultLedger): Outage {
       for (const { node, entry } of entries) {
         if (!entry.holders.has(outage)) ledger.strike(node);
         entry.holders.add(outage);
+        ledger.noteUpheaval();
       }
       return settleAll(
         entries.map(({ node, entry }) =>
@@ -96,6 +97,7 @@ export function createOutage(ledger: FaultLedger): Outage {
             if (isDown && !isWantedDown(entry, outage)) await restart(node);
             entry.holders.delete(outage);
             ledger.release(node);
+            ledger.noteUpheaval();
           }),
         ),
       );

@@ -117,7 +117,8 @@ function faultOf(ledger: FaultLedger, swap: Swap, description: string, named: Fa
     inject: () => swapping.apply(),
     async confirm() {
       const confirmation = await swapping.confirm(true);
-      if (confirmation.confirmed || !(await swapping.isHindered())) return confirmation;
+      if (confirmation.confirmed) return confirmation;
+      if (!(await swapping.isHindered()) && ledger.cluster.hasBadNetwork !== true) return confirmation;
       return { ...confirmation, masked: true };
     },
     async heal() {

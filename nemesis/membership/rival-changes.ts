@@ -281,7 +281,8 @@ export function rivalChanges(draws: RivalDraws, ledger: FaultLedger): Fault | st
       if (!early && !(await hindered())) await eventually(time, PATIENCE_MS, begun);
       if (ongoing.failure !== undefined) return { confirmed: false, evidence: ongoing.failure };
       const evidence = 'no leader was cut off while it changed the members';
-      if (rivals.seen === undefined && (await hindered())) return maskedBecause(evidence);
+      if (rivals.seen === undefined && ((await hindered()) || ledger.cluster.hasBadNetwork === true))
+        return maskedBecause(evidence);
       return rivals.seen ?? { confirmed: false, evidence };
     },
     async heal() {

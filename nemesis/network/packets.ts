@@ -33,6 +33,8 @@ const CHANCE = 0.03;
 const TAKEN = 0.25;
 /** A fraction is significant only if half of the change that the fault causes exceeds this many standard deviations. */
 const DEVIATIONS = 2;
+/** A fraction that has moved less than this part of the expected change speaks against the fault. */
+const WAY_LEAST = 0.25;
 /** Time for a ping to arrive beyond the longest delay, in milliseconds. */
 const MARGIN_MS = 130;
 
@@ -193,7 +195,14 @@ async function confirmNearer(
   if (parts.length === 0) return maskedBecause(`${evidence}: it would be so without it`);
   const isNearer = (part: keyof Shares): boolean =>
     Math.abs(seen[part] - expected[part]) < Math.abs(seen[part] - otherwise[part]);
-  if (!parts.every(isNearer)) return { confirmed: false, evidence };
+  // Few pings sometimes fall short by chance. That neither shows the fault nor its absence.
+  const isInBetween = (part: keyof Shares): boolean => {
+    const way = (seen[part] - otherwise[part]) / (expected[part] - otherwise[part]);
+    const deviation = Math.sqrt((expected[part] * (1 - expected[part])) / heard);
+    return way > WAY_LEAST && Math.abs(seen[part] - expected[part]) < 2 * DEVIATIONS * deviation;
+  };
+  if (!parts.every((part) => isNearer(part) || isInBetween(part))) return { confirmed: false, evidence };
+  if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few to tell`);
   const isBeyond = (part: keyof Shares): boolean => seen[part] > (1 + expected[part]) / 2 + CHANCE;
   return parts.some(isBeyond)
     ? maskedBecause(`${evidence}: something else is at work`)

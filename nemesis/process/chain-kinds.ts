@@ -142,7 +142,7 @@ export function withChains(
 }
 
 function chainsOf(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean): FaultFamily {
-  const dies = `${torn ? 'loses power' : 'dies'} at a moment`;
+  const dies = `dies at a moment${torn ? ', with torn writes' : ''}`;
   return defineFamily({
     name,
     summary: '',

@@ -214,7 +214,6 @@ export class CrashChain {
     for (const node of nodes) {
       this.#down.add(node);
       this.#struck.add(node);
-      this.#ledger.noteSurprise();
     }
     await this.#outage.begin(nodes, ALIVE, kill);
   }
@@ -223,7 +222,6 @@ export class CrashChain {
     const back: NodeId[] = [];
     await this.#outage.end(nodes, async (node) => {
       await restart(node);
-      this.#ledger.noteSurprise();
       if ((await this.#ledger.cluster.state(node)) !== 'down') back.push(node);
     });
     for (const node of nodes) this.#down.delete(node);

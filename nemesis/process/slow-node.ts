@@ -53,8 +53,8 @@ export const slowNode = defineNodeFamily({
       if (Number.isNaN(fastest)) return undefined;
       if (fastest < allMs) return false;
       if (allMs > busyMs || fastest - beforeMs >= busyMs / 2) return true;
-      // If the node was as slow before, or did not answer, there is nothing to compare with.
-      return beforeMs < busyMs ? false : undefined;
+      // The node is slow enough, but its answers were nearly as slow before, so there is nothing to compare with.
+      return undefined;
     };
     return {
       ...inState(nodes, `busy for ${busyMs} ms with everything`),

@@ -142,7 +142,7 @@ export class Nemesis {
     this.#records.push(record);
     this.#plans.push(fault.named ?? scheduled.plan);
     this.#tell(record);
-    const surprises = ledger.surprises();
+    const upheavals = ledger.upheavals();
     await fault.inject();
     if (fault.conclude !== undefined) {
       Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
@@ -153,7 +153,9 @@ export class Nemesis {
       (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
     const over = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
     const seen = await confirmTwice(fault, () => time.now() < over);
-    const isSpoilt = !seen.confirmed && seen.masked !== true && ledger.surprises() > surprises;
+    // Some faults crash nodes in the background. A fault that stops nodes itself cannot blame them.
+    const wasDisturbed = fault.effect?.stops !== true && ledger.upheavals() > upheavals;
+    const isSpoilt = wasDisturbed && !seen.confirmed && seen.masked !== true;
     const { confirmed, masked, evidence } = isSpoilt
       ? { ...seen, masked: true, evidence: `${seen.evidence}, while another fault crashed nodes` }
       : seen;

@@ -39,6 +39,9 @@ import { EVENT, World, type SimJournal } from './world.ts';
 
 const BY_ITSELF = native('the simulator itself');
 
+/** From this share of lost messages on, a protocol of many steps may take seconds. */
+const BAD_LOSS = 0.02;
+
 const ABILITIES: readonly Ability[] = [
   'kill',
   'power',
@@ -178,6 +181,11 @@ export class SimCluster implements Cluster {
   /** Checksum of all draws and events so far. Equal runs have equal checksums. */
   get checksum(): string {
     return this.#world.checksum;
+  }
+
+  get hasBadNetwork(): boolean {
+    const { late = [], loss } = this.#settings;
+    return loss >= BAD_LOSS || late.some(({ copies }) => !copies);
   }
 
   observe(observer: SimObserver): void {

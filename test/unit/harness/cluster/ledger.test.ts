@@ -20,6 +20,14 @@ describe('fault ledger', () => {
 
   const cutNow = (): string[] => [...cluster.cutNow].sort();
 
+  it('should restart at the end a node that its broken disk left down, but not one that died by itself', async () => {
+    ledger.distrust('a');
+    for (const node of ['a', 'b']) cluster.states.set(node, 'down');
+    ledger.trust('a');
+    await ledger.settleMembers(0);
+    assert.deepEqual([await cluster.state('a'), await cluster.state('b')], ['running', 'down']);
+  });
+
   it('should heal a link when the last fault that cuts it ends', async () => {
     const [first, second] = [
       [AB, BA],

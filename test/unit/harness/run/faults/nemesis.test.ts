@@ -4,7 +4,8 @@
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../../harness/cluster/ledger.ts';
 import { type Aimed, Nemesis, type Planned } from '../../../../../harness/run/faults/nemesis.ts';
-import type { Fault } from '../../../../../harness/cluster/fault.ts';
+import type { FaultRecord } from '../../../../../harness/store/results.ts';
+import type { Fault, FaultLedger } from '../../../../../harness/cluster/fault.ts';
 import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { FAKE_ABILITIES, FakeCluster } from '../../../../support/fake-cluster.ts';
@@ -61,6 +62,44 @@ describe('nemesis', () => {
     });
     assert.deepEqual(await nemesis.perform('stop-kill', 0), { value: 'nothing to heal' });
     assert.deepEqual([nemesis.records, nemesis.failures], [[], []]);
+  });
+
+  /** The record of a fault with these methods, after its start and its end. */
+  async function recordOf(methods: (ledger: FaultLedger) => Partial<Fault>): Promise<FaultRecord> {
+    const aim: Aimed['aim'] = (_, ledger) =>
+      Promise.resolve({
+        description: 'something',
+        nodes: NODES,
+        inject: () => Promise.resolve(),
+        confirm: () => Promise.reject(new Error('no probe is due')),
+        heal: () => Promise.resolve({ confirmed: true, evidence: 'gone' }),
+        ...methods(ledger),
+      });
+    nemesis = nemesisFor([KILL], [{ name: 'kill', aim }]);
+    for (const f of ['start-kill', 'stop-kill']) await nemesis.perform(f, 0);
+    assert.deepEqual(nemesis.failures, []);
+    return nemesis.records[0];
+  }
+
+  it('should not wait for a fault that strikes in its own time, and count it only if it did', async () => {
+    const struck = { confirmed: true, evidence: 'n2 died', nodes: ['n2'] };
+    const hit = await recordOf(() => ({ conclude: () => Promise.resolve(struck) }));
+    assert.deepEqual([hit.confirmed, hit.masked, hit.nodes], [true, undefined, ['n2']]);
+    const idle = { confirmed: false, masked: true, evidence: 'no moment' } as const;
+    const missed = await recordOf(() => ({ conclude: () => Promise.resolve(idle) }));
+    assert.deepEqual([missed.confirmed, missed.masked], [false, true]);
+  });
+
+  it('should take a fault for masked only if nodes crashed during the probe that missed it', async () => {
+    for (const crashes of [true, false]) {
+      const { confirmed, masked } = await recordOf((ledger) => ({
+        confirm() {
+          if (crashes) ledger.noteUpheaval();
+          return Promise.resolve({ confirmed: false, evidence: 'not seen' });
+        },
+      }));
+      assert.deepEqual([confirmed, masked], [false, crashes ? true : undefined]);
+    }
   });
 
   it('should heal a fault once', async () => {
