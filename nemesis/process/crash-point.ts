@@ -12,7 +12,7 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, strikeable } from '../common/aim.ts';
 import { confirmEach, confirmHealed, eventually, isDown, type Observation } from '../common/confirm.ts';
 import { defineFamily, namedPlan } from '../common/family.ts';
-import { blowsAt, createOutage } from '../common/outage.ts';
+import { blowsAt, createOutage, type Outage } from '../common/outage.ts';
 import { withChains } from './chain-kinds.ts';
 
 const ANSWER_MS = 1000;
@@ -41,6 +41,9 @@ async function pointOf(
   return kind === ANY ? names[Math.floor(place * names.length)] : kind;
 }
 
+/** In each run, the fault that has armed a node last. One fault may begin just before the other ends. */
+const armersByRun = new WeakMap<FaultLedger, Map<NodeId, Outage>>();
+
 function crashes(
   points: ReadonlyMap<NodeId, string>,
   { passes, inBackground = false }: { readonly passes: number; readonly inBackground?: boolean },
@@ -51,10 +54,13 @@ function crashes(
   const outage = createOutage(ledger);
   /** How often each node had passed its point when it was armed. */
   const before = new Map<NodeId, number>();
+  const armers = armersByRun.get(ledger) ?? new Map<NodeId, Outage>();
+  armersByRun.set(ledger, armers);
   const blows = new Map<NodeId, number>();
   const passed = async (node: NodeId): Promise<number> =>
     (await probePoints(cluster, node, ANSWER_MS))?.[points.get(node) ?? ''] ?? 0;
   const arm = async (node: NodeId): Promise<void> => {
+    armers.set(node, outage);
     blows.set(node, blowsAt(node, ledger));
     await cluster.crashes.arm(node, { name: points.get(node) ?? '', passes });
     before.set(node, await passed(node));
@@ -77,7 +83,8 @@ function crashes(
     confirm: () => confirm(REACHED_MS, `within ${REACHED_MS} ms`),
     ...(inBackground && { conclude: () => confirm(0, 'in time') }),
     async heal() {
-      for (const node of nodes) await cluster.crashes.arm(node, undefined);
+      for (const node of nodes)
+        if (!inBackground || armers.get(node) === outage) await cluster.crashes.arm(node, undefined);
       await outage.end(nodes);
       return confirmHealed(nodes, 'answering', ledger, (node) => probeHealth(cluster, node, RECOVERY_MS));
     },
