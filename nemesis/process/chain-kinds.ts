@@ -23,7 +23,8 @@ const COMPACTION: Wish = { on: ['compaction'], patienceMs: 1500 };
 
 /** Classes of moments compete as equals: a program has many types of message, and few of answer. */
 function drawWish(random: Random): Wish {
-  const patienceMs = 600;
+  // A short fault must not spend all its time waiting for a moment that this program lacks.
+  const patienceMs = random.pick([60, 200, 600]);
   return random.pick<Wish>([
     { on: ['answer'], patienceMs },
     { on: ['answer', 'point'], patienceMs },

@@ -1,4 +1,4 @@
-/** Drives test/fixtures/nodes/counting-node.ts under a fault, on any runtime. */
+/** Drives test/fixtures/nodes/counting-node.ts under a fault. */
 import assert from 'node:assert/strict';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { createRandom } from '../../harness/base/random.ts';

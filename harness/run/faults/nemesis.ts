@@ -191,14 +191,13 @@ export class Nemesis {
   async #stop(id: number): Promise<NemesisOutcome> {
     const held = this.#inForce.get(id);
     if (held === undefined) return { value: 'nothing to heal' };
-    const concluded = held.fault.conclude && (await held.fault.conclude());
-    if (concluded !== undefined) conclude(held.record, concluded);
-    else if (!held.record.confirmed) await this.#lookOnce(held);
+    const wasArmed = held.fault.conclude !== undefined;
+    if (!held.record.confirmed) await (wasArmed ? conclude(held) : this.#lookOnce(held));
     const { confirmed, evidence } = await healTwice(held.fault);
     Object.assign(held.record, { end: this.#options.time.now(), healed: confirmed, healEvidence: evidence });
     this.#inForce.delete(id);
     this.#tell(held.record);
-    const before = concluded === undefined ? '' : `; before that, ${concluded.evidence}`;
+    const before = wasArmed ? `; before that, ${held.record.evidence}` : '';
     return { value: `healed: ${held.fault.description} (${told({ confirmed, evidence })}${before})` };
   }
 
@@ -216,12 +215,16 @@ export class Nemesis {
   }
 }
 
-function conclude(
-  record: MutableRecord,
-  { confirmed, masked, evidence, nodes = [] }: Awaited<ReturnType<NonNullable<Fault['conclude']>>>,
-): void {
-  if (masked !== true) delete record.masked;
-  Object.assign(record, { confirmed, evidence }, nodes.length > 0 && { nodes });
+/** Records what an armed fault has done. Never rejects, because the fault must still be healed. */
+async function conclude({ fault, record }: InForce): Promise<void> {
+  try {
+    const { confirmed, masked, evidence, nodes = [] } = (await fault.conclude?.()) ?? record;
+    if (masked !== true) delete record.masked;
+    Object.assign(record, { confirmed, evidence }, nodes.length > 0 && { nodes });
+  } catch (error) {
+    delete record.masked;
+    record.evidence = messageOf(error);
+  }
 }
 
 /** Heals the fault, and tries once more if that fails or no probe saw its end: a fault must never outlive its test. */
