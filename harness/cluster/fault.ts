@@ -153,6 +153,13 @@ export interface FaultFamily {
    * search also runs these kinds alone (harness/explore/swarm.ts).
    */
   readonly takesMs?: Readonly<Record<string, number>>;
+  /** The share of a search's runs that have this family, if most known bugs need it. Default: far fewer. */
+  readonly searchShare?: number;
+  /**
+   * The least milliseconds between two faults in a search. The nemesis does one thing at a time, so a family whose
+   * probes take seconds would leave no time for the others.
+   */
+  readonly intervalMsMin?: number;
   /** Kinds that are drawn twice as often as the others. */
   readonly favourites?: readonly string[];
   /**

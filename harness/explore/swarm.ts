@@ -55,10 +55,9 @@ export interface SearchSpace extends ClientSpace {
 const USUAL_SIZE = 0.5;
 /** The highest probability that a run includes a fault family, and the probability of each kind within that family. */
 const TAKES_PART = 0.5;
-/** Most known bugs need one of these families, often with one other fault. So each takes part in half of the runs. */
-const COMMON = ['partition', 'kill', 'crash-point'];
-/** The mean number of other families in a run. Many at once mostly stall a system, which then shows no bug. */
-const OTHERS = [1, 2, 4, Infinity];
+/** The mean number of families without a `searchShare` in a run. Many at once stall a system, which hides bugs. */
+const OTHERS = [0, 1, 1, 2, 2, 4, 8];
+const FEW = 4;
 /** The probability that a run includes one rare family, and the limit on the sum over all rare families. */
 const RARELY = { each: 0.1, all: 0.4 };
 /** Share of the runs with one sequence of faults and nothing else. */
@@ -186,23 +185,27 @@ function drawFaults(space: SearchSpace, nodes: readonly NodeId[], random: Random
   const { parts, rareParts = [], timeLimitMs: limitMs } = space;
   const some = (from: readonly NemesisPart[], share: number): NemesisPart[] =>
     from.filter(({ family }) => random.fork(family.name).chance(share));
-  const common = parts.filter(({ family }) => COMMON.includes(family.name));
-  const others = parts.filter((part) => !common.includes(part));
+  const others = parts.filter(({ family }) => family.searchShare === undefined).length;
+  // A few families that the user has named should not be rare.
+  const mean = others <= FEW ? others : random.pick(OTHERS);
   return [
-    ...some(common, TAKES_PART),
-    ...some(others, Math.min(TAKES_PART, random.pick(OTHERS) / others.length)),
+    ...parts.flatMap((part) => some([part], part.family.searchShare ?? Math.min(TAKES_PART, mean / others))),
     ...some(rareParts, Math.min(RARELY.each, RARELY.all / rareParts.length)),
   ]
     .flatMap((part) => {
       const own = random.fork(`${part.family.name}/schedule`);
       const kinds = part.kinds.filter(() => own.chance(TAKES_PART));
       const chosen = { ...part, kinds: kinds.length === 0 ? [own.pick(part.kinds)] : kinds };
-      const drawn = drawSchedule([chosen], nodes, own, { limitMs, intervalMs: logBetween(own, INTERVAL_MS) });
+      const intervalMs = logBetween(own, {
+        ...INTERVAL_MS,
+        low: part.family.intervalMsMin ?? INTERVAL_MS.low,
+      });
+      const drawn = drawSchedule([chosen], nodes, own, { limitMs, intervalMs });
       const covering = partsFreely(part) && own.chance(COVERED);
       return covering ? covered(drawn, part.family, nodes, own) : drawn;
     })
     .sort((a, b) => a.start - b.start)
-    .map((fault, id) => ({ ...fault, id }));
+    .map((fault, id) => ({ ...fault, id, keepsLength: true }));
 }
 
 /** Whether this family accepts explicit partitions, and its kinds are not restricted. */

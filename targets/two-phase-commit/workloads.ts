@@ -49,8 +49,8 @@ const interactive: Workload = {
   name: 'interactive',
   summary: 'list-append, mostly in interactive transactions, some of which clients abort or abandon',
   operations: { txn: `${listAppend.operations['txn']}; ${SCRIPT}` },
-  generator: ({ concurrency }) =>
-    onManyKeys(concurrency, (group) => ({
+  generator: (options) =>
+    onManyKeys(options, (group) => ({
       updates: fromFunction((index, { random }) => ({
         f: 'txn',
         value: perhapsInteractive(drawSteps('append', group, index, random), random),

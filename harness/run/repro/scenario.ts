@@ -96,6 +96,7 @@ const shape = z.strictObject({
       start: ms,
       end: ms,
       trigger: triggerShape.exactOptional(),
+      keepsLength: z.boolean().exactOptional(),
       plan: z.strictObject({ family: z.string(), kind: z.string(), parameters: json }),
     }),
   ),
