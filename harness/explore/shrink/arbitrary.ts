@@ -5,7 +5,7 @@
  */
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { bold, passes, type Cursor, type Rules } from './simplify/index.ts';
+import { passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
 import { isSimpler } from './size.ts';
 
 /** The effort of one round of all passes. */
@@ -17,17 +17,17 @@ interface Round {
    * the seed, so a bug that does not show under one seed may show under another. The size of a scenario ignores its
    * seed, so shrinking still ends.
    */
-  readonly seeds: number;
-  /** The number of other seeds for the passes with few, large steps (`bold`). */
-  readonly boldSeeds: number;
+  readonly seeds: Readonly<Record<Manner, number>>;
+  /** The `tidy` passes skip a scenario with more operations and faults than this. */
+  readonly tidyMax: number;
 }
 
 const ROUNDS: readonly Round[] = [
-  { partsMax: 16, seeds: 0, boldSeeds: 6 },
-  { partsMax: 16, seeds: 4, boldSeeds: 12 },
-  { partsMax: Infinity, seeds: 4, boldSeeds: 12 },
-  { partsMax: Infinity, seeds: 12, boldSeeds: 40 },
-  { partsMax: Infinity, seeds: 40, boldSeeds: 100 },
+  { partsMax: 16, seeds: { bold: 2, plain: 0, tidy: 0 }, tidyMax: 0 },
+  { partsMax: 16, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 6 },
+  { partsMax: Infinity, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 12 },
+  { partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
+  { partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
 ];
 /** The budget for one candidate over all its seeds. A long scenario is tried under fewer seeds. */
 const COST_MAX = { simulatedMs: 200_000, operations: 2000 };
@@ -72,15 +72,17 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
 
   /** All passes once in each round that is left, starting from the last accepted step. */
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
-    for (const [round, { partsMax, seeds, boldSeeds }] of ROUNDS.entries()) {
+    const steps = scenario.faults.length + (scenario.operations?.length ?? 0);
+    for (const [round, { partsMax, seeds, tidyMax }] of ROUNDS.entries()) {
       if (round < place.round) continue;
       for (let turn = 0; turn <= passes.length; turn++) {
         const index = (place.pass + turn) % passes.length;
-        const pass = passes[index];
+        const [pass, manner] = passes[index];
+        if (manner === 'tidy' && steps > tidyMax) continue;
         const from = turn === 0 && round === place.round ? place.cursor : [];
         for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
           if (!isSimpler(candidate, scenario)) continue;
-          for (const seed of seedsFor(candidate, bold.has(pass) ? boldSeeds : seeds)) {
+          for (const seed of seedsFor(candidate, seeds[manner])) {
             if (!this.#goesOn()) return;
             yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor });
           }

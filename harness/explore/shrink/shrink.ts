@@ -12,7 +12,6 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import type { Repro } from '../../run/repro/repro.ts';
 import { withFaults } from './simplify/faults.ts';
-import { isSimpler } from './size.ts';
 
 export interface ShrinkProgress {
   /** The smallest failing scenario so far. */
@@ -31,7 +30,7 @@ export interface Shrunk extends ShrinkProgress {
 }
 
 export interface ShrinkOptions {
-  /** Gives the fault families, for simpler replacements of faults, and the target's minimum number of nodes. */
+  /** Gives the fault families, for simpler replacements of faults, and the target's least nodes and limits. */
   readonly testbed: Pick<Testbed, 'families' | 'target'>;
   /** Budget in real time. */
   readonly budgetMs: number;
@@ -41,7 +40,7 @@ export interface ShrinkOptions {
 }
 
 export function rulesOf({ families, target }: ShrinkOptions['testbed']): TestbedRules {
-  return { families, nodesMin: target.nodesMin ?? 1 };
+  return { families, nodesMin: target.nodesMin ?? 1, searchOptions: target.searchOptions };
 }
 
 /** Identifies a scenario. The full texts of long scenarios would fill the memory. */
@@ -61,14 +60,11 @@ export async function shrink(
 ): Promise<Shrunk> {
   const search = new Search(evaluator, failure, options);
   const deadline = performance.now() + options.budgetMs;
-  let start = await search.writtenOut(scenario);
-  let finished = await simplify(start, search, deadline, rulesOf(options.testbed));
-  // Generated operations cannot be removed one by one, so shrinking needs an explicit list. If the failure does not
-  // show with such a list, try again after each round: it may show in a smaller run.
-  while (finished && start.operations === undefined && isSimpler(search.state.scenario, start)) {
-    start = await search.writtenOut(search.state.scenario);
-    finished = await simplify(start, search, deadline, rulesOf(options.testbed));
-  }
+  const rules = rulesOf(options.testbed);
+  await search.start(scenario);
+  const wasGenerated = search.isGenerated;
+  let finished = await simplify(search, deadline, rules);
+  if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
   await search.end();
   await search.time();
   const needsEachFault = finished && (await search.needsEachFault());
@@ -94,17 +90,16 @@ export function reproOf(
   return { scenario, failure: outcome.failure ?? failure, shrunk };
 }
 
-/** Moves to ever simpler failing scenarios; returns false when it was stopped before the end. */
-async function simplify(
-  start: Scenario,
-  search: Search,
-  deadline: number,
-  rules: TestbedRules,
-): Promise<boolean> {
+/**
+ * Moves to ever simpler failing scenarios, until the end or until generated operations could be written out. Returns
+ * false when it was stopped before that.
+ */
+async function simplify(search: Search, deadline: number, rules: TestbedRules): Promise<boolean> {
+  const { state, isGenerated } = search;
   const scenarios = new ScenarioArbitrary(
-    () => start,
+    () => state.scenario,
     rules,
-    () => !search.aborted,
+    () => !search.aborted && search.isGenerated === isGenerated,
   );
   const arbitrary = new Prefetching(scenarios, search);
   const property = fc.asyncProperty(arbitrary, async (candidate) => !(await search.fails(candidate)));
@@ -123,6 +118,8 @@ class Search {
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #aborted: Promise<undefined>;
   #best: { readonly scenario: Scenario; readonly outcome: Outcome } | undefined;
+  /** The kinds of problems that the first scenario has. Undefined if its run killed its process. */
+  #symptoms: readonly string[] | undefined;
   #tried = 0;
   #accepted = 0;
 
@@ -149,16 +146,22 @@ class Search {
     return { ...this.#best, tried: this.#tried, accepted: this.#accepted };
   }
 
-  /** The scenario with an explicit list of operations if it still fails in the same way, otherwise unchanged. */
-  async writtenOut(scenario: Scenario): Promise<Scenario> {
+  /** Whether the workload still generates the operations of the smallest scenario. */
+  get isGenerated(): boolean {
+    return this.state.scenario.operations === undefined;
+  }
+
+  /** Runs the first scenario, to learn how it fails. */
+  async start(scenario: Scenario): Promise<void> {
     const outcome = await this.#evaluator.evaluate(scenario, { recorded: true });
-    if (this.#best === undefined && !this.#isFailure(outcome))
+    if (!this.#isFailure(outcome))
       throw new Error(
         `the scenario does not fail as it is said to: ${this.#failure.kind}: ${this.#failure.summary}`,
       );
-    this.#best ??= { scenario, outcome };
-    const { recorded } = outcome;
-    return recorded !== undefined && (await this.fails(recorded)) ? recorded : scenario;
+    this.#symptoms = outcome.symptoms?.kinds;
+    this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
+    this.#best = { scenario, outcome };
+    await this.fails(scenario);
   }
 
   /** Starts an evaluation ahead of time. */
@@ -166,13 +169,18 @@ class Search {
     void this.#outcomeOf(scenario);
   }
 
-  /** Whether the scenario fails in the same way. */
+  /**
+   * Whether the scenario fails in the same way. Generated operations cannot be removed one by one, so they are then
+   * written out, unless the failure does not show with such a list. It may still do so in a smaller run.
+   */
   async fails(scenario: Scenario): Promise<boolean> {
     const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
     if (outcome === undefined || !this.#isFailure(outcome)) return false;
     this.#accepted++;
     this.#best = { scenario, outcome };
     this.#options.progress?.(this.state);
+    if (scenario.operations === undefined && outcome.recorded?.operations !== undefined)
+      await this.fails(outcome.recorded);
     return true;
   }
 
@@ -206,8 +214,10 @@ class Search {
     if (!this.aborted) await Promise.all(this.#underWay);
   }
 
-  #isFailure({ valid, failure }: Outcome): boolean {
-    return valid === false && failure?.kind === this.#failure.kind;
+  /** The same checker fails, and its first problem is of a kind that the first scenario has. */
+  #isFailure({ valid, failure, symptoms }: Outcome): boolean {
+    if (valid !== false || failure?.kind !== this.#failure.kind) return false;
+    return this.#symptoms === undefined || symptoms === undefined || this.#symptoms.includes(symptoms.kinds[0]);
   }
 
   /** Whether the run was made as planned, and the check that had failed passed in it. */
@@ -228,7 +238,8 @@ class Search {
 
   /** A scenario that cannot be run counts as one that does not fail. */
   #evaluate(scenario: Scenario): Promise<Outcome | undefined> {
-    const outcome = this.#evaluator.evaluate(scenario).catch(() => undefined);
+    const extras = { recorded: scenario.operations === undefined };
+    const outcome = this.#evaluator.evaluate(scenario, extras).catch(() => undefined);
     const over = outcome.then(() => {
       this.#underWay.delete(over);
       this.#tried++;

@@ -2,10 +2,10 @@
  * The size of a scenario, by which shrinking compares candidates. Removing something counts for more than making it
  * smaller. Every step of shrinking must reduce the size, so shrinking always ends.
  */
-import { isJsonObject, type Json } from '../../base/json.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
-import type { SimSettings } from '../../runtimes/sim/options.ts';
+import type { LateRule, SimSettings } from '../../runtimes/sim/options.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** Whether `a` is simpler than `b`: smaller in the first dimension in which they differ. Seeds do not count. */
@@ -20,14 +20,18 @@ export function isSimpler(a: Scenario, b: Scenario): boolean {
 
 /** The dimensions, most important first. All are whole numbers of at least 0. */
 export function sizeOf(scenario: Scenario): readonly number[] {
-  const { operations = [], faults } = scenario;
+  const { operations = [], faults, rarePaths } = scenario;
+  const choices = choicesOf(scenario).map(([, entries]) => entries);
   return [
     scenario.nodes.length + (scenario.spares?.length ?? 0),
     faults.length,
     // Generated operations count as infinitely many.
     scenario.operations === undefined ? Number.MAX_SAFE_INTEGER : operations.length,
-    Number(scenario.final) + Number(scenario.progressLimitMs > 0),
+    Number(scenario.progressLimitMs > 0),
+    Math.ceil(scenario.rate ?? 0),
     scenario.concurrency + sum(operations.map(({ thread }) => thread)),
+    sum(choices.map((entries) => 1 + Object.keys(entries).length)),
+    numbersIn(choices) + (rarePaths === undefined ? 0 : 1 + numbersIn(rarePaths)),
     sizeOfSettings(scenario.settings),
     sum(faults.map(({ plan, trigger }) => sizeOfPlan(plan) + (trigger === undefined ? 0 : 1))),
     sum(timesOf(scenario).map((ms) => Math.round(ms * NANOS_PER_MS))),
@@ -36,6 +40,13 @@ export function sizeOf(scenario: Scenario): readonly number[] {
     // 6 is easier to read than 5.7959.
     sum(leavesOf(scenario.settings).map((leaf) => String(leaf).length)),
   ];
+}
+
+/** The optional objects of a scenario, such as `options`. They are found by shape, so new ones need no code here. */
+export function choicesOf({ settings: _settings, ...fields }: Scenario): [string, JsonObject][] {
+  return Object.entries(fields as unknown as JsonObject).flatMap(([name, value]): [string, JsonObject][] =>
+    isJsonObject(value) ? [[name, value]] : [],
+  );
 }
 
 /** How hard a fault is to understand: 1 for a fault that picks its nodes itself, such as one at the leader. */
@@ -53,12 +64,16 @@ function timesOf({ timeLimitMs, operations = [], faults }: Scenario): number[] {
 }
 
 /** Scores settings by shape, so new ones need no code here: 0 if off, 1 if constant, 2 for a distribution. */
-function sizeOfSettings({ delays, ...others }: SimSettings): number {
+function sizeOfSettings({ delays, late = [], ...others }: SimSettings): number {
   const spread = Object.values<Json>(others).map((setting) => {
     if (typeof setting === 'number') return setting > 0 ? 1 : 0;
     return isJsonObject(setting) && 'constant' in setting ? 1 : 2;
   });
-  return sum(spread) + sum(delays.map(({ ms }) => 1 + Math.round(ms)));
+  return sum(spread) + sum(delays.map(({ ms }) => 1 + Math.round(ms))) + sum(late.map(sizeOfLate));
+}
+
+function sizeOfLate({ types, mostMs }: LateRule): number {
+  return 1 + Math.round(mostMs) + (Array.isArray(types) ? types.length : numbersIn(types.share));
 }
 
 /** Strings, numbers and booleans at any depth. */

@@ -1,5 +1,5 @@
 /** Shrinking passes for phases, nodes, network and disks: everything but operations and faults. */
-import { parseSettings } from '../../../runtimes/sim/options.ts';
+import { parseSettings, type LateRule } from '../../../runtimes/sim/options.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
@@ -13,15 +13,12 @@ const SHORTER = [0, 0.1, 0.5];
 /** A cursor past the end of `withoutParts`, so that a resumed pass skips the removals. */
 const PARTS_DONE: Cursor = [0];
 
-/** Removes the final operations, the progress phase, or both. */
-export const fewerPhases: Pass = function* (scenario) {
-  const phases = [
-    { final: false, progressLimitMs: 0 },
-    { ...scenario, final: false },
-    { ...scenario, progressLimitMs: 0 },
-  ];
-  for (const { final, progressLimitMs } of phases)
-    yield { scenario: { ...scenario, final, progressLimitMs }, cursor: [] };
+/**
+ * Removes the progress phase. The final operations always stay: without them a checker may miss a value that nobody
+ * has read, or have nothing to judge once the bug is mended. They become few as keys and clients do.
+ */
+export const noProgressPhase: Pass = function* (scenario) {
+  yield { scenario: { ...scenario, progressLimitMs: 0 }, cursor: [] };
 };
 
 /** Removes nodes and spares, keeping the nodes that the faults name most often. */
@@ -59,6 +56,38 @@ export const fewerDelays: Pass = function* (scenario, from, { partsMax }) {
     }
   }
 };
+
+/** Removes rules for late messages, and types from the rules that name them. */
+export const fewerLate: Pass = function* (scenario) {
+  const { late = [] } = scenario.settings;
+  for (const { kept } of withoutParts(late, [], Infinity)) yield { scenario: withLate(scenario, kept), cursor: [] };
+  for (const [index, rule] of late.entries()) {
+    const { types } = rule;
+    // With the same seed, a smaller share chooses some of the same types.
+    const fewer = Array.isArray(types)
+      ? [...withoutParts(types, [], Infinity)].flatMap(({ kept }) => (kept.length > 0 ? [[...kept]] : []))
+      : [{ ...types, share: Math.floor(types.share * 5) / 10 }];
+    for (const left of fewer)
+      yield { scenario: withLate(scenario, late.with(index, { ...rule, types: left })), cursor: [] };
+  }
+};
+
+/** Makes late messages less late. */
+export const shorterLate: Pass = function* (scenario) {
+  const { late = [] } = scenario.settings;
+  for (const [index, rule] of late.entries()) {
+    for (const part of [0.1, 0.5]) {
+      const shorter = late.with(index, { ...rule, mostMs: Math.floor(rule.mostMs * part) });
+      yield { scenario: withLate(scenario, shorter), cursor: [] };
+    }
+  }
+};
+
+/** The scenario with these rules for late messages. */
+export function withLate(scenario: Scenario, late: readonly LateRule[]): Scenario {
+  const { late: _late, ...settings } = scenario.settings;
+  return { ...scenario, settings: late.length === 0 ? settings : { ...settings, late: [...late] } };
+}
 
 /** Simplifies a setting by the shape of its value, so that new settings need no code here. */
 function calmed(setting: Json): Json {

@@ -12,6 +12,15 @@ import { withoutParts, type Pass } from './pass.ts';
 const DRAWS = 8;
 const INSTEAD_MAX = 6;
 
+/** Removes whole families. A failure needs few of them, and their faults are spread over the whole run. */
+export const fewerFamilies: Pass = function* (scenario, from) {
+  const families = [...new Set(scenario.faults.map(({ plan }) => plan.family))].sort();
+  for (const { kept, cursor } of withoutParts(families, from, Infinity)) {
+    const left = scenario.faults.filter(({ plan }) => kept.includes(plan.family));
+    yield { scenario: withFaults(scenario, left), cursor };
+  }
+};
+
 export const fewerFaults: Pass = function* (scenario, from, { partsMax }) {
   for (const { kept, cursor } of withoutParts(scenario.faults, from, partsMax))
     yield { scenario: withFaults(scenario, kept), cursor };

@@ -2,45 +2,59 @@
  * All passes of shrinking, in the order in which they are worth trying. Passes that make runs short come first, so that
  * the others are tried on short runs.
  */
-import { calmSettings, fewerDelays, fewerNodes, fewerPhases } from './cluster.ts';
-import { fewerFaults, rounderFaults, shorterFaults, simplerKinds } from './faults.ts';
+import { fewerChoices, fewerRarePaths, smallerLimits } from './choices.ts';
+import { calmSettings, fewerDelays, fewerLate, fewerNodes, noProgressPhase, shorterLate } from './cluster.ts';
+import { fewerFamilies, fewerFaults, rounderFaults, shorterFaults, simplerKinds } from './faults.ts';
 import {
+  fewerFunctions,
   fewerKeys,
   fewerOperations,
   fewerThreads,
+  lowerRate,
   oneKey,
   sharedThreads,
   smallNumbers,
 } from './operations.ts';
 import type { Pass } from './pass.ts';
-import { earlierEnd, rounderTimes, shorterGaps } from './times.ts';
+import { earlierEnd, laterStart, rounderTimes, shorterGaps } from './times.ts';
 
 export type { Cursor, Pass, Rules } from './pass.ts';
 
 /**
- * Passes whose steps are worth trying under other seeds even while runs are long. `fewerFaults` is one, because a fault
- * may matter only by taking up time. Another seed can replace such a fault only while many operations are left.
+ * `bold`: few, large steps, which are worth trying under other seeds even while runs are long. A fault may matter only
+ * by taking up time, and another seed can replace such a fault only while many operations are left.
+ *
+ * `tidy`: steps that remove no operation and no fault. They use up the slack in the timing of a failure, after which
+ * few removals succeed. So they wait until the others have done their work.
  */
-export const bold: ReadonlySet<Pass> = new Set([fewerPhases, oneKey, fewerFaults, fewerNodes]);
+export type Manner = 'bold' | 'plain' | 'tidy';
 
 // One line each, so that adding one changes one line.
-// prettier-ignore
-export const passes: readonly Pass[] = [
-  earlierEnd,
-  fewerPhases,
-  oneKey,
-  fewerFaults,
-  fewerNodes,
-  fewerKeys,
-  fewerThreads,
-  fewerOperations,
-  shorterGaps,
-  shorterFaults,
-  sharedThreads,
-  simplerKinds,
-  fewerDelays,
-  calmSettings,
-  rounderTimes,
-  rounderFaults,
-  smallNumbers,
+export const passes: readonly (readonly [Pass, Manner])[] = [
+  [earlierEnd, 'plain'],
+  [noProgressPhase, 'bold'],
+  [laterStart, 'bold'],
+  [lowerRate, 'plain'],
+  [oneKey, 'bold'],
+  [fewerFamilies, 'bold'],
+  [fewerFaults, 'bold'],
+  [fewerNodes, 'bold'],
+  [fewerLate, 'plain'],
+  [fewerKeys, 'plain'],
+  [fewerFunctions, 'plain'],
+  [fewerThreads, 'plain'],
+  [fewerOperations, 'plain'],
+  [smallerLimits, 'plain'],
+  [sharedThreads, 'plain'],
+  [fewerChoices, 'tidy'],
+  [fewerRarePaths, 'tidy'],
+  [shorterGaps, 'tidy'],
+  [shorterFaults, 'tidy'],
+  [simplerKinds, 'tidy'],
+  [fewerDelays, 'tidy'],
+  [shorterLate, 'tidy'],
+  [calmSettings, 'tidy'],
+  [rounderTimes, 'tidy'],
+  [rounderFaults, 'tidy'],
+  [smallNumbers, 'tidy'],
 ];

@@ -4,6 +4,16 @@ import type { ScheduledOperation } from '../../../run/operations.ts';
 import { leavesOf } from '../size.ts';
 import { withoutParts, type Pass } from './pass.ts';
 
+/** How many keys are tried alone. The run ends soon after the failure, so its key is among the last ones in use. */
+const LAST_KEYS = 6;
+
+/** Lowers the rate of operations that the workload generates. */
+export const lowerRate: Pass = function* (scenario) {
+  const { operations, rate } = scenario;
+  if (operations !== undefined || rate === undefined) return;
+  for (const part of [0.1, 0.5]) yield { scenario: { ...scenario, rate: Math.ceil(rate * part) }, cursor: [] };
+};
+
 /** Removes all operations, or keeps those of one key, latest key first. Most checkers judge each key alone. */
 export const oneKey: Pass = function* (scenario) {
   const { operations } = scenario;
@@ -11,7 +21,7 @@ export const oneKey: Pass = function* (scenario) {
   yield { scenario: { ...scenario, operations: [] }, cursor: [] };
   const keys = keysOf(operations);
   if (keys.length < 2) return;
-  for (const key of keys.reverse())
+  for (const key of keys.slice(-LAST_KEYS).reverse())
     yield { scenario: { ...scenario, operations: operations.filter(on([key])) }, cursor: [] };
 };
 
@@ -32,6 +42,13 @@ export const fewerThreads: Pass = function* (scenario, from, { partsMax }) {
     const left = operations.filter(({ thread }) => kept.includes(thread));
     yield { scenario: { ...scenario, operations: left }, cursor };
   }
+};
+
+/** Removes all operations of one function, such as `read`. */
+export const fewerFunctions: Pass = function* (scenario) {
+  const { operations = [] } = scenario;
+  for (const gone of new Set(operations.map(({ f }) => f)))
+    yield { scenario: { ...scenario, operations: operations.filter(({ f }) => f !== gone) }, cursor: [] };
 };
 
 export const fewerOperations: Pass = function* (scenario, from, { partsMax }) {

@@ -1,5 +1,6 @@
-/** Shrinking passes for times: an earlier end, shorter gaps, rounder numbers. */
+/** Shrinking passes for times: an earlier end, a later start, shorter gaps, rounder numbers. */
 import type { Scenario } from '../../../run/repro/scenario.ts';
+import { withLate } from './cluster.ts';
 import type { Cursor, Pass, Simplification } from './pass.ts';
 
 /** Precision to which the end is searched, as a share of the whole run. */
@@ -8,6 +9,8 @@ const RESOLUTION = 1 / 32;
 const GAP_LEAST = { share: 1 / 50, ms: 5 };
 /** Factors by which a gap is shortened. */
 const GAP_PARTS = [0, 0.25, 0.5, 0.75];
+/** Shares of the run that are cut from its beginning. */
+const START_PARTS = [0.75, 0.5, 0.25];
 const UNITS_MS = [1000, 500, 100, 50, 10, 5, 1];
 
 /** Ends the test earlier. The run is the same until then, so a binary search finds the first end after the failure. */
@@ -18,6 +21,22 @@ export const earlierEnd: Pass = function* (scenario, [from = 0]) {
     const middle = Math.round((low + limit) / 2);
     yield { scenario: endedAt(scenario, middle), cursor: [low] };
     low = middle;
+  }
+};
+
+/** Cuts off the beginning. Most failures need only the last few seconds, and every later try is then cheap. */
+export const laterStart: Pass = function* (scenario) {
+  const { operations, faults, timeLimitMs } = scenario;
+  for (const part of START_PARTS) {
+    const cutMs = Math.floor(timeLimitMs * part);
+    const rest = {
+      ...scenario,
+      faults: faults.filter(({ end }) => end > cutMs),
+      ...(operations && { operations: operations.filter(({ at }) => at >= cutMs) }),
+    };
+    // A cut that removes nothing is left to `shorterGaps`.
+    if (rest.faults.length < faults.length || rest.operations?.length !== operations?.length)
+      yield { scenario: mapTimes(rest, (ms) => Math.max(0, ms - cutMs)), cursor: [] };
   }
 };
 
@@ -63,8 +82,7 @@ function floor(ms: number, unit: number): number {
 function endedAt(scenario: Scenario, timeLimitMs: number): Scenario {
   const { operations, faults } = scenario;
   const cut = {
-    ...scenario,
-    timeLimitMs,
+    ...withLimit(scenario, timeLimitMs),
     faults: faults
       .filter(({ start }) => start < timeLimitMs)
       .map((fault) => ({ ...fault, end: Math.min(fault.end, timeLimitMs) })),
@@ -72,6 +90,13 @@ function endedAt(scenario: Scenario, timeLimitMs: number): Scenario {
   return operations === undefined
     ? cut
     : { ...cut, operations: operations.filter(({ at }) => at < timeLimitMs) };
+}
+
+/** No message is late after the time limit. Otherwise a correct program could fail the phases that follow. */
+function withLimit(scenario: Scenario, timeLimitMs: number): Scenario {
+  const { late = [] } = scenario.settings;
+  const ended = late.map((rule) => ({ ...rule, untilMs: Math.min(rule.untilMs, timeLimitMs) }));
+  return withLate({ ...scenario, timeLimitMs }, ended);
 }
 
 /** Every planned time, once and in order. */
@@ -88,8 +113,7 @@ function momentsOf({ timeLimitMs, operations = [], faults }: Scenario): number[]
 function mapTimes(scenario: Scenario, change: (ms: number) => number): Scenario {
   const { operations, faults, timeLimitMs } = scenario;
   const moved = {
-    ...scenario,
-    timeLimitMs: change(timeLimitMs),
+    ...withLimit(scenario, change(timeLimitMs)),
     faults: faults.map((fault) => {
       const start = change(fault.start);
       return { ...fault, start, end: Math.max(start, change(fault.end)) };
