@@ -6,7 +6,7 @@
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
-import { isSimpler } from './size.ts';
+import { isSimpler, stepsOf } from './size.ts';
 
 /** The effort of one round of all passes. */
 interface Round {
@@ -25,6 +25,7 @@ interface Round {
 const ROUNDS: readonly Round[] = [
   { partsMax: 16, seeds: { bold: 2, plain: 0, tidy: 0 }, tidyMax: 0 },
   { partsMax: 16, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 6 },
+  { partsMax: Infinity, seeds: { bold: 12, plain: 0, tidy: 0 }, tidyMax: 6 },
   { partsMax: Infinity, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 12 },
   { partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
   { partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
@@ -72,13 +73,12 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
 
   /** All passes once in each round that is left, starting from the last accepted step. */
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
-    const steps = scenario.faults.length + (scenario.operations?.length ?? 0);
     for (const [round, { partsMax, seeds, tidyMax }] of ROUNDS.entries()) {
       if (round < place.round) continue;
       for (let turn = 0; turn <= passes.length; turn++) {
         const index = (place.pass + turn) % passes.length;
         const [pass, manner] = passes[index];
-        if (manner === 'tidy' && steps > tidyMax) continue;
+        if (manner === 'tidy' && stepsOf(scenario) > tidyMax) continue;
         const from = turn === 0 && round === place.round ? place.cursor : [];
         for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
           if (!isSimpler(candidate, scenario)) continue;

@@ -7,11 +7,14 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { PROGRESS } from '../../history/progress.ts';
 import type { Evaluator, Failure, Outcome } from '../evaluate/evaluate.ts';
+import { byName } from '../../runtimes/sim/late.ts';
 import type { Testbed } from '../testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import type { Repro } from '../../run/repro/repro.ts';
+import { withLate } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
+import { stepsOf } from './size.ts';
 
 export interface ShrinkProgress {
   /** The smallest failing scenario so far. */
@@ -78,13 +81,17 @@ export function reproOf(
 ): Omit<Repro, 'versions'> {
   const { faults, families } = outcome;
   const named = families?.map((family, place) => `${family}: ${faults[place]}`) ?? faults;
-  // List the progress phase as a fault, though no schedule has it. Otherwise a report could say that none is needed.
+  // List late messages and the progress phase as faults, though no schedule has them. Otherwise a report could say that
+  // none is needed.
+  const late = (scenario.settings.late ?? []).map(
+    ({ types }) => `late messages: ${Array.isArray(types) ? types.join(', ') : 'of some types'}`,
+  );
   const alone = scenario.progressLimitMs > 0 ? [`${PROGRESS}: a majority left alone at the end`] : [];
   const shrunk = {
     // A process that died has counted no operations.
     operations: outcome.operations || (scenario.operations?.length ?? 0),
     nodes: scenario.nodes.length,
-    faults: [...named, ...alone],
+    faults: [...named, ...late, ...alone],
     finished: needsEachFault,
   };
   return { scenario, failure: outcome.failure ?? failure, shrunk };
@@ -151,9 +158,13 @@ class Search {
     return this.state.scenario.operations === undefined;
   }
 
-  /** Runs the first scenario, to learn how it fails. */
+  /** Runs the first scenario, to learn how it fails and which types of messages are late. */
   async start(scenario: Scenario): Promise<void> {
-    const outcome = await this.#evaluator.evaluate(scenario, { recorded: true });
+    const { late = [] } = scenario.settings;
+    const outcome = await this.#evaluator.evaluate(scenario, {
+      recorded: true,
+      messageTypes: late.length > 0,
+    });
     if (!this.#isFailure(outcome))
       throw new Error(
         `the scenario does not fail as it is said to: ${this.#failure.kind}: ${this.#failure.summary}`,
@@ -162,6 +173,10 @@ class Search {
     this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
     this.#best = { scenario, outcome };
     await this.fails(scenario);
+    const { messageTypes } = outcome;
+    if (messageTypes === undefined) return;
+    const named = late.map((rule) => byName(rule, messageTypes));
+    await this.fails(withLate(this.state.scenario, named));
   }
 
   /** Starts an evaluation ahead of time. */
@@ -175,7 +190,7 @@ class Search {
    */
   async fails(scenario: Scenario): Promise<boolean> {
     const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
-    if (outcome === undefined || !this.#isFailure(outcome)) return false;
+    if (outcome === undefined || !this.#isFailure(outcome) || this.#isLonger(scenario, outcome)) return false;
     this.#accepted++;
     this.#best = { scenario, outcome };
     this.#options.progress?.(this.state);
@@ -217,7 +232,17 @@ class Search {
   /** The same checker fails, and its first problem is of a kind that the first scenario has. */
   #isFailure({ valid, failure, symptoms }: Outcome): boolean {
     if (valid !== false || failure?.kind !== this.#failure.kind) return false;
-    return this.#symptoms === undefined || symptoms === undefined || this.#symptoms.includes(symptoms.kinds[0]);
+    return (
+      this.#symptoms === undefined || symptoms === undefined || this.#symptoms.includes(symptoms.kinds[0])
+    );
+  }
+
+  /** Whether a step that only tidies makes clients do more, as when final reads must wait for an election. */
+  #isLonger(scenario: Scenario, { operations }: Outcome): boolean {
+    const best = this.state;
+    return (
+      !this.isGenerated && stepsOf(scenario) >= stepsOf(best.scenario) && operations > best.outcome.operations
+    );
   }
 
   /** Whether the run was made as planned, and the check that had failed passed in it. */

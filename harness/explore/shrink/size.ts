@@ -42,6 +42,11 @@ export function sizeOf(scenario: Scenario): readonly number[] {
   ];
 }
 
+/** The number of operations and faults that a scenario lists. Generated operations are not listed. */
+export function stepsOf({ operations = [], faults }: Scenario): number {
+  return operations.length + faults.length;
+}
+
 /** The optional objects of a scenario, such as `options`. They are found by shape, so new ones need no code here. */
 export function choicesOf({ settings: _settings, ...fields }: Scenario): [string, JsonObject][] {
   return Object.entries(fields as unknown as JsonObject).flatMap(([name, value]): [string, JsonObject][] =>

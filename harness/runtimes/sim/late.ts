@@ -10,6 +10,7 @@ import type { Json } from '../../base/json.ts';
 import { createRandom, type Random } from '../../base/random.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { NodeId } from '../../node/program.ts';
+import type { SimEntry, SimObserver } from './observer.ts';
 import type { LateRule } from './options.ts';
 
 /** A type can save up its allowance for this many messages, so that a whole round of votes can be late. */
@@ -70,6 +71,20 @@ export class LateMessages {
     }
     return type;
   }
+}
+
+/** Collects the types of the messages of a run. */
+export class TypesSent implements SimObserver {
+  readonly types = new Set<string>();
+
+  note(entry: SimEntry): void {
+    if (entry.what === 'send') this.types.add(typeOf(entry.message));
+  }
+}
+
+/** The rule with the names of the types that it chooses among these. A run that sends no other type stays the same. */
+export function byName(rule: LateRule, types: readonly string[]): LateRule {
+  return { ...rule, types: types.filter((type) => chooses(rule, type)).sort() };
 }
 
 function chooses({ types }: LateRule, type: string): boolean {

@@ -1,6 +1,10 @@
 /** Catches broken variants of Raft in long runs, and shrinks these runs to a few operations and faults. */
 import assert from 'node:assert/strict';
 import { evaluatorHere, type Evaluator, type Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
+import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
+import { withLate } from '../../../harness/explore/shrink/simplify/cluster.ts';
+import { isClient } from '../../../harness/history/operation.ts';
+import { byName } from '../../../harness/runtimes/sim/late.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { shrink, type Shrunk } from '../../../harness/explore/shrink/shrink.ts';
@@ -57,7 +61,39 @@ describe('shrinking Raft', function () {
       for (let time = 0; time < TIMES; time++)
         assert.equal((await evaluator.evaluate(scenario)).checksum, outcome.checksum);
       const { variant: _, ...correct } = scenario;
-      assert.notEqual((await evaluator.evaluate(correct)).valid, false);
+      const { valid, notPassed = [] } = await evaluator.evaluate(correct);
+      assert.notEqual(valid, false);
+      assert.ok(!notPassed.includes(outcome.failure?.kind ?? ''), 'the check that failed has a verdict');
     });
   }
+
+  it('should write out a run whose faults wait for one another, so that clients see the same', async () => {
+    const testbed = await testbedOf('raft');
+    const options = {
+      seed: 1,
+      rate: 20,
+      timeLimitMs: 2000,
+      intervalMs: 200,
+      nemesis: 'partition,power,clients',
+    };
+    const late = [
+      { types: { share: 0.5, seed: 1 }, chance: 1, everyMs: 500, mostMs: 900, copies: true, untilMs: 2000 },
+    ];
+    const drawn = scenarioOf(testbed, options);
+    const scenario = { ...drawn, recoveryLimitMs: 60_000, settings: { ...drawn.settings, late } };
+    const { recorded, messageTypes = [] } = await evaluatorHere(testbed).evaluate(scenario, {
+      recorded: true,
+      messageTypes: true,
+    });
+    assert.ok(recorded?.operations !== undefined && messageTypes.length > 0);
+    const named = withLate(
+      recorded,
+      late.map((rule) => byName(rule, messageTypes)),
+    );
+    const seen = async (one: Scenario): Promise<unknown[]> =>
+      (await simulate(one, testbed)).history
+        .filter(isClient)
+        .map(({ time, type, value }) => [time, type, value]);
+    assert.deepEqual(await seen(named), await seen(scenario));
+  });
 });

@@ -23,6 +23,7 @@ import { moves } from './moves.ts';
 import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
+import { shrinking } from './search/shrinking.ts';
 import { simulator } from './simulator.ts';
 import { suite } from './suite.ts';
 
@@ -34,6 +35,7 @@ const benchmarks = [
   links,
   simulator,
   exploration,
+  shrinking,
   faults,
   pods,
   fastPaxos,

@@ -60,7 +60,8 @@ export const fewerDelays: Pass = function* (scenario, from, { partsMax }) {
 /** Removes rules for late messages, and types from the rules that name them. */
 export const fewerLate: Pass = function* (scenario) {
   const { late = [] } = scenario.settings;
-  for (const { kept } of withoutParts(late, [], Infinity)) yield { scenario: withLate(scenario, kept), cursor: [] };
+  for (const { kept } of withoutParts(late, [], Infinity))
+    yield { scenario: withLate(scenario, kept), cursor: [] };
   for (const [index, rule] of late.entries()) {
     const { types } = rule;
     // With the same seed, a smaller share chooses some of the same types.

@@ -45,7 +45,7 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
   [fewerThreads, 'plain'],
   [fewerOperations, 'plain'],
   [smallerLimits, 'plain'],
-  [sharedThreads, 'plain'],
+  [sharedThreads, 'tidy'],
   [fewerChoices, 'tidy'],
   [fewerRarePaths, 'tidy'],
   [shorterGaps, 'tidy'],

@@ -11,7 +11,8 @@ const LAST_KEYS = 6;
 export const lowerRate: Pass = function* (scenario) {
   const { operations, rate } = scenario;
   if (operations !== undefined || rate === undefined) return;
-  for (const part of [0.1, 0.5]) yield { scenario: { ...scenario, rate: Math.ceil(rate * part) }, cursor: [] };
+  for (const part of [0.1, 0.5])
+    yield { scenario: { ...scenario, rate: Math.ceil(rate * part) }, cursor: [] };
 };
 
 /** Removes all operations, or keeps those of one key, latest key first. Most checkers judge each key alone. */
@@ -59,14 +60,11 @@ export const fewerOperations: Pass = function* (scenario, from, { partsMax }) {
 /** The same operations on fewer clients, or on clients numbered from 0. */
 export const sharedThreads: Pass = function* (scenario) {
   const { operations } = scenario;
-  if (operations === undefined) {
-    for (let count = 1; count < scenario.concurrency; count *= 2)
-      yield { scenario: { ...scenario, concurrency: count }, cursor: [] };
-    return;
-  }
-  const threads = threadsOf(operations);
-  const concurrency = Math.max(0, ...threads) + 1;
-  yield { scenario: { ...scenario, concurrency }, cursor: [] };
+  const threads = threadsOf(operations ?? []);
+  // Clients without operations of their own may still be needed for the final ones.
+  for (let concurrency = Math.max(0, ...threads) + 1; concurrency < scenario.concurrency; concurrency *= 2)
+    yield { scenario: { ...scenario, concurrency }, cursor: [] };
+  if (operations === undefined) return;
   for (const count of threads.map((_, index) => index + 1)) {
     const shared = operations.map((operation) => ({
       ...operation,

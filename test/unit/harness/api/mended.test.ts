@@ -22,6 +22,18 @@ describe('assertMended', () => {
     await assertMended(await write({}));
   });
 
+  it('should refuse a run in which the check that failed has nothing to judge', async () => {
+    const onlyWrite = {
+      workload: 'register',
+      operations: [{ at: 900, thread: 0, f: 'write', value: 1, key: 0 }],
+    };
+    await assertMended(await write(onlyWrite));
+    await assert.rejects(assertMended(await write({ ...onlyWrite, final: false })), {
+      name: 'AssertionError',
+      message: /^The check "linearizable" gives no verdict.*\n.*set "final" to true/,
+    });
+  });
+
   it('should refuse a scenario whose parts no longer exist, rather than run something else', async () => {
     for (const [changes, message] of [
       [{ variant: 'gone' }, /repro\.json: variant: raft has no variant "gone"/],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { ScenarioArbitrary } from '../../../../../harness/explore/shrink/arbitrary.ts';
+import { ScenarioArbitrary, type TestbedRules } from '../../../../../harness/explore/shrink/arbitrary.ts';
 import { parseScenario, type Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { isSimpler } from '../../../../../harness/explore/shrink/size.ts';
 import { faults } from '../../../../../nemesis/index.ts';
@@ -50,14 +50,26 @@ describe('ScenarioArbitrary', () => {
   });
 
   /** The result of fast-check's shrinking for this property. */
-  function shrunk(fails: (scenario: Scenario) => boolean): Scenario {
-    const property = fc.property(arbitrary(), (scenario) => !fails(scenario));
+  function shrunk(
+    fails: (scenario: Scenario) => boolean,
+    first?: Scenario,
+    rules: TestbedRules = RULES,
+  ): Scenario {
+    const scenarios =
+      first === undefined
+        ? arbitrary()
+        : new ScenarioArbitrary(
+            () => first,
+            rules,
+            () => true,
+          );
+    const property = fc.property(scenarios, (scenario) => !fails(scenario));
     const { counterexample } = fc.check(property, { seed: 1, numRuns: 1 });
     assert.ok(counterexample !== null);
     return counterexample[0];
   }
 
-  it('should end with an empty scenario if everything fails', () => {
+  it('should end with only the final operations if everything fails', () => {
     const scenario = shrunk(() => true);
     const { operations, faults: planned, nodes, concurrency, final, progressLimitMs, timeLimitMs } = scenario;
     assert.deepEqual(
@@ -67,7 +79,7 @@ describe('ScenarioArbitrary', () => {
         planned: [],
         nodes: ['n1'],
         concurrency: 1,
-        final: false,
+        final: true,
         progressLimitMs: 0,
         timeLimitMs: 0,
       },
@@ -96,6 +108,41 @@ describe('ScenarioArbitrary', () => {
       planned.map(({ id, start, end, plan }) => ({ id, start, end, kind: plan.kind })),
       [{ id: 0, start: 0, end: 100, kind: 'leader' }],
     );
+  });
+
+  it('should drop the options, rare paths and late messages that the failure does not need', () => {
+    const rule = {
+      types: ['ack', 'vote'],
+      chance: 1,
+      everyMs: 1,
+      mostMs: 800,
+      copies: false,
+      untilMs: 20_000,
+    };
+    const { settings, ...plain } = madeUp('1');
+    const drawn = {
+      ...plain,
+      options: { batch: 9, page: 7 },
+      rarePaths: 1,
+      settings: { ...settings, late: [{ ...rule, types: ['ping'] }, rule] },
+    };
+    const needed = ({ options = {}, rarePaths = 0, settings: { late = [] } }: Scenario): boolean =>
+      'page' in options &&
+      rarePaths >= 0.25 &&
+      late.some(({ types, mostMs }) => Array.isArray(types) && types.includes('vote') && mostMs >= 200);
+    const some = shrunk(needed, drawn);
+    assert.deepEqual([some.options, some.rarePaths], [{ page: 7 }, 0.25]);
+    assert.deepEqual(some.settings.late, [{ ...rule, types: ['vote'], mostMs: 200, untilMs: 0 }]);
+    const none = shrunk(() => true, drawn);
+    assert.deepEqual([none.options, none.rarePaths, none.settings.late], [undefined, undefined, undefined]);
+  });
+
+  it('should lower a limit that was not drawn, if fewer operations then suffice', () => {
+    const overflows = ({ options, operations = [] }: Scenario): boolean =>
+      operations.length > Number(options?.['page'] ?? 20);
+    const searchOptions = { batch: { least: 1, most: 9 }, page: { least: 2, most: 20 } };
+    const { options, operations } = shrunk(overflows, madeUp('1'), { ...RULES, searchOptions });
+    assert.deepEqual([options, operations?.length], [{ page: 2 }, 3]);
   });
 
   it('should try another seed if a simpler scenario passes with its own', () => {

@@ -102,9 +102,7 @@ describe('shrink', () => {
     assert.equal(one.most, 1);
     assert.equal(two.most, 2);
     for (const { texts } of [one, two]) {
-      // The first scenario runs a second time, to write out its operations.
-      const [, ...others] = texts;
-      assert.equal(new Set(others).size, others.length);
+      assert.equal(new Set(texts).size, texts.length);
     }
   });
 
@@ -119,6 +117,60 @@ describe('shrink', () => {
     const { scenario } = await shrink(madeUp('1'), FAILURE, other, OPTIONS);
     assert.equal(scenario.nodes.length, 5);
     assert.equal(scenario.operations?.length, 2);
+  });
+
+  /** Judges by `needed`, and changes the outcomes of the runs that fail. */
+  function failingWith(change: (scenario: Scenario) => Partial<Outcome>): Evaluator {
+    const judge = judgedBy(needed);
+    return {
+      ...judge,
+      evaluate: async (scenario) => ({
+        ...(await judge.evaluate(scenario)),
+        ...(needed(scenario) && change(scenario)),
+      }),
+    };
+  }
+
+  for (const [kind, nodes] of [
+    ['never read', 5],
+    ['stale read', 1],
+  ] as const) {
+    it(`should ${nodes === 1 ? '' : 'not '}accept "${kind}" for a run with a lost write and a stale read`, async () => {
+      const evaluator = failingWith((scenario) => ({
+        symptoms: { kinds: scenario.nodes.length < 5 ? [kind] : ['lost write', 'stale read'], sentence: '' },
+      }));
+      const { scenario } = await shrink(madeUp('1'), FAILURE, evaluator, OPTIONS);
+      assert.deepEqual([scenario.nodes.length, scenario.operations?.length], [nodes, 2]);
+    });
+  }
+
+  it('should keep the final operations, and take no step that only makes them more', async () => {
+    const evaluator = failingWith(({ operations = [], settings }) => ({
+      operations: operations.length + (settings.loss > 0 ? 1 : 9),
+    }));
+    const { scenario, outcome } = await shrink(madeUp('1'), FAILURE, evaluator, OPTIONS);
+    assert.deepEqual([scenario.final, outcome.operations, scenario.settings.delays], [true, 3, []]);
+  });
+
+  it('should name the types of late messages that the failure needs, and list them with the faults', async () => {
+    const rule = {
+      types: { share: 1, seed: 0 },
+      chance: 1,
+      everyMs: 1,
+      mostMs: 9,
+      copies: false,
+      untilMs: 9,
+    };
+    const first = { ...madeUp('1'), settings: { ...madeUp('1').settings, late: [rule] } };
+    const judge = judgedBy(({ settings: { late = [] } }) =>
+      late.some(({ types }) => !Array.isArray(types) || types.includes('vote')),
+    );
+    const evaluate = async (scenario: Scenario): Promise<Outcome> => ({
+      ...(await judge.evaluate(scenario)),
+      messageTypes: ['ack', 'vote'],
+    });
+    const shrunk = await shrink(first, FAILURE, { ...judge, evaluate }, OPTIONS);
+    assert.deepEqual(reproOf(shrunk, FAILURE).shrunk?.faults, ['late messages: vote']);
   });
 
   it('should skip candidates that cannot be run, but refuse a first scenario that cannot', async () => {

@@ -6,8 +6,14 @@ import {
   fewerDelays,
   fewerNodes,
 } from '../../../../../../harness/explore/shrink/simplify/cluster.ts';
-import { rounderFaults, simplerKinds } from '../../../../../../harness/explore/shrink/simplify/faults.ts';
 import {
+  fewerFamilies,
+  rounderFaults,
+  simplerKinds,
+} from '../../../../../../harness/explore/shrink/simplify/faults.ts';
+import {
+  fewerFunctions,
+  lowerRate,
   oneKey,
   sharedThreads,
   smallNumbers,
@@ -15,6 +21,7 @@ import {
 import { withoutParts, type Pass } from '../../../../../../harness/explore/shrink/simplify/pass.ts';
 import {
   earlierEnd,
+  laterStart,
   rounderTimes,
   shorterGaps,
 } from '../../../../../../harness/explore/shrink/simplify/times.ts';
@@ -73,16 +80,33 @@ describe('passes over operations', () => {
     assert.deepEqual(keys, [[], [8], [3, 3]]);
   });
 
+  it('should remove each function', () => {
+    const left = offered(fewerFunctions).map(({ operations = [] }) => operations.map(({ f }) => f).join());
+    assert.deepEqual(left, ['cas,read', 'write,read', 'write,cas']);
+  });
+
+  it('should lower the rate only of generated operations', () => {
+    const { operations: _operations, ...generated } = { ...SCENARIO, rate: 50 };
+    assert.deepEqual(
+      [...lowerRate(generated, [], RULES)].map(({ scenario }) => scenario.rate),
+      [5, 25],
+    );
+    assert.deepEqual(offered(lowerRate, { rate: 50 }), []);
+  });
+
   it('should number threads from 0, and share them', () => {
     const threads = offered(sharedThreads).map(({ concurrency, operations = [] }) => [
       concurrency,
       ...operations.map(({ thread }) => thread),
     ]);
     assert.deepEqual(threads, [
-      [10, 4, 9, 4],
       [1, 0, 0, 0],
       [2, 0, 1, 0],
     ]);
+    assert.deepEqual(
+      offered(sharedThreads, { operations: [] }).map(({ concurrency }) => concurrency),
+      [1, 2, 4, 8],
+    );
   });
 
   it('should make numbers small, but keep which are equal and their order', () => {
@@ -108,6 +132,12 @@ describe('passes over faults', () => {
     assert.deepEqual(plans[0], { family: 'kill', kind: 'leader', parameters: [] });
     assert.ok(plans.some(({ kind }) => kind === 'one'));
     assert.ok(plans.every(({ family, kind }) => family === 'kill' && kind !== 'all'));
+  });
+
+  it('should remove whole families', () => {
+    const left = offered(fewerFamilies, { faults: [one, fault('pause', 'one', ['n1']), one] });
+    const families = left.map(({ faults: planned }) => planned.map(({ plan }) => plan.family).join());
+    assert.deepEqual(families, ['', 'pause', 'kill,kill']);
   });
 
   it('should offer nothing for the simplest fault', () => {
@@ -190,6 +220,32 @@ describe('passes over time', () => {
     assert.equal(later?.timeLimitMs, 750);
     const [short] = offered(earlierEnd, { faults: planned, timeLimitMs: 400 });
     assert.deepEqual([short?.faults[0]?.start, short?.faults[0]?.end], [100, 200]);
+  });
+
+  it('should cut off the beginning, and keep the rest of a fault that is in force then', () => {
+    const cut = offered(laterStart, { faults: planned }).map(
+      ({ timeLimitMs, operations = [], faults: left }) => [
+        timeLimitMs,
+        operations.map(({ at }) => at),
+        left.map(({ start, end }) => [start, end]),
+      ],
+    );
+    assert.deepEqual(cut, [
+      [250, [150], []],
+      [500, [400], []],
+      [750, [150, 650], [[0, 50]]],
+    ]);
+  });
+
+  it('should let no message be late after the new time limit', () => {
+    const rule = { types: ['vote'], chance: 1, everyMs: 1, mostMs: 9, copies: false, untilMs: 700 };
+    const settings = parseSettings({ late: [rule] });
+    const ends = (pass: Pass): unknown[] =>
+      offered(pass, { settings })
+        .slice(0, 2)
+        .map((scenario) => scenario.settings.late?.[0]?.untilMs);
+    assert.deepEqual(ends(earlierEnd), [500, 700]);
+    assert.deepEqual(ends(laterStart), [250, 500]);
   });
 
   it('should close the longest gap first, and move everything after it', () => {
