@@ -43,6 +43,13 @@ export const calmSettings: Pass = function* (scenario) {
   }
 };
 
+/**
+ * Only the first step of `calmSettings`. With constant times, the removal of one operation changes little else in the
+ * run, so this step is worth an early try.
+ */
+export const calmAtOnce: Pass = (scenario, from, rules) =>
+  [...calmSettings(scenario, from, rules)].slice(0, 1);
+
 /** Removes delays of single messages, and shortens the others. */
 export const fewerDelays: Pass = function* (scenario, from, { partsMax }) {
   const { settings } = scenario;

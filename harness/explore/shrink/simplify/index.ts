@@ -3,7 +3,15 @@
  * the others are tried on short runs.
  */
 import { fewerChoices, fewerRarePaths, smallerLimits } from './choices.ts';
-import { calmSettings, fewerDelays, fewerLate, fewerNodes, noProgressPhase, shorterLate } from './cluster.ts';
+import {
+  calmAtOnce,
+  calmSettings,
+  fewerDelays,
+  fewerLate,
+  fewerNodes,
+  noProgressPhase,
+  shorterLate,
+} from './cluster.ts';
 import { fewerFamilies, fewerFaults, rounderFaults, shorterFaults, simplerKinds } from './faults.ts';
 import {
   fewerFunctions,
@@ -33,6 +41,7 @@ export type Manner = 'bold' | 'plain' | 'tidy';
 export const passes: readonly (readonly [Pass, Manner])[] = [
   [earlierEnd, 'plain'],
   [noProgressPhase, 'bold'],
+  [calmAtOnce, 'bold'],
   [laterStart, 'bold'],
   [lowerRate, 'plain'],
   [oneKey, 'bold'],
