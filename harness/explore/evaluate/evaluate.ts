@@ -3,7 +3,13 @@
  * processes. A search or a shrinker uses the same interface for this process and for a pool of others.
  */
 import type { Validity } from '../../history/checker.ts';
-import { type History, type OutcomeCounts, countOutcomes, isClient } from '../../history/operation.ts';
+import {
+  type History,
+  type Operation,
+  type OutcomeCounts,
+  countOutcomes,
+  isClient,
+} from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -18,6 +24,7 @@ import {
 } from '../../store/results.ts';
 import type { Counted } from '../coverage/program.ts';
 import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
+import { TypesSent } from '../../runtimes/sim/late.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
@@ -69,6 +76,8 @@ export interface Outcome {
   readonly recorded?: Scenario;
   /** The scenario with the start times of faults that waited for a trigger, if asked for and there are any. */
   readonly timed?: Scenario;
+  /** The types of the messages that nodes sent, if asked for. */
+  readonly messageTypes?: readonly string[];
   /** Claims and availability, if asked for. */
   readonly trial?: TrialResult;
 }
@@ -79,6 +88,8 @@ export interface Extras {
   readonly recorded?: boolean;
   readonly timed?: boolean;
   readonly trial?: boolean;
+  /** Not together with `features`. */
+  readonly messageTypes?: boolean;
   /** First runs the scenario twice, and rejects with a UsageError if the two runs differ. */
   readonly verifyDeterminism?: boolean;
   /** Time limit for each checker, if it is not the default. */
@@ -106,7 +117,24 @@ export const CHECK_MS = 10_000;
 
 /** The scenario with the operations of its run in place of the workload's generator. */
 export function recordedOf({ scenario, history }: SimulatedRun): Scenario {
-  return scenario.operations === undefined ? asRecorded(scenario, history) : scenario;
+  return scenario.operations === undefined ? asRecorded(scenario, asPlanned(history)) : scenario;
+}
+
+/**
+ * The history, changed so that a schedule made from it repeats the run. The nemesis's answers are left out, so skipped
+ * faults stay: their probes take time. Operations that waited for a busy nemesis begin in the same nanosecond, and get
+ * slightly earlier times that keep their order.
+ */
+function asPlanned(history: History): History {
+  const isStep = ({ process, f }: Operation): boolean => process === 'nemesis' && /^(start|stop)-/.test(f);
+  const moments = Map.groupBy(history.filter(isStep), ({ time }) => time);
+  return history.flatMap((entry) => {
+    if (!isStep(entry)) return [entry];
+    if (typeof entry.value === 'string') return [];
+    const tied = moments.get(entry.time) ?? [entry];
+    const hasWaited = typeof tied[0].value === 'string';
+    return [hasWaited ? { ...entry, time: entry.time - tied.length + tied.indexOf(entry) } : entry];
+  });
 }
 
 /** The scenario with each fault at the time when it began in its run. Faults that did not begin are left out. */
@@ -143,9 +171,11 @@ export function evaluatorHere(testbed: Testbed): Evaluator {
     async evaluate(scenario, extras = {}) {
       if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed);
       const observer = extras.features === true ? new Behaviours() : undefined;
-      const run = await simulate(scenario, testbed, observer === undefined ? {} : { observer });
+      const sent = extras.messageTypes === true ? new TypesSent() : undefined;
+      const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent }));
       const judgement = await judge(run, testbed, extras.checkMs ?? CHECK_MS);
-      return outcomeOf(run, judgement, extras, observer?.of(run));
+      const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
+      return sent === undefined ? outcome : { ...outcome, messageTypes: [...sent.types] };
     },
     close: () => Promise.resolve(),
   };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { evaluatorHere, type Evaluator, type Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { withLate } from '../../../harness/explore/shrink/simplify/cluster.ts';
-import { isClient } from '../../../harness/history/operation.ts';
+import { RECOVERY } from '../../../harness/history/recovery.ts';
 import { byName } from '../../../harness/runtimes/sim/late.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
@@ -67,14 +67,14 @@ describe('shrinking Raft', function () {
     });
   }
 
-  it('should write out a run whose faults wait for one another, so that clients see the same', async () => {
+  it('should write out a run whose faults wait for one another, so that its history stays the same', async () => {
     const testbed = await testbedOf('raft');
     const options = {
       seed: 1,
       rate: 20,
       timeLimitMs: 2000,
-      intervalMs: 200,
-      nemesis: 'partition,power,clients',
+      intervalMs: 100,
+      nemesis: 'partition,power,clients,kill,pause',
     };
     const late = [
       { types: { share: 0.5, seed: 1 }, chance: 1, everyMs: 500, mostMs: 900, copies: true, untilMs: 2000 },
@@ -92,7 +92,7 @@ describe('shrinking Raft', function () {
     );
     const seen = async (one: Scenario): Promise<unknown[]> =>
       (await simulate(one, testbed)).history
-        .filter(isClient)
+        .filter(({ f }) => f !== RECOVERY)
         .map(({ time, type, value }) => [time, type, value]);
     assert.deepEqual(await seen(named), await seen(scenario));
   });

@@ -33,7 +33,7 @@ describe('ScenarioArbitrary', () => {
     let offered = 0;
     let value = fc.sample(arbitrary(), { seed: 1, numRuns: 1 })[0] as Scenario;
     let context: unknown;
-    // Takes every thirteenth scenario, so that all passes occur at all sizes.
+    // Takes every seventeenth scenario, so that all passes occur at all sizes.
     for (let taken = 0; taken < 60; taken++) {
       let next: fc.Value<Scenario> | undefined;
       for (const candidate of arbitrary().shrink(value, context)) {
@@ -41,7 +41,7 @@ describe('ScenarioArbitrary', () => {
         assert.ok(isSimpler(candidate.value, value));
         assert.ok(!isSimpler(value, candidate.value));
         next = candidate;
-        if (++offered % 13 === 0) break;
+        if (++offered % 17 === 0) break;
       }
       if (next === undefined) break;
       ({ value, context } = next);
