@@ -21,8 +21,13 @@ export async function assertMended(file: string | URL): Promise<void> {
   const { scenario } = earlier;
   const testbed = await testbedFor(earlier);
   requireNodeProgram(testbed.target, 'a test of a repro');
-  const outcome = await evaluatorHere(testbed).evaluate(scenario);
-  const why = whyNotMended(outcome, earlier.failure?.kind);
+  const evaluator = evaluatorHere(testbed);
+  const checker = earlier.failure?.kind;
+  let outcome = await evaluator.evaluate(scenario);
+  // Earlier versions shrank the final operations away, and a mended program may give nothing to judge without them.
+  if (!scenario.final && outcome.failure === undefined && whyNotMended(outcome, checker) !== undefined)
+    outcome = await evaluator.evaluate({ ...scenario, final: true });
+  const why = whyNotMended(outcome, checker);
   if (why === undefined) return;
   const more = `To see more: npx splitbrain replay ${quoted(fromHere(path))}`;
   throw new AssertionError({
@@ -39,6 +44,6 @@ function whyNotMended(outcome: Outcome, checker = ''): string | undefined {
   if (valid === true || !notPassed.includes(checker)) return undefined;
   return (
     `The check "${checker}" gives no verdict, so this run does not show that the bug is mended. ${unknown}\n` +
-    'Give it something to judge: in the file, set "final" to true, raise "timeLimitMs" or add operations.'
+    'Give it something to judge: in the file, raise "timeLimitMs" or add operations.'
   );
 }
