@@ -22,15 +22,15 @@ describe('assertMended', () => {
     await assertMended(await write({}));
   });
 
+  it('should add the final operations to a run that has nothing to judge without them', async () => {
+    const operations = [{ at: 900, thread: 0, f: 'write', value: 1, key: 0 }];
+    await assertMended(await write({ workload: 'register', operations, final: false }));
+  });
+
   it('should refuse a run in which the check that failed has nothing to judge', async () => {
-    const onlyWrite = {
-      workload: 'register',
-      operations: [{ at: 900, thread: 0, f: 'write', value: 1, key: 0 }],
-    };
-    await assertMended(await write(onlyWrite));
-    await assert.rejects(assertMended(await write({ ...onlyWrite, final: false })), {
+    await assert.rejects(assertMended(await write({ workload: 'register', operations: [] })), {
       name: 'AssertionError',
-      message: /^The check "linearizable" gives no verdict.*\n.*set "final" to true/,
+      message: /^The check "linearizable" gives no verdict.*\n.*add operations/,
     });
   });
 
