@@ -180,11 +180,14 @@ export class ClientWorker {
   async #bounded(client: Client, invocation: Invocation): Promise<Completion> {
     const { cluster, timeoutMs } = this.#options;
     const finished = new Bell();
-    const late = cluster.time
-      .sleep(timeoutMs + GRACE_MS, finished)
-      .then((): Completion => ({ type: 'info', error: `timed out after ${timeoutMs} ms` }));
+    // Not `Promise.race`: its loser resolves the race a second time, and Node.js takes microseconds to report that.
+    const { promise, resolve, reject } = Promise.withResolvers<Completion>();
+    void cluster.time.sleep(timeoutMs + GRACE_MS, finished).then(() => {
+      if (!finished.aborted) resolve({ type: 'info', error: `timed out after ${timeoutMs} ms` });
+    });
     try {
-      return await Promise.race([client.invoke(invocation, timeoutMs), late]);
+      Promise.resolve(client.invoke(invocation, timeoutMs)).then(resolve, reject);
+      return await promise;
     } finally {
       finished.ring();
     }

@@ -32,9 +32,9 @@ export interface ClientCuts {
 export function createClientCuts(cluster: Cluster, cutLinks: () => readonly Link[]): ClientCuts {
   const { time } = cluster;
   const cuts = new Set<readonly NodeId[]>();
-  const isCut = (node: NodeId): boolean => [...cuts].some((nodes) => nodes.includes(node));
+  const isCut = (node: NodeId): boolean => cuts.size > 0 && [...cuts].some((nodes) => nodes.includes(node));
   const isSilent = (from: NodeId | undefined, to: NodeId | undefined): boolean =>
-    cutLinks().some((link) => link.from === from && link.to === to);
+    from !== undefined && to !== undefined && cutLinks().some((link) => link.from === from && link.to === to);
   return {
     reaches: (beside, node) => !isSilent(beside, node) && !isSilent(node, beside),
     cutClients: (nodes) => void cuts.add(nodes),

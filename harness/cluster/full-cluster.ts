@@ -50,9 +50,11 @@ export function withEveryPart(cluster: Cluster): FullCluster {
   const added: Record<string, unknown> = Object.fromEntries(parts);
   for (const [name, [part, method]] of Object.entries(RELEASED))
     added[name] = (...parameters: unknown[]) => (added[part] as Record<string, Call>)[method](...parameters);
-  return new Proxy(added, {
-    get: (_, name) => bound(Object.hasOwn(added, name) ? added : cluster, name),
-  }) as unknown as FullCluster;
+  // A proxy is slow, and every request and probe needs these two.
+  added['time'] = cluster.time;
+  added['call'] = (...request: Parameters<Cluster['call']>) => cluster.call(...request);
+  const rest = new Proxy({}, { get: (_, name) => bound(cluster, name) });
+  return Object.setPrototypeOf(added, rest) as FullCluster;
 }
 
 function completed(cluster: Cluster, part: keyof Parts): object {

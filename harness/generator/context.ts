@@ -22,8 +22,7 @@ export class Workers {
   readonly seed: string;
   readonly #clients: number;
   readonly #processes = new Map<Thread, ProcessId>();
-  readonly #busy = new Set<Thread>();
-  #free: readonly Thread[] | undefined;
+  #free: readonly Thread[];
   #taken = 0;
 
   /**
@@ -36,12 +35,13 @@ export class Workers {
     this.#clients = clients;
     this.seed = seed;
     this.threads = [...Array(clients).keys(), 'nemesis'];
+    this.#free = this.threads;
     for (const thread of this.threads) this.#processes.set(thread, thread);
   }
 
   /** Idle threads, in the order of `threads`. */
   get free(): readonly Thread[] {
-    return (this.#free ??= this.threads.filter((thread) => !this.#busy.has(thread)));
+    return this.#free;
   }
 
   get taken(): number {
@@ -55,18 +55,21 @@ export class Workers {
 
   /** Marks a thread as busy with an operation that was just taken. */
   occupy(thread: Thread): void {
-    if (this.#busy.has(thread))
+    const place = this.#free.indexOf(thread);
+    if (place === -1)
       throw new HarnessError(`Thread ${thread} got an operation while it was busy with another.`);
-    this.#busy.add(thread);
-    this.#free = undefined;
+    this.#free = this.#free.toSpliced(place, 1);
     this.#taken++;
   }
 
   /** Marks a thread as idle after its operation completed. */
   release(thread: Thread): void {
-    if (!this.#busy.delete(thread))
+    if (this.#free.includes(thread))
       throw new HarnessError(`Thread ${thread} completed an operation while it was idle.`);
-    this.#free = undefined;
+    const before = this.#free.findLastIndex(
+      (other) => thread === 'nemesis' || (other !== 'nemesis' && other < thread),
+    );
+    this.#free = this.#free.toSpliced(before + 1, 0, thread);
   }
 
   /**
@@ -162,7 +165,8 @@ export class StreamContext implements GeneratorContext {
   #random: Random | undefined;
 
   constructor(parent: GeneratorContext, seed: string, position: number) {
-    this.#parent = parent;
+    // Streams nest deeply and share their threads, so this one skips those around it.
+    this.#parent = parent instanceof StreamContext ? parent.#parent : parent;
     this.#position = position;
     this.time = parent.time;
     this.seed = seed;

@@ -23,7 +23,8 @@ class OnKey extends Wrapper {
   next(context: GeneratorContext): Step {
     const step = this.inner.next(context);
     if (!isOperation(step)) return this.rewrap(step);
-    const operation: PlannedOperation = { ...step.operation, key: this.#key };
+    const { f, value, time, thread } = step.operation;
+    const operation: PlannedOperation = { f, value, key: this.#key, time, thread };
     return { operation, next: this.around(step.next) };
   }
 

@@ -12,8 +12,18 @@ import type { Generator, GeneratorContext, Step } from './generator.ts';
 import { isOperation } from './step.ts';
 import { Wrapper } from './wrapper.ts';
 
-/** A stream's seed is either fixed, or derived from the context's seed and a label. */
-type SeedSource = { readonly label: string | number } | { readonly seed: string };
+/** Gives a stream's seed for the seed of its context. */
+type SeedSource = (outer: string) => string;
+
+/** Keeps the last seed, because the outer one rarely changes, and a text made of many pieces is slow to hash. */
+function labelled(label: string | number): SeedSource {
+  let lastOuter: string | undefined;
+  let seed = '';
+  return (outer) => {
+    if (outer !== lastOuter) seed = `${(lastOuter = outer)}/${label}`;
+    return seed;
+  };
+}
 
 class Stream extends Wrapper {
   readonly #seedSource: SeedSource;
@@ -26,8 +36,7 @@ class Stream extends Wrapper {
   }
 
   next(context: GeneratorContext): Step {
-    const seed =
-      'seed' in this.#seedSource ? this.#seedSource.seed : `${context.seed}/${this.#seedSource.label}`;
+    const seed = this.#seedSource(context.seed);
     const step = this.inner.next(new StreamContext(context, seed, this.#taken));
     if (!isOperation(step)) return this.rewrap(step);
     return { operation: step.operation, next: new Stream(step.next, this.#seedSource, this.#taken + 1) };
@@ -45,7 +54,7 @@ class Stream extends Wrapper {
  * @example stream('writes', repeat(op('write', (random) => random.int(5))))
  */
 export function stream(label: string | number, generator: Generator): Generator {
-  return new Stream(generator, { label }, 0);
+  return new Stream(generator, labelled(label), 0);
 }
 
 /**
@@ -54,7 +63,7 @@ export function stream(label: string | number, generator: Generator): Generator 
  * @example seeded('always the same', repeat(op('write', (random) => random.int(5))))
  */
 export function seeded(seed: string | number, generator: Generator): Generator {
-  return new Stream(generator, { seed: String(seed) }, 0);
+  return new Stream(generator, () => String(seed), 0);
 }
 
 /** Puts each generator into its own stream, labelled with its position. */

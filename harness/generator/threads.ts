@@ -91,12 +91,12 @@ class ProcessLimit extends Wrapper {
   }
 
   #seenIn(context: GeneratorContext): ReadonlySet<ProcessId> {
-    const present = context.threads
-      .map((thread) => context.processOf(thread))
-      .filter((it) => it !== 'nemesis');
-    return present.every((process) => this.#seen.has(process))
-      ? this.#seen
-      : new Set([...this.#seen, ...present]);
+    let seen: Set<ProcessId> | undefined;
+    for (const thread of context.threads) {
+      const process = context.processOf(thread);
+      if (process !== 'nemesis' && !this.#seen.has(process)) (seen ??= new Set(this.#seen)).add(process);
+    }
+    return seen ?? this.#seen;
   }
 }
 

@@ -14,7 +14,9 @@ function nanos(ms: number): number {
 }
 
 function noEarlierThan(operation: PlannedOperation, time: number): PlannedOperation {
-  return operation.time >= time ? operation : { ...operation, time };
+  if (operation.time >= time) return operation;
+  const { f, value, key, thread } = operation;
+  return key === undefined ? { f, value, time, thread } : { f, value, key, time, thread };
 }
 
 class Stagger extends Wrapper {

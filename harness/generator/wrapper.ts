@@ -4,11 +4,12 @@
  */
 import type { Operation } from '../history/operation.ts';
 import type { Generator, GeneratorContext, Step, Thread } from './generator.ts';
-import { rewrap } from './step.ts';
+import { isChange, isOperation } from './step.ts';
 
 /** Base class for a combinator around one generator. Subclasses implement `next` and `around`. */
 export abstract class Wrapper implements Generator {
-  protected readonly inner: Generator;
+  // Only declared: a field definition would run for every subclass, which V8 cannot make fast.
+  declare protected readonly inner: Generator;
 
   constructor(inner: Generator) {
     this.inner = inner;
@@ -25,7 +26,8 @@ export abstract class Wrapper implements Generator {
 
   /** The step of the generator inside, with this combinator around the remaining generator. */
   protected rewrap(step: Step): Step {
-    return rewrap(step, (next) => this.around(next));
+    if (isOperation(step)) return { operation: step.operation, next: this.around(step.next) };
+    return isChange(step) ? { change: this.around(step.change) } : step;
   }
 
   protected replaceInner(inner: Generator): Generator {

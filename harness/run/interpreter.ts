@@ -6,7 +6,7 @@
 import { HarnessError } from '../base/errors.ts';
 import type { ClientWorker } from '../client/worker.ts';
 import type { Workers } from '../generator/context.ts';
-import type { Generator, OperationStep, PlannedOperation, Thread } from '../generator/generator.ts';
+import type { Generator, OperationStep, PlannedOperation } from '../generator/generator.ts';
 import { type Settled, isOperation, settle, timeOf } from '../generator/step.ts';
 import type { Operation } from '../history/operation.ts';
 import type { Json } from '../base/json.ts';
@@ -46,15 +46,21 @@ export interface Interpretation {
  */
 const WAITS_BETWEEN_YIELDS = 100;
 
-type Entry = Omit<Operation, 'index' | 'time'>;
+type Entry = { -readonly [Field in keyof Omit<Operation, 'index'>]: Operation[Field] };
+
+/** The part of an entry that differs between an invocation and its completion. */
+type Outcome = Pick<Operation, 'type' | 'error' | 'node'> & { readonly value?: Json };
 
 /** An operation that has ended and is not yet recorded. */
 interface Finished {
-  readonly thread: Thread;
-  readonly entry: Entry;
+  readonly operation: PlannedOperation;
+  readonly outcome: Outcome;
   /** The operation's promise in the set of running operations. */
   readonly ended: Promise<void>;
 }
+
+/** Passes an outcome on, one microtask later. Stored repros depend on the order of continuations. */
+const same = (outcome: Outcome): Outcome => outcome;
 
 /**
  * Runs the generator to its end. Resolves when the generator is exhausted or the signal aborts; rejects when an entry
@@ -137,21 +143,17 @@ class Interpreter {
     if (++this.#waits % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
   }
 
-  #begin({ f, value, key, thread }: PlannedOperation): void {
+  #begin(operation: PlannedOperation): void {
     const { clients, nemesis } = this.#options;
-    const process = this.#workers.processOf(thread);
-    const base = key === undefined ? { process, f } : { process, f, key };
+    const { f, value, key, thread } = operation;
     this.#workers.occupy(thread);
-    this.#record(thread, { ...base, type: process === 'nemesis' ? 'info' : 'invoke', value });
-    const client = thread === 'nemesis' ? undefined : clients[thread];
-    const outcome: Promise<Entry> =
-      client === undefined
-        ? nemesis.perform(f, value).then((result): Entry => ({ ...base, type: 'info', ...result }))
-        : client
-            .perform(key === undefined ? { f, value } : { f, value, key })
-            .then((completion): Entry => ({ ...base, value, ...completion }));
-    const ended = outcome.then((entry) => {
-      this.#finished.push({ thread, entry, ended });
+    this.#record(operation, { type: thread === 'nemesis' ? 'info' : 'invoke' });
+    const performed: Promise<Outcome> =
+      thread === 'nemesis'
+        ? nemesis.perform(f, value).then((result): Outcome => ({ type: 'info', ...result }))
+        : clients[thread].perform(key === undefined ? { f, value } : { f, value, key }).then(same);
+    const ended = performed.then((outcome) => {
+      this.#finished.push({ operation, outcome, ended });
       this.#wake.ring();
     });
     this.#underWay.add(ended);
@@ -159,19 +161,27 @@ class Interpreter {
 
   #recordFinished(): void {
     if (this.#finished.length === 0) return;
-    for (const { thread, entry, ended } of this.#finished.splice(0)) {
+    for (const { operation, outcome, ended } of this.#finished.splice(0)) {
+      const { thread } = operation;
       this.#underWay.delete(ended);
       this.#workers.release(thread);
-      this.#record(thread, entry);
-      if (entry.type !== 'info' || thread === 'nemesis') continue;
+      this.#record(operation, outcome);
+      if (outcome.type !== 'info' || thread === 'nemesis') continue;
       const process = this.#workers.retire(thread);
       if (process !== 'nemesis') this.#options.clients[thread]?.become(process);
     }
   }
 
-  #record(thread: Thread, entry: Entry): void {
+  #record(operation: PlannedOperation, outcome: Outcome): void {
     const { time, sink } = this.#options;
-    const event = sink.record({ time: time.now(), ...entry });
+    const { f, key, thread } = operation;
+    const { type, value = operation.value, error, node } = outcome;
+    // Field by field, because spreading objects of many shapes is slow.
+    const entry: Entry = { time: time.now(), process: this.#workers.processOf(thread), type, f, value };
+    if (key !== undefined) entry.key = key;
+    if (error !== undefined) entry.error = error;
+    if (node !== undefined) entry.node = node;
+    const event = sink.record(entry);
     this.#generator = this.#generator.update(this.#workers.at(event.time), event, thread);
   }
 }

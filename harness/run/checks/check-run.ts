@@ -182,7 +182,7 @@ export async function runChecker(
 function requireVerdict(verdict: unknown): asserts verdict is Verdict {
   const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
   const { valid, summary, problems, examined } = fields;
-  if (!examinedShape.optional().safeParse(examined).success)
+  if (examined !== undefined && !examinedShape.safeParse(examined).success)
     throw new TypeError(
       `expected examined: { judged, what?, leftOut?, remedy? }, got ${JSON.stringify(examined)}`,
     );

@@ -149,8 +149,9 @@ export function partsIn(
   families: readonly FaultFamily[],
   names: readonly string[] = [],
 ): NemesisPart[] {
+  const byFamily = Map.groupBy(schedule, ({ plan }) => plan.family);
   return families.flatMap((family) => {
-    const own = schedule.filter(({ plan }) => plan.family === family.name);
+    const own = byFamily.get(family.name) ?? [];
     if (own.length === 0 && !names.includes(family.name)) return [];
     return [{ family, kinds: [...new Set(own.map(({ plan }) => plan.kind))] }];
   });
@@ -166,7 +167,41 @@ export function scheduleGenerator(
   triggers?: Timing['triggers'],
   recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, peaceNs: 0 },
 ): Generator {
-  return new Scheduled(schedule, [], { triggers, recovery, lagsNs: new Map() });
+  return new Scheduled(linesOf(schedule), [], { triggers, recovery, lagsNs: new Map() });
+}
+
+/** A waiting fault, and those that cannot begin before it. */
+interface Line {
+  readonly fault: ScheduledFault;
+  /** The fault's position in the schedule, which breaks ties. */
+  readonly place: number;
+  /** The planned start. Undefined if the fault waits for a trigger. */
+  readonly startNs: number | undefined;
+  readonly family: string;
+  readonly rest: Line | undefined;
+}
+
+/**
+ * Sorts the faults into lines, so that a step looks at a few faults instead of hundreds. The faults of a family move
+ * together, so they share a line as long as their starts ascend. A fault with a trigger has a line of its own.
+ */
+function linesOf(schedule: readonly ScheduledFault[]): Line[] {
+  const lines: Line[] = [];
+  for (let place = schedule.length - 1; place >= 0; place--) {
+    const fault = schedule[place];
+    const { family } = fault.plan;
+    const startNs = fault.trigger === undefined ? Math.round(fault.start * NANOS_PER_MS) : undefined;
+    const at = lines.findIndex(
+      (line) =>
+        line.family === family &&
+        startNs !== undefined &&
+        line.startNs !== undefined &&
+        startNs <= line.startNs,
+    );
+    if (at === -1) lines.push({ fault, place, startNs, family, rest: undefined });
+    else lines[at] = { fault, place, startNs, family, rest: lines[at] };
+  }
+  return lines;
 }
 
 /** What moves faults away from their planned times. */
@@ -190,13 +225,13 @@ interface Due extends Begun {
 }
 
 class Scheduled implements Generator {
-  readonly #waiting: readonly ScheduledFault[];
+  readonly #waiting: readonly Line[];
   readonly #begun: readonly Begun[];
   readonly #timing: Timing;
   /** Caches the next step unless it depends on a trigger: the interpreter asks thousands of times before taking it. */
   #answer: { readonly step: Step; readonly delayNs: number } | undefined;
 
-  constructor(waiting: readonly ScheduledFault[], begun: readonly Begun[], timing: Timing) {
+  constructor(waiting: readonly Line[], begun: readonly Begun[], timing: Timing) {
     this.#waiting = waiting;
     this.#begun = begun;
     this.#timing = timing;
@@ -215,7 +250,7 @@ class Scheduled implements Generator {
     if (this.#answer?.delayNs === delayNs) return this.#answer.step;
     const next = this.#next();
     const step = next === undefined ? 'pending' : this.#stepTo(next, context.time);
-    if (this.#waiting.every(({ trigger }) => trigger === undefined)) this.#answer = { step, delayNs };
+    if (this.#waiting.every(({ startNs }) => startNs !== undefined)) this.#answer = { step, delayNs };
     return step;
   }
 
@@ -236,7 +271,9 @@ class Scheduled implements Generator {
   }
 
   #afterBeginning({ at, fault, end }: Due, now: number): Scheduled {
-    const waiting = without(this.#waiting, fault);
+    const waiting = this.#waiting
+      .map((line) => (line.fault === fault ? line.rest : line))
+      .filter((line) => line !== undefined);
     if (fault.keepsLength !== true || fault.trigger !== undefined)
       return new Scheduled(waiting, [...this.#begun, { fault, end }], this.#timing);
     const { recovery, lagsNs } = this.#timing;
@@ -247,33 +284,22 @@ class Scheduled implements Generator {
 
   /** The earliest operation. On a tie, one fault starts before another ends, so that no gap lies between them. */
   #next(): Due | undefined {
-    const { delayNs, peaceNs } = this.#timing.recovery;
-    const known: Due[] = [
-      ...this.#waiting.flatMap((fault) => {
-        const at = this.#startOf(fault);
-        if (at === undefined) return [];
-        const lagNs = fault.trigger === undefined ? (this.#timing.lagsNs.get(fault.plan.family) ?? 0) : 0;
-        return [
-          {
-            at: Math.max(at + delayNs + lagNs, peaceNs),
-            begins: true,
-            fault,
-            end: endOf(fault, at) + delayNs,
-          },
-        ];
-      }),
-      ...this.#begun.map((begun) => ({ at: begun.end, begins: false, ...begun })),
-    ];
-    const earlier = (a: Due, b: Due): boolean => a.at < b.at || (a.at === b.at && a.begins && !b.begins);
-    return known.reduce<Due | undefined>(
-      (least, due) => (least === undefined || earlier(due, least) ? due : least),
-      undefined,
-    );
-  }
-
-  /** Start time in nanoseconds; undefined while the fault waits. */
-  #startOf({ id, start, trigger }: ScheduledFault): number | undefined {
-    return trigger === undefined ? Math.round(start * NANOS_PER_MS) : this.#timing.triggers?.due(id);
+    const { triggers, recovery, lagsNs } = this.#timing;
+    const { delayNs, peaceNs } = recovery;
+    let first: Due | undefined;
+    let firstPlace = 0;
+    for (const { fault, place, startNs, family } of this.#waiting) {
+      const start = startNs ?? triggers?.due(fault.id);
+      if (start === undefined) continue;
+      const lagNs = startNs === undefined ? 0 : (lagsNs.get(family) ?? 0);
+      const at = Math.max(start + delayNs + lagNs, peaceNs);
+      if (first !== undefined && (at > first.at || (at === first.at && place > firstPlace))) continue;
+      first = { at, begins: true, fault, end: endOf(fault, start) + delayNs };
+      firstPlace = place;
+    }
+    for (const { fault, end } of this.#begun)
+      if (first === undefined || end < first.at) first = { at: end, begins: false, fault, end };
+    return first;
   }
 
   update(): Generator {
@@ -283,8 +309,4 @@ class Scheduled implements Generator {
 
 function endOf({ start, end, trigger }: ScheduledFault, at: number): number {
   return Math.round(trigger === undefined ? end * NANOS_PER_MS : at + (end - start) * NANOS_PER_MS);
-}
-
-function without(faults: readonly ScheduledFault[], gone: ScheduledFault): ScheduledFault[] {
-  return faults.filter((fault) => fault !== gone);
 }
