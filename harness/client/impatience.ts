@@ -23,6 +23,8 @@ type Send = (timeoutMs: number) => Promise<Reply>;
 /** Performs a request to this node, by calling `send` once at most. */
 export type Disturbance = (node: NodeId, timeoutMs: number, send: Send) => Promise<Reply>;
 
+const UNDISTURBED: Disturbance = (_node, timeoutMs, send) => send(timeoutMs);
+
 export class Impatience {
   readonly #habits: Habits;
   readonly #time: Time;
@@ -43,6 +45,9 @@ export class Impatience {
    * stay when shrinking removes other operations.
    */
   of({ f, key = null, value }: Invocation): Disturbance {
+    const { impatience, crowd } = this.#habits;
+    // Most habits leave requests alone, and naming every operation costs time.
+    if (impatience === undefined && (crowd?.slowMs ?? 0) === 0) return UNDISTURBED;
     const name = canonical([f, key, value]);
     const count = this.#begun.get(name) ?? 0;
     this.#begun.set(name, count + 1);

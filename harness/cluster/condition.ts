@@ -95,15 +95,24 @@ export function effectOf<K extends Kind>(
   place: Place<K>,
   conditions: readonly Condition[],
 ): Effects[K] {
+  return sumsOf(kind, conditions).get(keyOf(place)) ?? KINDS[kind].none;
+}
+
+/** The sum of all conditions of this kind on each link or node that one of them disturbs, by `keyOf`. */
+function sumsOf<K extends Kind>(kind: K, conditions: readonly Condition[]): Map<string, Effects[K]> {
   const { none, add, effects } = KINDS[kind];
-  const key = keyOf(place);
-  let sum = none;
+  const sums = new Map<string, Effects[K]>();
   for (const condition of conditions) {
     if (condition.of !== kind) continue;
-    const own = [...effects(condition as Of<K>)].find(([other]) => keyOf(other) === key);
-    if (own !== undefined) sum = add(sum, own[1]);
+    // A condition counts once for a place, even if it names the place twice.
+    const seen = new Set<string>();
+    for (const [place, effect] of effects(condition as Of<K>)) {
+      const key = keyOf(place);
+      if (!seen.has(key)) sums.set(key, add(sums.get(key) ?? none, effect));
+      seen.add(key);
+    }
   }
-  return sum;
+  return sums;
 }
 
 /** Applies the sum of `conditions` to all links and nodes that `changed` disturbs. */
@@ -113,11 +122,9 @@ export function applyConditions<K extends Kind>(
   conditions: readonly Condition[],
 ): Promise<void> {
   const kind: K = changed.of;
-  const { effects, apply } = KINDS[kind];
-  const changes = Array.from(
-    effects(changed),
-    ([place]) => [place, effectOf(kind, place, conditions)] as const,
-  );
+  const { none, effects, apply } = KINDS[kind];
+  const sums = sumsOf(kind, conditions);
+  const changes = Array.from(effects(changed), ([place]) => [place, sums.get(keyOf(place)) ?? none] as const);
   return apply(cluster, changes);
 }
 

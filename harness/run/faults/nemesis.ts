@@ -170,8 +170,8 @@ export class Nemesis {
 
   #recordOf({ plan, trigger }: Planned, family: Aimed, fault: Fault): MutableRecord {
     const { description, nodes, effect, errors, sides } = fault;
-    const { needs = [], ...rest } = family;
-    const way = wayOf({ needs, ...rest }, plan.kind, this.#options.abilities);
+    const { needs = [], explicit } = family;
+    const way = wayOf({ needs, ...defined({ explicit }) }, plan.kind, this.#options.abilities);
     return {
       family: family.name,
       kind: plan.kind,
