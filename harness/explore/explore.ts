@@ -53,8 +53,8 @@ export interface Exploration {
   readonly interrupted: boolean;
 }
 
-/** Observing the behaviours of a run slows it down by a seventh, so only one run in this number is observed. */
-const LOOK_AT = 4;
+/** Observing the behaviours of a run slows it down, so only one run in this number is observed. */
+const LOOK_AT = 16;
 /** The search gives up if the harness fails in all of its first runs, this many of them. */
 const HOPELESS = 10;
 

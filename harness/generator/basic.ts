@@ -7,6 +7,7 @@ import type { Json } from '../base/json.ts';
 import type { Random } from '../base/random.ts';
 import { requireCount } from './arguments.ts';
 import { StreamContext } from './context.ts';
+import { type Draws, labelled } from './draws.ts';
 import type { Generator, GeneratorContext, OperationStep, PlannedOperation, Step } from './generator.ts';
 import { isOperation } from './step.ts';
 import { Wrapper } from './wrapper.ts';
@@ -145,6 +146,8 @@ export function once(generator: Generator): Generator {
 class Repeat extends Wrapper {
   readonly #original: Generator;
   readonly #taken: number;
+  /** Each repetition gets its own seed. The inner streams restart, and would otherwise repeat their draws. */
+  #draws: Draws | undefined;
 
   constructor(inner: Generator, original: Generator, taken: number) {
     super(inner);
@@ -153,8 +156,8 @@ class Repeat extends Wrapper {
   }
 
   next(context: GeneratorContext): Step {
-    // Each repetition gets its own seed. The inner streams restart, and would otherwise repeat their draws.
-    const step = this.inner.next(new StreamContext(context, `${context.seed}/${this.#taken}`, 0));
+    const draws = (this.#draws ??= labelled(this.#taken));
+    const step = this.inner.next(new StreamContext(context, draws.seedIn(context.seed), 0, draws));
     if (!isOperation(step)) return this.rewrap(step);
     return { operation: step.operation, next: new Repeat(this.#original, this.#original, this.#taken + 1) };
   }

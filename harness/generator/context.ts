@@ -8,8 +8,9 @@
  */
 import { HarnessError } from '../base/errors.ts';
 import type { ProcessId } from '../history/operation.ts';
-import { createRandom, type Random } from '../base/random.ts';
+import type { Random } from '../base/random.ts';
 import { requireCount } from './arguments.ts';
+import { type Draws, randomAt } from './draws.ts';
 import type { GeneratorContext, Thread } from './generator.ts';
 
 /**
@@ -66,10 +67,10 @@ export class Workers {
   release(thread: Thread): void {
     if (this.#free.includes(thread))
       throw new HarnessError(`Thread ${thread} completed an operation while it was idle.`);
-    const before = this.#free.findLastIndex(
-      (other) => thread === 'nemesis' || (other !== 'nemesis' && other < thread),
+    const after = this.#free.findIndex(
+      (other) => other === 'nemesis' || (thread !== 'nemesis' && other > thread),
     );
-    this.#free = this.#free.toSpliced(before + 1, 0, thread);
+    this.#free = this.#free.toSpliced(after === -1 ? this.#free.length : after, 0, thread);
   }
 
   /**
@@ -117,6 +118,22 @@ class RootContext implements GeneratorContext {
   }
 }
 
+/** Selects some threads of a list. */
+export type Selection = (threads: readonly Thread[]) => readonly Thread[];
+
+/** Keeps its last result, because a generator is often asked again while the same threads are idle. */
+export function selecting(includes: (thread: Thread) => boolean): Selection {
+  let last: readonly Thread[] | undefined;
+  let selected: Thread[] = [];
+  return (threads) => {
+    if (threads === last) return selected;
+    last = threads;
+    selected = [];
+    for (const thread of threads) if (includes(thread)) selected.push(thread);
+    return selected;
+  };
+}
+
 /**
  * A context with only some of the threads of another one. Callers that already have the list of threads pass it as
  * well.
@@ -124,23 +141,23 @@ class RootContext implements GeneratorContext {
 export class RestrictedContext implements GeneratorContext {
   readonly time: number;
   readonly #parent: GeneratorContext;
-  readonly #includes: (thread: Thread) => boolean;
+  readonly #select: Selection;
   #threads: readonly Thread[] | undefined;
   #free: readonly Thread[] | undefined;
 
-  constructor(parent: GeneratorContext, includes: (thread: Thread) => boolean, threads?: readonly Thread[]) {
+  constructor(parent: GeneratorContext, select: Selection, threads?: readonly Thread[]) {
     this.#parent = parent;
-    this.#includes = includes;
+    this.#select = select;
     this.#threads = threads;
     this.time = parent.time;
   }
 
   get threads(): readonly Thread[] {
-    return (this.#threads ??= this.#parent.threads.filter(this.#includes));
+    return (this.#threads ??= this.#select(this.#parent.threads));
   }
 
   get free(): readonly Thread[] {
-    return (this.#free ??= this.#parent.free.filter(this.#includes));
+    return (this.#free ??= this.#select(this.#parent.free));
   }
 
   processOf(thread: Thread): ProcessId {
@@ -162,12 +179,15 @@ export class StreamContext implements GeneratorContext {
   readonly seed: string;
   readonly #parent: GeneratorContext;
   readonly #position: number;
+  readonly #draws: Draws | undefined;
   #random: Random | undefined;
 
-  constructor(parent: GeneratorContext, seed: string, position: number) {
+  /** @param draws keeps the draws for the next question */
+  constructor(parent: GeneratorContext, seed: string, position: number, draws?: Draws) {
     // Streams nest deeply and share their threads, so this one skips those around it.
     this.#parent = parent instanceof StreamContext ? parent.#parent : parent;
     this.#position = position;
+    this.#draws = draws;
     this.time = parent.time;
     this.seed = seed;
   }
@@ -189,7 +209,7 @@ export class StreamContext implements GeneratorContext {
   }
 
   protected draw(): Random {
-    return randomAt(this.seed, this.#position);
+    return this.#draws?.at(this.seed, this.#position) ?? randomAt(this.seed, this.#position);
   }
 }
 
@@ -208,8 +228,4 @@ export class QuestionContext extends StreamContext {
   protected override draw(): Random {
     return this.#asked.random.fork('question');
   }
-}
-
-function randomAt(seed: string, position: number): Random {
-  return createRandom(`${seed}#${position}`);
 }

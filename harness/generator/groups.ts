@@ -5,7 +5,7 @@
 import { UsageError } from '../base/errors.ts';
 import type { Operation } from '../history/operation.ts';
 import { requireCount } from './arguments.ts';
-import { RestrictedContext } from './context.ts';
+import { RestrictedContext, type Selection, selecting } from './context.ts';
 import { defer } from './defer.ts';
 import type { Generator, GeneratorContext, OperationStep, Step, Thread, WaitStep } from './generator.ts';
 import { isChange, rewrap, timeOf } from './step.ts';
@@ -16,6 +16,7 @@ export type Refill = () => { readonly generator: Generator; readonly rest: Refil
 
 interface Division {
   readonly groups: readonly (readonly Thread[])[];
+  readonly selections: readonly Selection[];
   readonly groupOf: ReadonlyMap<Thread, number>;
 }
 
@@ -71,8 +72,8 @@ class Groups implements Generator {
   }
 
   #contextOf(group: number, context: GeneratorContext): GeneratorContext {
-    const { groups, groupOf } = this.#division;
-    return new RestrictedContext(context, (thread) => groupOf.get(thread) === group, groups[group]);
+    const { groups, selections } = this.#division;
+    return new RestrictedContext(context, selections[group], groups[group]);
   }
 
   #refilled(group: number): Generator {
@@ -98,8 +99,9 @@ export function onGroups(
   const groupOf = new Map(
     groups.flatMap((threads, group) => threads.map((thread) => [thread, group] as const)),
   );
+  const selections = groups.map((_, group) => selecting((thread) => groupOf.get(thread) === group));
   return new Groups(
-    { groups, groupOf },
+    { groups, selections, groupOf },
     manned.map(({ generator }) => generator),
     refill,
   );

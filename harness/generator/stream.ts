@@ -8,42 +8,30 @@
  * its own stream, so tests rarely need to do that themselves.
  */
 import { StreamContext } from './context.ts';
+import { Draws, labelled } from './draws.ts';
 import type { Generator, GeneratorContext, Step } from './generator.ts';
 import { isOperation } from './step.ts';
 import { Wrapper } from './wrapper.ts';
 
-/** Gives a stream's seed for the seed of its context. */
-type SeedSource = (outer: string) => string;
-
-/** Keeps the last seed, because the outer one rarely changes, and a text made of many pieces is slow to hash. */
-function labelled(label: string | number): SeedSource {
-  let lastOuter: string | undefined;
-  let seed = '';
-  return (outer) => {
-    if (outer !== lastOuter) seed = `${(lastOuter = outer)}/${label}`;
-    return seed;
-  };
-}
-
 class Stream extends Wrapper {
-  readonly #seedSource: SeedSource;
+  readonly #draws: Draws;
   readonly #taken: number;
 
-  constructor(inner: Generator, seedSource: SeedSource, taken: number) {
+  constructor(inner: Generator, draws: Draws, taken: number) {
     super(inner);
-    this.#seedSource = seedSource;
+    this.#draws = draws;
     this.#taken = taken;
   }
 
   next(context: GeneratorContext): Step {
-    const seed = this.#seedSource(context.seed);
-    const step = this.inner.next(new StreamContext(context, seed, this.#taken));
+    const seed = this.#draws.seedIn(context.seed);
+    const step = this.inner.next(new StreamContext(context, seed, this.#taken, this.#draws));
     if (!isOperation(step)) return this.rewrap(step);
-    return { operation: step.operation, next: new Stream(step.next, this.#seedSource, this.#taken + 1) };
+    return { operation: step.operation, next: new Stream(step.next, this.#draws, this.#taken + 1) };
   }
 
   protected around(inner: Generator): Generator {
-    return new Stream(inner, this.#seedSource, this.#taken);
+    return new Stream(inner, this.#draws, this.#taken);
   }
 }
 
@@ -63,7 +51,7 @@ export function stream(label: string | number, generator: Generator): Generator 
  * @example seeded('always the same', repeat(op('write', (random) => random.int(5))))
  */
 export function seeded(seed: string | number, generator: Generator): Generator {
-  return new Stream(generator, () => String(seed), 0);
+  return new Stream(generator, new Draws(() => String(seed)), 0);
 }
 
 /** Puts each generator into its own stream, labelled with its position. */

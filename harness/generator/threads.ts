@@ -4,30 +4,32 @@
 import type { Operation, ProcessId } from '../history/operation.ts';
 import { requireCount } from './arguments.ts';
 import { any } from './choice.ts';
-import { RestrictedContext } from './context.ts';
+import { RestrictedContext, type Selection, selecting } from './context.ts';
 import type { Generator, GeneratorContext, Step, Thread } from './generator.ts';
 import { Wrapper } from './wrapper.ts';
 
 class OnThreads extends Wrapper {
   readonly #includes: (thread: Thread) => boolean;
+  readonly #select: Selection;
 
-  constructor(inner: Generator, includes: (thread: Thread) => boolean) {
+  constructor(inner: Generator, includes: (thread: Thread) => boolean, select: Selection) {
     super(inner);
     this.#includes = includes;
+    this.#select = select;
   }
 
   next(context: GeneratorContext): Step {
-    const step = this.inner.next(new RestrictedContext(context, this.#includes));
+    const step = this.inner.next(new RestrictedContext(context, this.#select));
     return this.rewrap(step);
   }
 
   override update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
     if (!this.#includes(thread)) return this;
-    return super.update(new RestrictedContext(context, this.#includes), event, thread);
+    return super.update(new RestrictedContext(context, this.#select), event, thread);
   }
 
   protected around(inner: Generator): Generator {
-    return new OnThreads(inner, this.#includes);
+    return new OnThreads(inner, this.#includes, this.#select);
   }
 }
 
@@ -38,7 +40,7 @@ class OnThreads extends Wrapper {
  * @example onThreads((thread) => thread === 0, repeat(op('write', 1)))
  */
 export function onThreads(includes: (thread: Thread) => boolean, generator: Generator): Generator {
-  return new OnThreads(generator, includes);
+  return new OnThreads(generator, includes, selecting(includes));
 }
 
 /**

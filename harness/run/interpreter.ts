@@ -8,7 +8,7 @@ import type { ClientWorker } from '../client/worker.ts';
 import type { Workers } from '../generator/context.ts';
 import type { Generator, OperationStep, PlannedOperation } from '../generator/generator.ts';
 import { type Settled, isOperation, settle, timeOf } from '../generator/step.ts';
-import type { Operation } from '../history/operation.ts';
+import type { Draft, Operation } from '../history/operation.ts';
 import type { Json } from '../base/json.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../base/time.ts';
 
@@ -45,8 +45,6 @@ export interface Interpretation {
  * same time.
  */
 const WAITS_BETWEEN_YIELDS = 100;
-
-type Entry = { -readonly [Field in keyof Omit<Operation, 'index'>]: Operation[Field] };
 
 /** The part of an entry that differs between an invocation and its completion. */
 type Outcome = Pick<Operation, 'type' | 'error' | 'node'> & { readonly value?: Json };
@@ -177,7 +175,13 @@ class Interpreter {
     const { f, key, thread } = operation;
     const { type, value = operation.value, error, node } = outcome;
     // Field by field, because spreading objects of many shapes is slow.
-    const entry: Entry = { time: time.now(), process: this.#workers.processOf(thread), type, f, value };
+    const entry: Omit<Draft, 'index'> = {
+      time: time.now(),
+      process: this.#workers.processOf(thread),
+      type,
+      f,
+      value,
+    };
     if (key !== undefined) entry.key = key;
     if (error !== undefined) entry.error = error;
     if (node !== undefined) entry.node = node;

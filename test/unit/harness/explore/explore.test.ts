@@ -146,7 +146,7 @@ describe('exploring', () => {
 
   it('should count each behaviour once, in the runs that it samples', async () => {
     const evaluator = evaluatorOf((seed) => ({ ...RIGHT, features: [0, seed] }));
-    assert.equal((await explore(evaluator)).behaviours, 6);
+    assert.equal((await explore(evaluator)).behaviours, 3);
     const alike = evaluatorOf(() => ({ ...RIGHT, features: [0, 1] }));
     assert.equal((await explore(alike)).behaviours, 2);
   });

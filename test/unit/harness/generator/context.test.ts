@@ -15,6 +15,13 @@ describe('workers', () => {
     assert.deepEqual(workers.at(5).free, [0, 1]);
   });
 
+  it('should list idle threads in their order, whichever is released first', () => {
+    const workers = new Workers(3, 'seed');
+    for (const thread of workers.threads) workers.occupy(thread);
+    for (const thread of [1, 'nemesis', 2, 0] as const) workers.release(thread);
+    assert.deepEqual(workers.free, [0, 1, 2, 'nemesis']);
+  });
+
   it('should leave a context as it was when threads change', () => {
     const workers = new Workers(1, 'seed');
     const context = workers.at(0);

@@ -33,6 +33,30 @@ describe('scheduleGenerator', () => {
     assert.deepEqual(timesOf(true), [1000, 1200, 1400, 1600]);
     assert.deepEqual(timesOf(false), [1000, 1000, 1000, 1000]);
   });
+
+  it('should begin faults by their times, and by their places in the schedule if they are due together', () => {
+    const starts = [
+      ['kill', 300],
+      ['pause', 200],
+      ['kill', 100],
+      ['pause', 300],
+      ['kill', 400],
+    ] as const;
+    const schedule = starts.map(([family, start], id) => ({
+      id,
+      start,
+      end: 2000,
+      plan: { family, kind: 'one', parameters: [] },
+    }));
+    const orderAfter = (peaceMs: number): unknown[] => {
+      const recovery = { isWaiting: false, delayNs: 0, peaceNs: peaceMs * NANOS_PER_MS };
+      return simulate(scheduleGenerator(schedule, undefined, recovery), quickOutcomes)
+        .filter(({ f }, index) => index % 2 === 0 && f.startsWith('start-'))
+        .map(({ value }) => (value as { id: number }).id);
+    };
+    assert.deepEqual(orderAfter(0), [2, 1, 0, 3, 4]);
+    assert.deepEqual(orderAfter(1000), [0, 1, 2, 3, 4]);
+  });
 });
 
 describe('drawSchedule', () => {
