@@ -6,12 +6,15 @@
  * A request without an answer tells the sender nothing: the receiver may have acted, may still act, or may be dead.
  */
 import { isJsonObject, received, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeTimers } from '../../harness/node/program.ts';
 
 /** Time after which a request without an answer is sent again. It doubles each time, to spare a node that is slow. */
 const AGAIN_MS = { first: 100, longest: 1000 };
 /** A large transfer is not repeated before it could have arrived at this rate. Early copies would only slow it down. */
 const BYTES_PER_MS = 1000;
+/** A copy that is sent within this time often arrives while the receiver still works on the request. */
+const EARLY_COPY_MS = 5;
 
 const NO_BYTES = new Uint8Array();
 
@@ -75,7 +78,7 @@ export class Calls {
     { timeoutMs, bytes, answerBytes = 0 }: Transfer,
     done: (answer?: JsonObject, bytes?: Uint8Array) => void,
   ): void {
-    const { clock, timers } = this.#context;
+    const { clock, random, timers } = this.#context;
     const id = `${this.incarnation}/${++this.#count}`;
     const deadline = clock.monotonic() + timeoutMs;
     const travelMs = ((bytes?.length ?? 0) + answerBytes) / BYTES_PER_MS;
@@ -96,8 +99,14 @@ export class Calls {
       cancel = timers.after(Math.min(leftMs, againMs + travelMs), send);
       againMs = Math.min(2 * againMs, AGAIN_MS.longest);
     };
+    always(!this.#open.has(id), 'no two open calls have the same id');
     this.#open.set(id, settle);
     send();
+    if (rarely('repeat a request early')) {
+      timers.after(random.between(0, EARLY_COPY_MS) + travelMs, () => {
+        if (this.#open.has(id)) this.#send(to, { id, request }, bytes);
+      });
+    }
   }
 
   #send(to: NodeId, message: Json, bytes?: Uint8Array): void {

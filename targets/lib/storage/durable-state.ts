@@ -3,6 +3,7 @@
  * the journal in its shortest form at each start, and when it has become much longer than that.
  */
 import type { Json } from '../../../harness/base/json.ts';
+import { rarely } from '../../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../../harness/node/program.ts';
 import { Journal, readJournal, type JournalFiles } from './journal.ts';
 
@@ -10,6 +11,8 @@ import { Journal, readJournal, type JournalFiles } from './journal.ts';
 const RECORDS_MORE = 1000;
 /** Large records fill the disk sooner. */
 const BYTES_MORE = 8 * 2 ** 20;
+/** An early rewrite waits until the journal has grown by this share, so that a large state does not slow a search. */
+const EARLY_SHARE = 1 / 8;
 
 export class DurableState {
   readonly #disk: NodeDisk;
@@ -50,6 +53,13 @@ export class DurableState {
     this.#journal.record(record);
     if (++this.#added === this.#shortest + RECORDS_MORE || this.#journal.hasGrownBy(this.#bytesMore))
       this.#journal.shorten();
+    else if (this.#journal.hasGrownBy(1, EARLY_SHARE) && rarely('rewrite a journal early'))
+      this.#journal.shorten();
+  }
+
+  /** The records that a crash could still lose. An `always` can state that an answer depends on none of them. */
+  get unsynced(): readonly Json[] {
+    return this.#journal.unsynced;
   }
 
   /** Resolves when all records so far are durable. If a write fails it never resolves, and the node ends. */

@@ -13,6 +13,7 @@
  * Applications Recover from fsync Failures?", ATC 2020). The rejection stays unhandled and ends the process.
  */
 import type { Json } from '../../../harness/base/json.ts';
+import { always } from '../../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../../harness/node/program.ts';
 import { CorruptFileError, decodeRecords, encodeRecord, RecordWriter } from './record.ts';
 
@@ -56,11 +57,14 @@ export class Journal {
   readonly #image: () => Iterable<Json>;
   /** Records not yet passed to the disk. */
   readonly #unwritten = new RecordWriter();
+  /** The records that a crash could still lose, and the number of those before them. Only assertions read these. */
+  readonly #unsynced: Json[] = [];
+  #synced = 0;
   #snapshot: Json = null;
   /** Whether the journal should be replaced by a shorter one. */
   #isLong = false;
   /** Callbacks that wait until all records so far are durable. */
-  #waiting: (() => void)[] = [];
+  #waiting: { readonly run: () => void; readonly records: number }[] = [];
   #writing = false;
   /** The size of the journal when it was last replaced, and of the records that were appended since. */
   #bytes = { image: 0, appended: 0 };
@@ -80,11 +84,12 @@ export class Journal {
     const image = new RecordWriter();
     for (const record of this.#image()) image.add(record);
     this.#bytes = { image: image.bytes.length, appended: 0 };
-    return this.#disk.replace(this.#files.log, image.bytes);
+    return this.#syncedBy(this.#disk.replace(this.#files.log, image.bytes));
   }
 
   record(record: Json): void {
     this.#unwritten.add(record);
+    this.#unsynced.push(record);
     void this.#write();
   }
 
@@ -100,15 +105,26 @@ export class Journal {
     void this.#write();
   }
 
-  /** Whether the journal has doubled since it was last replaced, and grown by at least this much. */
-  hasGrownBy(bytes: number): boolean {
-    return this.#bytes.appended >= Math.max(bytes, this.#bytes.image);
+  /** Whether the journal has grown by this many bytes since it was last replaced, and by this share of its size. */
+  hasGrownBy(bytes: number, share = 1): boolean {
+    return this.#bytes.appended >= Math.max(bytes, share * this.#bytes.image);
+  }
+
+  /** The records that a crash could still lose. */
+  get unsynced(): readonly Json[] {
+    return this.#unsynced;
   }
 
   /** Calls `run` once all records so far are durable: immediately if they are already. */
   whenDurable(run: () => void): void {
-    if (this.#writing) this.#waiting.push(run);
-    else run();
+    const records = this.#synced + this.#unsynced.length;
+    if (this.#writing) this.#waiting.push({ run, records });
+    else this.#release(run, records);
+  }
+
+  #release(run: () => void, records: number): void {
+    always(records <= this.#synced, 'a caller that waits for the journal goes on only after the sync');
+    run();
   }
 
   async #write(): Promise<void> {
@@ -125,7 +141,7 @@ export class Journal {
       this.#waiting = [];
       if (compacted) await this.rewrite();
       else if (this.#unwritten.bytes.length > 0) await this.#append();
-      for (const run of durable) run();
+      for (const { run, records } of durable) this.#release(run, records);
     }
     this.#writing = false;
   }
@@ -144,6 +160,16 @@ export class Journal {
     this.#bytes.appended += this.#unwritten.bytes.length;
     this.#disk.append(this.#files.log, this.#unwritten.bytes);
     this.#unwritten.clear();
-    return this.#disk.sync(this.#files.log);
+    return this.#syncedBy(this.#disk.sync(this.#files.log));
+  }
+
+  /** Counts all records so far as durable once this write has ended. The caller gets its error. */
+  #syncedBy(write: Promise<void>): Promise<void> {
+    const records = this.#synced + this.#unsynced.length;
+    const count = (): void => {
+      this.#synced += this.#unsynced.splice(0, records - this.#synced).length;
+    };
+    write.then(count, () => undefined);
+    return write;
   }
 }
