@@ -7,6 +7,7 @@
  * that another one has crashed. The price: a saga waits for a dead service, and cannot go back before it returns.
  */
 import { isTransaction, transactionsOf, type Transaction } from '../../checkers/commit/saga/plan.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext } from '../../harness/node/program.ts';
 import type { Calls } from '../lib/calls.ts';
 import { keyOf, type Change, type Entry, type Ledger } from './ledger.ts';
@@ -39,7 +40,9 @@ export class Choreography {
 
   /** Sends all events again that were not confirmed before a crash. */
   resume(): void {
-    for (const event of this.#deps.ledger.outbox.values()) void this.#send(event);
+    sometimes(this.#deps.ledger.outbox.size > 0, 'a service sends an event again after a restart');
+    // A copy, because an event for this service adds its successor at once, and that one is not yet on disk.
+    for (const event of [...this.#deps.ledger.outbox.values()]) void this.#send(event);
   }
 
   /** Begins a saga, or resumes it after a crash. A first step that was already answered is not done again. */
@@ -69,6 +72,7 @@ export class Choreography {
     if (entry === undefined) return false;
     context.failPoint('event-recorded');
     await ledger.durable();
+    always(ledger.isStored(entry), 'an event is confirmed only when its entry is on disk');
     if (following !== undefined) void this.#send(following);
     if (event.at === 0 && entry.kind !== 'done') await this.#end(event, { why: entry.why ?? '' });
     return true;
@@ -85,7 +89,9 @@ export class Choreography {
 
   /** Sends the event to its service until the service has recorded it. */
   async #send(event: SagaEvent): Promise<void> {
-    const { context, ledger, calls } = this.#deps;
+    const { context, ledger, log, calls } = this.#deps;
+    const isBegun = event.origin !== context.id || log.mayTell(event.number, event.horizon);
+    always(isBegun && ledger.isStored(event), 'an event is on disk before it is sent', { event: event.name });
     const to = SERVICES[event.steps[event.at].at];
     if (to !== context.id) await calls.ask(to, event);
     else if (!(await this.receive(event))) {

@@ -9,6 +9,7 @@
  * sagas from there on are remembered and none has this id, the request is new.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
 import { malformed, textOf } from '../lib/requests.ts';
 import type { SagaRequest } from './request.ts';
@@ -51,6 +52,7 @@ export class SagaDaemon {
       saga: async (body) => {
         const outcome = await this.#admit(body);
         await log.durable();
+        always(log.isStored(outcome), 'an outcome is on disk before its client hears of it');
         if ('why' in outcome) throw new Refusal(outcome.why, { compensated: true });
         return outcome.results;
       },
@@ -76,6 +78,7 @@ export class SagaDaemon {
     const ticket = this.#ticketIn(body);
     if (log.conflictsWith(request)) throw malformed('id', `belongs to another saga: ${request.id}`);
     const known = log.outcome(request.id) ?? this.#running.get(request.id);
+    sometimes(known instanceof Promise, 'a request is repeated while its saga runs');
     if (known !== undefined) return known;
     if (ticket !== undefined && this.isStale(ticket))
       throw new Refusal('forgotten: "ticket" is too old to tell whether this saga has run');

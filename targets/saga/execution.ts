@@ -13,6 +13,7 @@
  */
 import { isTransaction, partsOf, transactionsOf } from '../../checkers/commit/saga/plan.ts';
 import { received, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import type { Header, SagaName } from './messages.ts';
 import { stepsAfterPivot, type SagaPlan, type Step } from './request.ts';
@@ -46,6 +47,9 @@ export interface Dependencies {
   readonly participants: Participants;
 }
 
+/** A saga that gives up early does so while the step or its answer is on its way. */
+const GIVE_UP_MS_MAX = 20;
+
 /** The reason why a part of a plan failed. Undefined if it is done. */
 type Failure = string | undefined;
 
@@ -67,10 +71,24 @@ export class Execution {
 
   async run(): Promise<Outcome> {
     const { plan, isolated } = this.#saga.request;
+    const { steps } = this.#saga;
+    sometimes(
+      [...steps.values()].some((state) => state.isCompensated === true),
+      'a saga goes on after a restart, with a compensation behind it',
+    );
     const why = await this.#perform(plan);
     if (why !== undefined) await this.#compensate(plan, why);
     // All outcomes must be durable first. Otherwise, after a crash, the saga could still abandon a step.
     await this.#deps.log.durable();
+    for (const [step, state] of steps) {
+      const mayStand = state.is !== 'refused' && state.isCompensated !== true;
+      always(
+        !mayStand || (state.is === 'done' && why === undefined),
+        'only a saga that is done leaves effects',
+        { step },
+      );
+      always(this.#deps.log.isStored(state), 'all outcomes are on disk before a saga ends', { step });
+    }
     if (isolated) await this.#unlock();
     const outcome = why === undefined ? { results: this.#results() } : { why };
     this.#deps.log.end(this.#saga, outcome);
@@ -127,9 +145,12 @@ export class Execution {
     await log.durable();
     context.failPoint('step-logged');
     const [task, start] = [this.#taskOf(step), context.clock.monotonic()];
+    const mayAbandon = this.mayAbandon(step);
+    const isHasty = mayAbandon && task.keepsTime && rarely('give up on a step early');
     const ending = await persist(context, {
       ...task,
-      mayAbandon: this.mayAbandon(step),
+      ...(isHasty && { timeoutMs: context.random.between(1, GIVE_UP_MS_MAX) }),
+      mayAbandon,
       mayRefuse: !this.#sure.has(step.step),
       attempt: (...attempt) => functions.run(received(step.input ?? null), callOf(...attempt)),
     });
@@ -146,6 +167,8 @@ export class Execution {
     const known = this.#saga.steps.get(step.step);
     if (known === undefined || known.is === 'refused' || known.isCompensated === true) return;
     const [functions, callOf] = [this.#functionsOf(step), this.#callsFor(step)];
+    always(step.pivot !== true && !this.#sure.has(step.step), 'nothing from the pivot on is compensated');
+    sometimes(known.is === 'abandoned' && this.#saga.request.isolated, 'an isolated saga abandons a step');
     // The failure must be durable first, so that after a crash the saga goes back again from the same step.
     await log.durable();
     await persist(context, {
@@ -178,17 +201,23 @@ export class Execution {
   /** Makes the argument of each attempt. Call it before waiting for the log, so that it tells only durable facts. */
   #callsFor(step: Step): (signal: AbortSignal, limitMs: number) => InnerCall {
     const { saga, number } = this.#name;
+    const { log } = this.#deps;
+    const state = this.#saga.steps.get(step.step);
     const results = this.#results();
     const call = {
       key: `${number}/${saga}/${step.step}`,
       saga,
       step,
-      header: { ...this.#name, horizon: this.#deps.log.horizon, clock: this.#clock },
+      header: { ...this.#name, horizon: log.horizon, clock: this.#clock },
       isolated: this.#saga.request.isolated,
       sure: this.#sure.has(step.step),
       saw: (clock: number) => void (this.#clock = Math.max(this.#clock, clock)),
     };
-    return (signal, limitMs) => ({ ...call, results: received(results) as JsonObject, signal, limitMs });
+    return (signal, limitMs) => {
+      const isLogged = state !== undefined && log.isStored(state) && log.mayTell(number, call.header.horizon);
+      always(isLogged, 'a step is on disk before it is asked for or undone', { saga, step: step.step });
+      return { ...call, results: received(results) as JsonObject, signal, limitMs };
+    };
   }
 
   /** Ends the saga's locks at every service that it has asked. */

@@ -14,12 +14,13 @@ import {
   type Transaction,
 } from '../../checkers/commit/saga/plan.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
+import { rarely } from '../../harness/node/assertions.ts';
 import { Refusal } from '../../harness/node/program.ts';
 import type { Calls } from '../lib/calls.ts';
 import { malformed } from '../lib/requests.ts';
 import type { InnerCall, Participants } from './execution.ts';
 import type { Entry } from './ledger.ts';
-import type { Command } from './messages.ts';
+import type { Command, Header } from './messages.ts';
 import { nameOf, sagaRequest, stepsAfterPivot, type Grammar, type SagaRequest } from './request.ts';
 import { SERVICES } from './roles.ts';
 import { TIMED_OUT, type SagaStep } from './steps.ts';
@@ -30,9 +31,15 @@ const STEP_MS = 1000;
 const ADD_MAX = 1e12;
 
 export function ledgerParticipants(calls: Calls): Participants {
-  const ask = async (command: Command, { step, limitMs, saw }: InnerCall): Promise<Entry> => {
+  /** A step loses at most one answer, because the pauses between its attempts grow. */
+  const unlucky = new WeakSet<Header>();
+  const ask = async (command: Command, { step, header, limitMs, saw }: InnerCall): Promise<Entry> => {
     const entry = (await calls.ask(SERVICES[step.at], command, limitMs)) as Entry | undefined;
     if (entry === undefined) throw TIMED_OUT;
+    if (!unlucky.has(header) && rarely('lose the answer to a step')) {
+      unlucky.add(header);
+      throw new Error('the answer was dropped');
+    }
     saw(entry.clock);
     return entry;
   };

@@ -5,13 +5,14 @@
  * without the other. The entries of a saga stay until its origin has forgotten it. From then on the origin's horizon
  * recognises a copy of a request, however late it arrives. Forgotten effects go to the node's log, for the checker.
  */
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { optionalNumberOf } from '../lib/requests.ts';
 import { pageOf } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
-import type { Horizon, SagaEvent, SagaName } from './messages.ts';
+import { isBehind, type Horizon, type SagaEvent, type SagaName } from './messages.ts';
 import { SERVICES } from './roles.ts';
 
 const FILE = 'ledger.journal';
@@ -80,7 +81,7 @@ export class Ledger {
     const { openings = {} } = context.options;
     this.#context = context;
     this.#openings = isJsonObject(openings) ? openings : {};
-    this.#state = new DurableState(context.disk, FILE, () => this.#image());
+    this.#state = new DurableState(context.disk, FILE, () => this.#checkedImage());
   }
 
   recover(): Promise<void> {
@@ -88,12 +89,19 @@ export class Ledger {
   }
 
   record(change: Change): void {
+    if (change.entry !== undefined) this.#checkNew(change.entry);
     this.#apply(change);
     this.#state.record(change);
   }
 
   durable(): Promise<void> {
     return this.#state.durable();
+  }
+
+  /** Whether a crash can no longer lose this entry or event, or the end of the locks of the saga with this key. */
+  isStored(fact: Entry | SagaEvent | string): boolean {
+    const unsynced = this.#state.unsynced as readonly Change[];
+    return !unsynced.some(({ entry, send, unlock }) => [entry, send, unlock].includes(fact));
   }
 
   /** The number of sagas that have entries. */
@@ -112,8 +120,9 @@ export class Ledger {
     const allItems = [...this.#amounts]
       .slice(skip)
       .map(([item, amount]) => [item, { opening: this.#opening(item), ...amount }] as const);
-    const entries = pageOf(allEntries);
-    const items = pageOf(allItems);
+    const share = rarely('report a part of a ledger') ? 1 / 2 : 1;
+    const entries = pageOf(allEntries.slice(0, Math.ceil(share * allEntries.length)));
+    const items = pageOf(allItems.slice(0, Math.ceil(share * allItems.length)));
     const isWhole = entries.length === allEntries.length && items.length === allItems.length;
     const next = { after: entries.at(-1)?.clock ?? after, skip: skip + items.length };
     const totals = { clock: this.#clock, archived: this.#archived };
@@ -156,15 +165,21 @@ export class Ledger {
   }
 
   hasForgotten({ origin, number }: SagaName): boolean {
-    const { below, except } = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
-    return number < below && !except.includes(number);
+    return isBehind(this.#horizons.get(origin) ?? NOTHING_FORGOTTEN, number);
   }
 
   /** Forgets the sagas behind the origin's horizon. An older horizon changes nothing. */
   forget(origin: NodeId, horizon: Horizon): void {
-    if (!isAhead(horizon, this.#horizons.get(origin) ?? NOTHING_FORGOTTEN)) return;
+    const known = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
+    if (!isAhead(horizon, known)) return;
+    always(
+      horizon.below >= known.below && !horizon.except.some((number) => isBehind(known, number)),
+      'a forgotten saga stays forgotten',
+      { origin, known, horizon },
+    );
     const service = Object.keys(SERVICES).find((name) => SERVICES[name] === this.#context.id) ?? '';
     for (const key of this.#behind(origin, horizon)) {
+      always(![...this.#locks.values()].includes(key), 'a saga that is over holds no locks', { saga: key });
       const entries = (this.#entries.get(key) ?? []).filter(isEffect);
       if (entries.length > 0) this.#context.log.info('archived', { service, entries });
     }
@@ -187,6 +202,30 @@ export class Ledger {
     return [...known.except, ...passed].flatMap((number) =>
       kept.has(number) ? [] : keyOf({ origin, number }),
     );
+  }
+
+  #checkNew(entry: Entry): void {
+    const { kind, step, item, add, left, clock } = entry;
+    const earlier = (this.#entries.get(keyOf(entry)) ?? []).filter((other) => other.step === step);
+    const isUndoing = earlier.length === 1 && earlier[0].kind === 'done' && earlier[0].add + add === 0;
+    always(
+      kind === 'undone' ? isUndoing : earlier.length === 0,
+      'a step is answered once, and undone once',
+      entry,
+    );
+    always(!this.hasForgotten(entry), 'a forgotten saga gets no entry', entry);
+    always(clock > this.#clock, 'the clock of a ledger advances', entry);
+    always(
+      left === this.amount(item) + add && left >= 0,
+      'an amount follows its changes, and is never negative',
+      entry,
+    );
+    if (kind === 'done')
+      always(
+        (this.holder(item) ?? keyOf(entry)) === keyOf(entry),
+        'only its holder uses a locked item',
+        entry,
+      );
   }
 
   #opening(item: string): number {
@@ -235,6 +274,23 @@ export class Ledger {
       this.#archived++;
     }
     this.#entries.delete(key);
+  }
+
+  /** A mistake in the image would otherwise show only after a restart. */
+  #checkedImage(): Change[] {
+    const [image, copy] = [[...this.#image()], new Ledger(this.#context)];
+    for (const change of image) copy.#apply(change);
+    always(equal(copy.#durablePart(), this.#durablePart()), 'a rewritten journal rebuilds the ledger');
+    always(
+      ![...this.#entries.values()].some(([entry]) => this.hasForgotten(entry)),
+      'a forgotten saga leaves no entries',
+    );
+    return image;
+  }
+
+  #durablePart(): Json {
+    const maps = [this.#entries, this.#amounts, this.#locks, this.#horizons, this.#outbox];
+    return [this.#clock, this.#archived, maps.map((map: ReadonlyMap<string, Json>) => [...map])];
   }
 
   *#image(): Iterable<Change> {

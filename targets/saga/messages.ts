@@ -17,6 +17,10 @@ export type SagaName = { readonly saga: string; readonly origin: NodeId; readonl
  */
 export type Horizon = { readonly below: number; readonly except: readonly number[] };
 
+export function isBehind({ below, except }: Horizon, number: number): boolean {
+  return number < below && !except.includes(number);
+}
+
 /** What every message about a step has. */
 export type Header = SagaName & {
   readonly horizon: Horizon;

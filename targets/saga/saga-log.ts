@@ -6,12 +6,13 @@
  * the sagas that ended last. Sagas are numbered, so that a few numbers tell which ones it has forgotten.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { crc32OfValue } from '../lib/storage/checksum.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
-import type { Horizon } from './messages.ts';
+import { isBehind, type Horizon } from './messages.ts';
 import type { SagaRequest } from './request.ts';
 
 const FILE = 'sagas.journal';
@@ -52,6 +53,7 @@ export type SagaRecord =
 export class SagaLog {
   /** How many outcomes the log keeps. */
   readonly kept: number;
+  readonly #context: NodeContext;
   readonly #state: DurableState;
   readonly #open = new Map<string, OpenSaga>();
   /** In the order of their ends. */
@@ -62,16 +64,23 @@ export class SagaLog {
   /** No saga from this number on is forgotten. */
   #below = 0;
 
-  constructor({ disk, options: { outcomesKept = OUTCOMES_KEPT } }: NodeContext) {
+  constructor(context: NodeContext) {
+    const { outcomesKept = OUTCOMES_KEPT } = context.options;
+    this.#context = context;
     this.kept = Number(outcomesKept);
     if (!Number.isSafeInteger(outcomesKept) || this.kept < 1)
       throw new UsageError('the option "outcomesKept" must be a whole number from 1');
-    this.#state = new DurableState(disk, FILE, () => this.#image());
+    this.#state = new DurableState(context.disk, FILE, () => this.#checkedImage());
   }
 
   async recover(): Promise<void> {
     await this.#state.recover((record) => this.#apply(recordOf(record)));
     this.#numbers = new Set([...this.#numbers].sort((a, b) => a - b));
+    const { horizon } = this;
+    always(
+      [...this.#open.values(), ...this.#over.values()].every(({ number }) => !isBehind(horizon, number)),
+      'no remembered saga counts as forgotten after a restart',
+    );
   }
 
   /** The sagas that have begun and not ended. */
@@ -91,27 +100,40 @@ export class SagaLog {
       if (number >= this.#below) break;
       except.push(number);
     }
+    sometimes(except.length > 0, 'a saga is remembered behind the horizon');
     return { below: this.#below, except };
   }
 
   begin(request: SagaRequest): OpenSaga {
     const { id } = request;
+    always(!this.#open.has(id) && !this.#over.has(id), 'a remembered id begins no second saga', { id });
+    always(this.#next >= this.#below && !this.#numbers.has(this.#next), 'no two sagas have one number', {
+      id,
+    });
     const saga = this.#begin(request, this.#next);
     this.write({ f: 'begin-saga', id, number: saga.number, request });
     return saga;
   }
 
-  note({ request: { id } }: OpenSaga, step: string, state: StepState): void {
+  note({ request: { id }, steps }: OpenSaga, step: string, state: StepState): void {
+    const known = steps.get(step)?.is ?? 'begun';
+    always(known === 'begun' || known === state.is, 'the outcome of a step never changes', { id, step });
     this.#record({ f: 'transaction', id, step, state });
   }
 
   end({ request, number }: OpenSaga, outcome: Outcome): void {
+    always(this.#open.get(request.id)?.number === number, 'a saga ends once', { id: request.id });
+    const due = Math.min(this.#over.size + 1, this.kept);
     this.#record({ f: 'end-saga', id: request.id, number, sum: crc32OfValue(request), outcome });
     // Forgetting has records of its own, so that a restart with a greater `outcomesKept` does not undo it.
     for (const [id, over] of this.#over) {
       if (this.#over.size <= this.kept) break;
       this.#record({ f: 'forget', id, below: over.number + 1 });
     }
+    always(
+      this.#over.size === due && this.#over.has(request.id),
+      'the log keeps the latest outcomes, and no more',
+    );
   }
 
   /** The outcome of a saga that is over, and not forgotten. */
@@ -130,6 +152,28 @@ export class SagaLog {
   /** Resolves when everything so far would survive a crash. */
   durable(): Promise<void> {
     return this.#state.durable();
+  }
+
+  /** Whether a crash can no longer lose this outcome, or this state of a step. */
+  isStored(fact: Outcome | StepState | undefined): boolean {
+    return !this.#unsynced.some(
+      (record) =>
+        (record.f === 'end-saga' && record.outcome === fact) ||
+        (record.f === 'transaction' && record.state === fact),
+    );
+  }
+
+  /** Whether a crash can take back neither the saga's number, nor the horizon that its messages carry. */
+  mayTell(number: number, horizon: Horizon): boolean {
+    return !this.#unsynced.some(
+      (record) =>
+        (record.f === 'begin-saga' && record.number === number) ||
+        (record.f === 'forget' && isBehind(horizon, record.below - 1)),
+    );
+  }
+
+  get #unsynced(): readonly SagaRecord[] {
+    return this.#state.unsynced as readonly SagaRecord[];
   }
 
   protected write(record: SagaRecord): void {
@@ -169,6 +213,19 @@ export class SagaLog {
       this.#below = Math.max(this.#below, record.below);
       this.#next = Math.max(this.#next, record.below);
     }
+  }
+
+  /** A mistake in the image would otherwise show only after a restart. */
+  #checkedImage(): SagaRecord[] {
+    const [image, copy] = [[...this.#image()], new SagaLog(this.#context)];
+    for (const record of image) copy.#apply(record);
+    always(equal(copy.#durablePart(), this.#durablePart()), 'a rewritten journal rebuilds the log of sagas');
+    return image;
+  }
+
+  #durablePart(): Json {
+    const open = [...this.#open.values()].map(({ request, number, steps }) => [request, number, [...steps]]);
+    return [this.#next, this.#below, this.#numbers.size, open, [...this.#over]];
   }
 
   *#image(): Iterable<SagaRecord> {

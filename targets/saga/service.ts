@@ -9,6 +9,7 @@
  * The same id can be sent to two nodes. A service refuses the saga that reaches it second. Both copies of one plan
  * begin at the same service, so only one of them takes effect.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { keyOf, type Change, type Entry, type Ledger } from './ledger.ts';
 import type { Command, SagaName, StepCommand, UndoCommand } from './messages.ts';
@@ -35,6 +36,10 @@ export class Service {
     else if (this.ledger.holdsLocks(command)) this.ledger.record({ unlock: keyOf(command) });
     this.#context.failPoint(`${command.f}-recorded`);
     await this.ledger.durable();
+    if (answer !== undefined) {
+      const fact = command.f === 'unlock' ? keyOf(command) : (answer as Entry);
+      always(this.ledger.isStored(fact), 'a service answers only what is on its disk');
+    }
     this.#context.failPoint(`${command.f}-durable`);
     return answer;
   }
@@ -47,6 +52,7 @@ export class Service {
     const known = this.answered(command, step);
     if (known !== undefined) return known;
     const why = this.#obstacle(command);
+    sometimes(why?.startsWith('taken') === true, 'an id reaches a service from two nodes');
     if (why !== undefined && sure) return undefined;
     const entry = why === undefined ? this.#entry(command, 'done', add) : this.#refusal(command, why);
     this.#log(entry);
@@ -63,6 +69,7 @@ export class Service {
     if (this.#isForgotten(command)) return this.#refusal(command, 'forgotten');
     const known = this.answered(command, transaction.step);
     if (known !== undefined && !this.mustUndo(known)) return known;
+    sometimes(known === undefined, 'a compensation arrives before its step');
     const entry =
       known === undefined
         ? this.#refusal(command, why)
@@ -92,7 +99,9 @@ export class Service {
   /** Forgets what the saga's origin has forgotten. True for a late copy of a command of such a saga. */
   #isForgotten(command: StepCommand | UndoCommand): boolean {
     this.ledger.forget(command.origin, command.horizon);
-    return this.ledger.hasForgotten(command);
+    const isLate = this.ledger.hasForgotten(command);
+    sometimes(isLate, 'a command arrives after its saga is forgotten');
+    return isLate;
   }
 
   #entry(command: StepCommand | UndoCommand, kind: Entry['kind'], add: number): Entry {

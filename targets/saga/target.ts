@@ -67,6 +67,7 @@ export default defineTarget({
   // `openings` has the opening amount of each kind of item.
   options: { openings: { seat: 5, room: 3, car: 5, account: OPENING_BALANCE }, outcomesKept: 60 },
   upOptions: { outcomesKept: OUTCOMES_KEPT },
+  searchOptions: { outcomesKept: { least: 1, most: 60 } },
   client,
   workloads: [trip, tripByEvents, transfer, plans],
   checkers: [progress],
