@@ -6,6 +6,9 @@
  * way, even after it has decided. So a participant may take one round, and one more for each other participant that
  * crashed in doubt or decided sooner.
  *
+ * Such a protocol also lets no process commit while one that stayed up is uncertain, because that one would abort if
+ * the others crashed. A participant that sees this logs `committed-while-uncertain`.
+ *
  * The evidence is in the logs. The coordinator logs `began` and `decided`. A participant logs `voted` with the
  * `participants`, and `decided` with `inDoubtMs` by its monotonic clock, unless it crashed in between. It adds `why`
  * if it made the decision itself. A participant that never decides is left to the checker `atomic-commitment`.
@@ -14,7 +17,7 @@ import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
-import { finding, verdictOn } from '../common/findings.ts';
+import { finding, verdictOn, type Finding } from '../common/findings.ts';
 
 /** The time that a participant was in doubt, and the time of its decision by its wall clock. */
 interface Doubt {
@@ -109,9 +112,27 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
   };
 }
 
+function uncertainCommits(logs: CheckContext['logs']): Finding {
+  const found = Object.entries(logs).flatMap(([node, log]) =>
+    log
+      .filter(({ event }) => event === 'committed-while-uncertain')
+      .map(({ transaction }) => ({ node, value: Number(transaction) })),
+  );
+  return finding('committed too early', found, ({ node, value }) => {
+    const sentence = `Transaction ${value} was committed before ${node} knew that all had voted yes.`;
+    return {
+      title: `Transaction ${value} was committed too early`,
+      kind: 'commit while uncertain',
+      sentence,
+      explanation: `${sentence} If the others had crashed, ${node} would have had to block or to abort.`,
+      nodes: [node],
+    };
+  });
+}
+
 /**
- * False if a participant that stayed up was in doubt for too long. `details.decidedAlone` counts the transactions that
- * put the protocol to the test.
+ * False if a participant that stayed up was in doubt for too long, or uncertain at the commit. `details.decidedAlone`
+ * counts the transactions that put the protocol to the test.
  *
  * @param roundMs gives the longest time that one round of the termination protocol takes, by number of participants
  */
@@ -126,7 +147,7 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
       return weighed(
         verdictOn(
           `${plural(judged, 'yes vote')}, ${plural(decidedAlone, 'transaction')} decided without the coordinator`,
-          [finding('blocked', blocks, explain)],
+          [finding('blocked', blocks, explain), uncertainCommits(logs)],
           { decidedAlone },
           {
             judged,

@@ -18,6 +18,7 @@ import type { Summary } from './machine.ts';
 
 /** Pause before the client asks again whether jobs have ended. */
 const POLL_MS = 100;
+const FULL = 'queue-full';
 
 function perform(exchange: Exchange, { f, value }: Invocation): Promise<Json> {
   switch (f) {
@@ -48,18 +49,30 @@ function perform(exchange: Exchange, { f, value }: Invocation): Promise<Json> {
 
 function requestFor({ returns: _, recurs, ...body }: Submission): [path: string, body: JsonObject] {
   if (recurs === undefined) return ['submit', body];
-  return ['schedule', { ...body, cron: `*/${recurs.everySeconds} * * * * *`, times: recurs.times }];
+  const { everySeconds, times, cron = `*/${everySeconds} * * * * *` } = recurs;
+  return ['schedule', { ...body, cron, times }];
 }
 
 async function run(exchange: Exchange, submission: Submission): Promise<Json> {
   // Without a recent index, a new client whose own node is cut off would be refused each time.
   if (exchange.memory.since === 0) await exchange.need('summary');
-  const accepted = await exchange.need(...requestFor(submission));
+  const accepted = await submitWithRoom(exchange, submission);
   for (;;) {
     const { job } = (await exchange.need('job', { id: submission.id })) as { job: Job };
     if (job.error !== null) throw new Stuck(job.error);
     if (job.state === 'done') return accepted;
     await exchange.sleep(POLL_MS);
+  }
+}
+
+/** Works off other jobs while the queue is full, because after the faults no other client does. */
+async function submitWithRoom(exchange: Exchange, submission: Submission): Promise<JsonObject> {
+  for (let count = 0; ; count++) {
+    const { error, value } = await exchange.command(...requestFor(submission));
+    if (error === undefined) return value;
+    if (!error.startsWith(FULL)) throw new Stuck(error);
+    const token = `room for ${submission.id}/${count}`;
+    if ((await work(exchange, { token, holdMs: 0, end: 'ack' })).job === null) await exchange.sleep(POLL_MS);
   }
 }
 
@@ -80,10 +93,11 @@ async function work(exchange: Exchange, { token, holdMs, extend = false, end }: 
   return { ...worked, accepted: error === undefined };
 }
 
-/** A refusal is a result too, unless an earlier copy of the request may be its reason. */
+/** A refusal is a result too, unless its reason is a full queue, or may be an earlier copy of the request. */
 async function control(exchange: Exchange, request: string, body: JsonObject): Promise<Decided> {
   const answer = await exchange.command(request, body);
-  if (answer.error !== undefined && answer.uncertain) throw new Stuck(answer.error);
+  if (answer.error !== undefined && (answer.uncertain || answer.error.startsWith(FULL)))
+    throw new Stuck(answer.error);
   return decided(request, body, answer);
 }
 

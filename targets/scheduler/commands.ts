@@ -7,6 +7,7 @@
  */
 import type { Job, Moment, Rule, Spec } from '../../checkers/computation/scheduler/records.ts';
 import { equal, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { sometimes } from '../../harness/node/assertions.ts';
 import type { Jobs, Taken } from './jobs.ts';
 import type { Schedules } from './schedules.ts';
 
@@ -98,6 +99,7 @@ export class Execution {
     if (earlier !== undefined && !this.isStillHeld(earlier, functions))
       return `token-used: ${JSON.stringify(token)} got ${JSON.stringify(earlier.job.id)}; choose a new token`;
     if (earlier === undefined && this.isOlderThan(this.#jobs.ledger.marks.forgottenUpTo)) return OUTDATED;
+    sometimes(earlier !== undefined, 'a repeated request gets its job again');
     const taken = earlier ?? this.#jobs.take(functions, token, this.#now);
     return { job: taken === undefined ? null : assignmentOf(taken) };
   }
@@ -108,6 +110,11 @@ export class Execution {
       const state = attempt?.state ?? 'not begun';
       const isRepeated =
         (report.f === 'ack' && state === 'committed') || (report.f === 'fail' && state === 'failed');
+      sometimes(isRepeated, 'a report is repeated');
+      sometimes(
+        report.f === 'ack' && job.state === 'running',
+        'a slow worker reports while its successor runs',
+      );
       const has = state === 'cancelled' ? 'was' : 'has';
       return isRepeated
         ? {}

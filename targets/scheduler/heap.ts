@@ -2,6 +2,8 @@
  * A binary heap. With it, the cost of a command grows only with the logarithm of the number of waiting jobs. Items are
  * not removed from its middle. They go stale, and are swept out whenever the heap has doubled.
  */
+import { rarely } from '../../harness/node/assertions.ts';
+
 const SWEEP_MIN = 128;
 
 export class Heap<Item> {
@@ -21,10 +23,14 @@ export class Heap<Item> {
     return this.#items.at(0);
   }
 
+  get live(): Item[] {
+    return this.#items.filter(this.#isLive);
+  }
+
   push(item: Item): void {
-    if (this.#items.length >= this.#sweepAt) {
-      // A sorted list is a heap.
-      this.#items = this.#items.filter(this.#isLive).sort(this.#compare);
+    if (this.#items.length >= this.#sweepAt || rarely('sweep a heap early')) {
+      // A sorted list is a heap. A sweep changes no result, so replicas need not sweep alike.
+      this.#items = this.live.sort(this.#compare);
       this.#sweepAt = Math.max(SWEEP_MIN, 2 * this.#items.length);
     }
     const items = this.#items;

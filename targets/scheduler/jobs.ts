@@ -9,6 +9,7 @@
  */
 import type { Attempt, Job, Moment, Spec } from '../../checkers/computation/scheduler/records.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { shortened } from '../lib/user-values.ts';
 import { Heap } from './heap.ts';
 import { attemptsUsed, type Ledger } from './ledger.ts';
@@ -57,6 +58,7 @@ export class Jobs {
 
   /** Adds a job with a new id. Its dependencies exist already, so they cannot form a cycle. */
   submit(id: string, spec: Spec, now: Moment): Job {
+    always(this.get(id) === undefined, 'no job replaces a remembered one', { id });
     const job: Job = {
       id,
       number: this.ledger.marks.nextNumber++,
@@ -84,6 +86,27 @@ export class Jobs {
     for (const id of job.unmet.filter((each) => this.#dependency(job, each) !== undefined))
       this.#dependents.set(id, (this.#dependents.get(id) ?? new Set<Job>()).add(job));
     this.enqueue(job);
+  }
+
+  /** Compares the indexes with the records. */
+  audit(): void {
+    this.ledger.audit();
+    const ready = new Set([...this.#forWorkers.live, ...this.#forNodes.live]);
+    const timed = new Set(this.#alarms.live.map(({ job }) => job));
+    const tokens = new Set<string | null>();
+    for (const job of this.ledger.byId.values()) {
+      const { id, state, unmet, attempts } = job;
+      const isAwaited = (other: string): boolean => this.#dependents.get(other)?.has(job) === true;
+      const isIndexed =
+        state === 'blocked' ? unmet.length > 0 && unmet.every(isAwaited) : ready.has(job) || timed.has(job);
+      always(isIndexed === (job.ended === null), 'exactly the open jobs wait in an index', { id, state });
+      for (const { token } of attempts) tokens.add(token);
+    }
+    tokens.delete(null);
+    always(
+      tokens.size === this.#byToken.size,
+      'the queue knows the tokens of exactly the jobs that it remembers',
+    );
   }
 
   /** Forgets the ended jobs that exceed the limits, with their tokens, and returns them. */
@@ -115,6 +138,7 @@ export class Jobs {
   take(functions: boolean, token: string | null, now: Moment): Taken | undefined {
     const job = (functions ? this.#forNodes : this.#forWorkers).pop();
     if (job === undefined) return undefined;
+    always(job.attempts.at(-1)?.state !== 'running', 'a job has one running attempt', { id: job.id });
     const attempt: Attempt = {
       attempt: job.attempts.length + 1,
       token,
@@ -184,6 +208,7 @@ export class Jobs {
 
   /** Sends a dead letter back. The numbers of its attempts go on, so its earlier workers stay fenced. */
   revive(job: Job, died: Moment, now: Moment): void {
+    sometimes(job.unmet.length > 0, 'a dead letter is sent back to wait for its dependency');
     job.revivals.push({ died, at: now, attempts: job.attempts.length });
     if (job.attempts.length > 0) job.dueAt = now.time;
     job.error = job.ended = null;

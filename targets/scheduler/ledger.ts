@@ -6,6 +6,7 @@
  */
 import type { Job, Moment } from '../../checkers/computation/scheduler/records.ts';
 import { textBytes } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Heap } from './heap.ts';
 import type { Limits } from './options.ts';
 
@@ -40,6 +41,10 @@ export class Ledger {
     return this.#bytes.open < this.#limits.queueBytes;
   }
 
+  get bytes(): { readonly open: number; readonly ended: number } {
+    return this.#bytes;
+  }
+
   /** Enters a new record, or one whose state has changed. */
   enter(job: Job): void {
     const { id, spec, state, attempts, revivals, effect, error, ended } = job;
@@ -58,14 +63,40 @@ export class Ledger {
 
   /** Drops the records that exceed the limits, and returns them. */
   trim(): Job[] {
+    const { keepJobs, keepDeadLetters, queueBytes } = this.#limits;
     const dropped: Job[] = [];
     for (let end = this.#surplus(); end !== undefined; end = this.#surplus()) {
+      const { done, cancelled, dead } = this.counts;
+      const isOneTooMany = end.job.state === 'dead' ? dead > keepDeadLetters : done + cancelled > keepJobs;
+      always(isOneTooMany || this.#bytes.ended > queueBytes, 'a job is forgotten only beyond a limit');
+      sometimes(!isOneTooMany, 'a job is forgotten for lack of room');
       this.#uncount(end.job);
       this.byId.delete(end.job.id);
       this.marks.forgottenUpTo = Math.max(this.marks.forgottenUpTo, end.ended.index);
       dropped.push(end.job);
     }
+    const { done, cancelled, dead } = this.counts;
+    always(
+      done + cancelled <= keepJobs && dead <= keepDeadLetters && this.#bytes.ended <= queueBytes,
+      'the ended jobs are within their limits',
+    );
     return dropped;
+  }
+
+  /** Counts all records afresh. */
+  audit(): void {
+    const jobs = [...this.byId.values()];
+    const byState = Map.groupBy(jobs, ({ state }): string => state);
+    always(
+      Object.entries(this.counts).every(([state, count]) => count === (byState.get(state)?.length ?? 0)),
+      'the counts are those of the records',
+    );
+    const bytes = [...this.#entries.values()].reduce((sum, entry) => sum + entry.bytes, 0);
+    always(bytes === this.#bytes.open + this.#bytes.ended, 'the room in use is that of the records');
+    always(
+      jobs.every(({ number }, at) => number < (jobs.at(at + 1)?.number ?? this.marks.nextNumber)),
+      'the numbers of jobs rise in the order of submission',
+    );
   }
 
   #surplus(): End | undefined {

@@ -3,7 +3,8 @@
  * happens before the command. So a worker that asks never misses a job whose time has come.
  */
 import type { Forgotten, Job, Moment, Schedule } from '../../checkers/computation/scheduler/records.ts';
-import { received, textBytes, type Json } from '../../harness/base/json.ts';
+import { equal, received, textBytes, type Json } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import {
   NOTHING,
   type Command,
@@ -18,14 +19,11 @@ import { Ledger } from './ledger.ts';
 import type { Limits } from './options.ts';
 import type { Schedules } from './schedules.ts';
 
-/** The most records in one answer. */
-const PAGE = 500;
-
 export type QueueQuery =
   | { readonly f: 'job'; readonly id: string }
   | { readonly f: 'jobs' | 'dead-letters' | 'schedules'; readonly from: number }
   | { readonly f: 'has-function'; readonly token: string }
-  | { readonly f: 'summary' };
+  | { readonly f: 'summary' | 'digest' };
 
 export type Summary = {
   readonly moment: Moment;
@@ -33,6 +31,12 @@ export type Summary = {
   /** The time of the next change that needs no request. Null if none is due. */
   readonly nextAlarm: number | null;
 };
+
+/** Numbers that are cheap to read, and equal at all replicas whose last command has this index. */
+export type Digest = { readonly index: number; readonly numbers: readonly number[] };
+
+/** Takes the entries for the checkers: a record that is forgotten, or a moment at which schedules wait for room. */
+type Tell = (event: 'forgotten' | 'schedules-wait', fields: Forgotten) => void;
 
 /** The classes that broken variants replace. */
 export interface Parts {
@@ -52,15 +56,15 @@ type Saved = {
 export class QueueMachine implements StateMachine {
   readonly #parts: Parts;
   readonly #limits: Limits;
-  readonly #forgot: (record: Forgotten) => void;
+  readonly #tell: Tell;
   #jobs: Jobs;
   #schedules: Schedules;
   #now: Moment = { index: 0, time: 0 };
 
-  constructor(parts: Parts, limits: Limits, forgot: (record: Forgotten) => void) {
+  constructor(parts: Parts, limits: Limits, tell: Tell) {
     this.#parts = parts;
     this.#limits = limits;
-    this.#forgot = forgot;
+    this.#tell = tell;
     this.#jobs = new parts.Jobs(new Ledger(limits));
     this.#schedules = new parts.Schedules();
   }
@@ -69,18 +73,23 @@ export class QueueMachine implements StateMachine {
   apply(index: number, given: Command | null): Outcome {
     if (given === null) return NOTHING;
     const command = given as QueueCommand & { readonly time: number; readonly since?: number | null };
+    always(index > this.#now.index, 'commands are applied once, and in order', { index });
+    sometimes(command.time < this.#now.time, 'a command has an earlier time than the queue');
     const now = (this.#now = { index, time: Math.max(this.#now.time, command.time) });
     const [jobs, schedules] = [this.#jobs, this.#schedules];
     for (const { id, spec } of schedules.advance(now, () => jobs.ledger.hasRoom)) jobs.submit(id, spec, now);
+    const mustWait = !jobs.ledger.hasRoom && schedules.isBehind(now);
+    sometimes(mustWait, 'a schedule waits for room');
+    if (mustWait) this.#tell('schedules-wait', { moment: now });
     jobs.advance(now);
     const outcome = this.#answer(
       new this.#parts.Execution(jobs, schedules, now, command.since ?? index).decide(command),
     );
     // The command may have released jobs whose time has come already.
     jobs.advance(now);
-    for (const job of jobs.forget()) this.#forgot({ moment: now, job });
+    for (const job of jobs.forget()) this.#tell('forgotten', { moment: now, job });
     for (const schedule of schedules.forget(this.#limits.keepSchedules))
-      this.#forgot({ moment: now, schedule });
+      this.#tell('forgotten', { moment: now, schedule });
     return outcome;
   }
 
@@ -106,11 +115,23 @@ export class QueueMachine implements StateMachine {
         );
       case 'has-function':
         return { ok: true, value: this.#jobs.hasFunctionFor(query.token) };
+      case 'digest':
+        return { ok: true, value: this.#digest() };
       case 'summary': {
         const alarm = Math.min(this.#jobs.nextAlarm, hasRoom ? this.#schedules.nextAlarm : Infinity);
         return this.#answer({ counts, nextAlarm: alarm === Infinity ? null : alarm });
       }
     }
+  }
+
+  #digest(): Digest {
+    const { counts, marks, bytes } = this.#jobs.ledger;
+    const { byId, activeCount, forgottenUpTo } = this.#schedules;
+    const ofJobs = [...Object.values(counts), marks.nextNumber, marks.forgottenUpTo, bytes.open, bytes.ended];
+    return {
+      index: this.#now.index,
+      numbers: [this.#now.time, ...ofJobs, byId.size, activeCount, forgottenUpTo],
+    };
   }
 
   /** Records keep their positions when others are forgotten, so the next page neither skips nor repeats one. */
@@ -120,12 +141,13 @@ export class QueueMachine implements StateMachine {
     from: number,
     positionOf: (item: Item) => number,
   ): Outcome {
+    sometimes(from > 0, 'a list is read in pages');
     const page: Item[] = [];
     let bytes = 0;
     for (const item of all) {
       if (positionOf(item) < from) continue;
       bytes += textBytes(item) + 1;
-      if (page.length === PAGE || (page.length > 0 && bytes > PIECE_BYTES_MAX))
+      if (page.length === this.#limits.pageRecords || (page.length > 0 && bytes > PIECE_BYTES_MAX))
         return this.#answer({ [name]: page, next: positionOf(item) });
       page.push(item);
     }
@@ -141,13 +163,24 @@ export class QueueMachine implements StateMachine {
 
   save(): string {
     const { marks, byId } = this.#jobs.ledger;
-    return JSON.stringify({
+    this.#jobs.audit();
+    const text = JSON.stringify({
       now: this.#now,
       marks,
       jobs: [...byId.values()],
       schedulesForgottenUpTo: this.#schedules.forgottenUpTo,
       schedules: [...this.#schedules.byId.values()],
     } satisfies Saved);
+    // One replica may do this alone, because a snapshot must change nothing.
+    if (rarely('go on from a snapshot')) {
+      const before = this.#digest();
+      this.restore(text);
+      always(equal(before, this.#digest()), 'a snapshot restores the queue', {
+        before,
+        after: this.#digest(),
+      });
+    }
+    return text;
   }
 
   restore(text: string): void {
@@ -159,5 +192,6 @@ export class QueueMachine implements StateMachine {
     this.#schedules.forgottenUpTo = schedulesForgottenUpTo;
     for (const job of jobs) this.#jobs.restore(job);
     for (const schedule of schedules) this.#schedules.restore(schedule);
+    this.#jobs.audit();
   }
 }

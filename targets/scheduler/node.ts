@@ -43,8 +43,8 @@ export function schedulerProgram(
         protected readonly functionNames = functions.map(([name]) => name);
 
         protected override createMachine(): StateMachine {
-          return new QueueMachine({ Jobs, Schedules, Execution, ...parts }, limits, (record) => {
-            if (limits.logForgotten) context.log.info('forgotten', record);
+          return new QueueMachine({ Jobs, Schedules, Execution, ...parts }, limits, (event, fields) => {
+            if (limits.logForgotten) context.log.info(event, fields);
           });
         }
       }

@@ -11,7 +11,9 @@ export const DEFAULTS = {
   keepSchedules: 100,
   /** The room for the records of open jobs. Ended jobs have as much again. A snapshot must fit into one string. */
   queueBytes: 32 * 2 ** 20,
-  /** True: a node logs each record that it forgets, so that the checkers can still judge it. */
+  /** The most records in one answer. */
+  pageRecords: 500,
+  /** True: a node logs each record that it forgets, and each time that a schedule waits for room, for the checkers. */
   logForgotten: false,
 };
 
@@ -22,6 +24,7 @@ const SETTINGS = {
   keepDeadLetters: count,
   keepSchedules: count,
   queueBytes: count,
+  pageRecords: count,
   logForgotten: flag,
 };
 

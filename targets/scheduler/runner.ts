@@ -5,6 +5,7 @@
  */
 import type { Moment } from '../../checkers/computation/scheduler/records.ts';
 import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
+import { rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeFunctions, RequestHandler } from '../../harness/node/program.ts';
 import { Calls, pause } from '../lib/calls.ts';
 import { perform } from './functions.ts';
@@ -17,6 +18,8 @@ const LOOK_MS = 50;
 const ASK_MS = 500;
 /** How often a worker extends its attempt within one visibility time-out. With three, one can be lost. */
 const EXTENSIONS = 3;
+/** The longest delay of a worker that is slow on purpose. */
+const SLOW_MS_MAX = 400;
 
 export class Runner {
   readonly #context: NodeContext;
@@ -41,7 +44,7 @@ export class Runner {
   }
 
   async work(functions: NodeFunctions): Promise<never> {
-    const { timers, failPoint } = this.#context;
+    const { random, timers, failPoint } = this.#context;
     for (;;) {
       const { job, since } = await this.#take();
       const { id, attempt, visibilityMs } = job;
@@ -51,6 +54,7 @@ export class Runner {
           cancel = keepHidden();
         });
       let cancel = keepHidden();
+      if (rarely('start a function late')) await pause(timers, random.between(0, SLOW_MS_MAX));
       failPoint('before-function');
       const [f, report] = await perform(functions, job);
       failPoint('after-function');
@@ -68,6 +72,7 @@ export class Runner {
       if (!this.#replica.hasFunctionFor(token)) continue;
       const since = this.#replica.summary().moment.index;
       const { value } = await this.#insist('take', { token, functions: true, since });
+      sometimes(!isJsonObject(value), 'a worker in a node needs a new token');
       if (!isJsonObject(value)) token = newToken();
       else if (value.job !== null)
         return { job: value.job as Assignment, since: (value.moment as Moment).index };

@@ -3,6 +3,7 @@
  * also submits the job. So a change of leader can neither repeat nor skip an occurrence.
  */
 import type { Moment, Rule, Schedule, Spec } from '../../checkers/computation/scheduler/records.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { nextOccurrence } from './cron.ts';
 import { Heap } from './heap.ts';
 
@@ -28,6 +29,11 @@ export class Schedules {
     return this.#alarms.first?.at ?? Infinity;
   }
 
+  /** Whether an occurrence is due and has not been submitted. */
+  isBehind({ time }: Moment): boolean {
+    return this.nextAlarm <= time && this.#alarms.live.some(({ at }) => at <= time);
+  }
+
   get activeCount(): number {
     return this.byId.size - this.#over.size;
   }
@@ -35,6 +41,7 @@ export class Schedules {
   /** Adds a schedule, in place of one with this id that is over. */
   submit(id: string, rule: Rule, now: Moment): Schedule {
     const old = this.byId.get(id);
+    sometimes(old !== undefined, 'a schedule replaces one that is over');
     if (old !== undefined) this.#replaced.push(this.#drop(old));
     const next = nextOccurrence(rule.cron, now.time);
     const schedule = { id, rule, submitted: now, occurred: 0, next, ended: null };
@@ -76,9 +83,11 @@ export class Schedules {
       (a, b) => a.index - b.index || a.schedule.submitted.index - b.schedule.submitted.index,
     );
     for (const { schedule, index } of oldestFirst.slice(0, -keep)) {
+      always(schedule.ended !== null, 'only a schedule that is over is forgotten');
       this.forgottenUpTo = Math.max(this.forgottenUpTo, index);
       dropped.push(this.#drop(schedule));
     }
+    always(this.#over.size === keep, 'the queue remembers as many schedules as it should');
     return dropped;
   }
 

@@ -48,7 +48,7 @@ export abstract class QueueServer extends RaftNode {
   }
 
   override status(): NodeStatus & { readonly [field: string]: Json } {
-    return { ...super.status(), counts: this.summary().counts };
+    return { ...super.status(), counts: this.summary().counts, digest: this.peek({ f: 'digest' }) };
   }
 
   hasFunctionFor(token: string): boolean {

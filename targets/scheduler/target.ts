@@ -1,11 +1,13 @@
 /** The scheduler as a target: a task queue on three Raft nodes, its claims, and its broken variants. */
 import { agreement, electionSafety, progress } from '../../checkers/index.ts';
 import type { Audit, Decided, Forgotten } from '../../checkers/computation/scheduler/records.ts';
+import { equal } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Happenings, type Need } from '../../harness/run/target.ts';
 import { logged, noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
 import { jobControl, jobs } from '../workloads/jobs.ts';
 import { client } from './client.ts';
+import type { Digest } from './machine.ts';
 import { DEFAULTS } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
@@ -57,6 +59,26 @@ export default defineTarget({
     logForgotten: true,
   },
   upOptions: DEFAULTS,
+  searchOptions: {
+    snapshotThreshold: { least: 30, most: 500 },
+    snapshotTrailing: { least: 0, most: 50 },
+    snapshotChunk: { least: 4000, most: 30_000 },
+    maxBatch: { least: 2, most: 32 },
+    maxInflight: { least: 1, most: 4 },
+    // A client must see its job done before the queue forgets it.
+    keepJobs: { least: 8, most: 100 },
+    keepDeadLetters: { least: 1, most: 20 },
+    keepSchedules: { least: 1, most: 4 },
+    queueBytes: { oneOf: [20_000, 60_000, DEFAULTS.queueBytes] },
+    // An inspection needs all dead letters on one page.
+    pageRecords: { least: 20, most: 50 },
+  },
+  invariants: {
+    'replicas at one command have the same queue': (statuses) => {
+      const digests = Object.values(statuses).map(({ digest }) => digest as Digest);
+      return digests.every((one) => equal(one, digests.find(({ index }) => index === one.index) ?? one));
+    },
+  },
   client,
   workloads: [jobs, jobControl],
   checkers: [electionSafety, agreement, progress],

@@ -7,6 +7,7 @@
  * why the protocol needs a network that delivers in time.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import { transactionIn } from '../lib/transactions/branch.ts';
@@ -33,6 +34,9 @@ export class ThreePhaseCoordinator extends TwoPhaseCoordinator {
     this.#preCommitted.set(transaction, { participants, recovered: false });
     this.log.record({ type: 'pre-commit', transaction, participants });
     await this.log.durable();
+    always(this.isStored('pre-commit', transaction), 'a pre-commit is on disk before it is sent', {
+      transaction,
+    });
     const answers = await Promise.all(
       participants.map((participant) => {
         const acknowledged = this.ask(participant, { type: 'pre-commit', transaction }, ANSWER_MS);
@@ -41,6 +45,7 @@ export class ThreePhaseCoordinator extends TwoPhaseCoordinator {
       }),
     );
     const silent = participants.filter((_, index) => answers[index] === undefined);
+    sometimes(silent.length > 0, 'a coordinator commits without a silent participant');
     const why =
       silent.length === 0 ? undefined : `${silent.join(' and ')} did not acknowledge the pre-commit`;
     await this.#decideToCommit(transaction, participants, { ...cause, why });
@@ -94,6 +99,7 @@ export class ThreePhaseCoordinator extends TwoPhaseCoordinator {
     for (;;) {
       const answers = await Promise.all(participants.map((one) => this.ask(one, request, ANSWER_MS)));
       const states = answers.map(stateIn);
+      sometimes(states.includes('abort'), 'participants abort what their dead coordinator had pre-committed');
       if (states.includes('commit') || states.every((state) => state === 'recovering')) {
         const why = `its participants were ${states.join(' and ')}`;
         await this.#decideToCommit(transaction, participants, { why });

@@ -9,6 +9,7 @@
  * decided, and what the coordinator had written down counts.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import { decisionIn, transactionIn, type Branch, type Decision } from '../lib/transactions/branch.ts';
@@ -25,7 +26,8 @@ export class ThreePhaseParticipant extends Participant {
 
   protected async awaitDecision(branch: Branch): Promise<void> {
     const { transaction, participants } = branch;
-    const patienceMs = PATIENCE_MS + STAGGER_MS * participants.toSorted().indexOf(this.context.id);
+    const turn = rarely('lead out of turn') ? 0 : participants.toSorted().indexOf(this.context.id);
+    const patienceMs = PATIENCE_MS + STAGGER_MS * turn;
     if (this.store.promised(transaction)?.recovered !== true) this.#hear(transaction);
     for (;;) {
       const leftMs =
@@ -57,6 +59,7 @@ export class ThreePhaseParticipant extends Participant {
     let decision = decisionFrom(counted);
     if (decision === 'pre-commit') {
       const uncertain = [...states.keys()].filter((node) => states.get(node) === 'uncertain');
+      sometimes(uncertain.length > 0, 'a leader finds both uncertain and committable participants');
       await this.store.preCommit(transaction);
       await Promise.all(
         uncertain.map((node) => this.ask(node, { type: 'pre-commit', transaction }, ANSWER_MS)),
@@ -73,8 +76,12 @@ export class ThreePhaseParticipant extends Participant {
     const answers = await Promise.all(this.#others(branch).map((node) => this.ask(node, request, ANSWER_MS)));
     const states = answers.map(stateIn);
     const known = states.find((state) => state === 'commit' || state === 'abort');
+    sometimes(
+      states.every((state) => state === 'recovering'),
+      'all processes of a transaction have crashed',
+    );
     if (known !== undefined) {
-      await this.store.decide(branch.transaction, known);
+      await this.#carryOut(branch.transaction, known);
     } else if (states.every((state) => state === 'recovering')) {
       // Even the coordinator is recovering, and it recovers only transactions on which all had voted yes.
       await this.#decide(branch, 'commit', 'all others had crashed too');
@@ -85,11 +92,18 @@ export class ThreePhaseParticipant extends Participant {
   async #decide(branch: Branch, decision: Decision, why: string): Promise<void> {
     const { transaction } = branch;
     if (this.store.promised(transaction) === undefined) return;
-    await this.store.decide(transaction, decision, why);
+    await this.#carryOut(transaction, decision, why);
     for (const node of this.#others(branch)) {
       if (node === this.coordinator) continue;
       void this.ask(node, { type: 'decision', transaction, decision }, ANSWER_MS);
     }
+  }
+
+  /** No process may commit while another is uncertain. A cut network breaks that, so the checker judges it. */
+  #carryOut(transaction: number, decision: Decision, why?: string): Promise<void> {
+    if (decision === 'commit' && this.#stateOf(transaction) === 'uncertain')
+      this.context.log.warn('committed-while-uncertain', { transaction });
+    return this.store.decide(transaction, decision, why);
   }
 
   /** The states of the other processes that answer in time. */
@@ -128,6 +142,10 @@ export class ThreePhaseParticipant extends Participant {
       case 'pre-commit':
         this.#hear(transaction);
         await this.store.preCommit(transaction);
+        always(
+          this.store.isStored('pre-committed', transaction),
+          'a pre-commit is on disk before it is acknowledged',
+        );
         return { acknowledged: true };
       case 'state':
         return this.#follow(from, transaction) ? this.#tellState(transaction) : undefined;
@@ -136,7 +154,11 @@ export class ThreePhaseParticipant extends Participant {
       default: {
         const decision = decisionIn(request);
         if (decision === undefined) return undefined;
-        await this.store.decide(transaction, decision);
+        await this.#carryOut(transaction, decision);
+        always(
+          this.store.isStored('decided', transaction),
+          'a decision is on disk before it is acknowledged',
+        );
         return { acknowledged: true };
       }
     }
@@ -144,6 +166,7 @@ export class ThreePhaseParticipant extends Participant {
 
   /** Lets another participant lead. Of two that begin at once, the first by name leads. */
   #follow(leader: NodeId, transaction: number): boolean {
+    sometimes(this.#leading.has(transaction), 'two participants lead at once');
     if (this.#leading.has(transaction) && leader > this.context.id) return false;
     this.#leading.delete(transaction);
     this.#hear(transaction);
@@ -155,8 +178,9 @@ export class ThreePhaseParticipant extends Participant {
     // A participant that has not voted yes aborts, and can never vote yes later.
     if (promised === undefined) await this.store.decide(transaction, 'abort');
     const state = this.#stateOf(transaction);
-    if (state === 'commit' || state === 'abort') return { decision: state };
-    return { state };
+    if (state !== 'commit' && state !== 'abort') return { state };
+    always(this.store.isStored('decided', transaction), 'a decision is on disk before others learn it');
+    return { decision: state };
   }
 }
 

@@ -8,7 +8,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Claim, type Need } from '../../harness/run/target.ts';
 import { checked, noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
-import { DEFAULTS } from '../lib/transactions/coordinator.ts';
+import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';
 import { interactiveEnded, largeAndDeleted, workloads } from '../two-phase-commit/workloads.ts';
 import { roundMs } from './times.ts';
 
@@ -44,6 +44,7 @@ export default defineTarget({
   client,
   options: { idleMs: 400 },
   upOptions: DEFAULTS,
+  searchOptions: SEARCH_OPTIONS,
   workloads,
   checkers: [nonBlocking(roundMs), progress],
   claims: [

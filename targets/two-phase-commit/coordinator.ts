@@ -7,6 +7,7 @@
  * acknowledged it.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { transactionIn, type Vote } from '../lib/transactions/branch.ts';
 import {
@@ -24,6 +25,11 @@ export class TwoPhaseCoordinator extends Coordinator {
 
   protected async run(transaction: Transaction): Promise<Outcome> {
     const participants = [...transaction.branches.keys()];
+    const [{ settled }] = transaction.branches.values();
+    always(
+      [...this.#committed.keys(), ...this.inDoubt].every((number) => number >= settled),
+      'participants are told to forget only transactions that have ended everywhere',
+    );
     const votes = await this.collectVotes(transaction);
     if (!participants.every((participant) => this.isYes(votes.get(participant)))) {
       // A participant that voted no has aborted already.
@@ -60,6 +66,7 @@ export class TwoPhaseCoordinator extends Coordinator {
 
   /** Tells all participants to commit until they have acknowledged, and then forgets the transaction. */
   async #complete(transaction: number, participants: readonly NodeId[]): Promise<void> {
+    always(this.isStored('commit', transaction), 'a commit is on disk before it is sent', { transaction });
     await Promise.all(
       participants.map((participant) => {
         const acknowledged = this.ask(participant, { type: 'decision', transaction, decision: 'commit' });
@@ -76,6 +83,9 @@ export class TwoPhaseCoordinator extends Coordinator {
   protected answer(_from: NodeId, request: JsonObject): JsonObject | undefined {
     const transaction = transactionIn(request);
     if (transaction === undefined || this.unfinished.has(transaction)) return undefined;
+    always(!this.#committed.has(transaction), 'no abort is presumed of a committed transaction', {
+      transaction,
+    });
     return { decision: 'abort' };
   }
 
@@ -94,6 +104,7 @@ export class TwoPhaseCoordinator extends Coordinator {
   }
 
   protected resume(): void {
+    sometimes(this.#committed.size > 0, 'a coordinator completes a commit after a restart');
     for (const [transaction, participants] of this.#committed) {
       this.unfinished.add(transaction);
       void this.#complete(transaction, participants);

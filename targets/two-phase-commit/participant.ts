@@ -7,6 +7,7 @@
  * aborts and can never vote yes later. If all others voted yes and the coordinator is gone, the participant is blocked.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import { decisionIn, transactionIn, type Branch } from '../lib/transactions/branch.ts';
@@ -18,7 +19,7 @@ const PATIENCE_MS = 500;
 export class TwoPhaseParticipant extends Participant {
   protected async awaitDecision({ transaction, participants }: Branch): Promise<void> {
     const isNew = this.store.promised(transaction)?.recovered === false;
-    if (isNew) await pause(this.context.timers, PATIENCE_MS);
+    if (isNew && !rarely('ask for a decision at once')) await pause(this.context.timers, PATIENCE_MS);
     const others = [this.coordinator, ...participants.filter((other) => other !== this.context.id)];
     while (this.store.promised(transaction) !== undefined) await this.terminate(transaction, others);
   }
@@ -28,6 +29,10 @@ export class TwoPhaseParticipant extends Participant {
     const request = { type: 'inquiry', transaction };
     const answers = await Promise.all(others.map((other) => this.ask(other, request, PATIENCE_MS)));
     const decision = answers.map(decisionIn).find((known) => known !== undefined);
+    sometimes(
+      answers[0] === undefined && decision === 'commit',
+      'a participant learns of a commit from another',
+    );
     if (decision !== undefined) await this.store.decide(transaction, decision);
   }
 
@@ -38,11 +43,22 @@ export class TwoPhaseParticipant extends Participant {
       // This participant is in doubt too, so it cannot help the one that asks.
       if (this.store.promised(transaction) !== undefined) return undefined;
       await this.store.decide(transaction, 'abort');
+      always(this.store.isStored('decided', transaction), 'a decision is on disk before others learn it');
       return { decision: this.store.decisionOn(transaction) ?? 'abort' };
     }
     const decision = decisionIn(request);
     if (decision === undefined) return undefined;
+    const isKnown = (this.store.promised(transaction) ?? this.store.decisionOn(transaction)) !== undefined;
+    always(decision === 'abort' || isKnown, 'only a participant that voted yes is told to commit', {
+      transaction,
+    });
     await this.store.decide(transaction, decision);
+    always(
+      (this.store.remembered(transaction) ?? decision) === decision,
+      'a participant decides as its coordinator',
+      { transaction },
+    );
+    always(this.store.isStored('decided', transaction), 'a decision is on disk before it is acknowledged');
     return { acknowledged: true };
   }
 }

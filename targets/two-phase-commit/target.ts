@@ -4,7 +4,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
-import { DEFAULTS } from '../lib/transactions/coordinator.ts';
+import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';
 import { interactiveEnded, largeAndDeleted, workloads } from './workloads.ts';
 
 const variant = variantsBeside(import.meta.url);
@@ -20,6 +20,7 @@ export default defineTarget({
   client,
   options: { idleMs: 400 },
   upOptions: DEFAULTS,
+  searchOptions: SEARCH_OPTIONS,
   workloads,
   checkers: [progress],
   claims: [

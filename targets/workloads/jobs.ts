@@ -64,11 +64,31 @@ function shift(index: number, random: Random): Shift {
   };
 }
 
-function operation(index: number, random: Random): { readonly f: string; readonly value: Json } {
+/** Ways to write "always" in the fields after the seconds. With a day and a weekday, one of them has to match. */
+const ALWAYS = [
+  '0-59 0-23 1-31 jan-dec sun-sat',
+  '* * * 1-12 1-7',
+  '*/1 * 1-31 * MON',
+  '0-29,30-59 * 31 * 0-6',
+];
+
+/** Another expression for the same occurrences. */
+function spelling(everySeconds: number, random: Random): string {
+  const step = `/${everySeconds}`;
+  return `${random.pick([`*${step}`, `0-59${step}`, `0,${everySeconds}-59${step}`])} ${random.pick(ALWAYS)}`;
+}
+
+/** @param isSearch whether a search has drawn the clients' habits */
+function operation(
+  index: number,
+  random: Random,
+  isSearch: boolean,
+): { readonly f: string; readonly value: Json } {
   if (index % ROUND.operations < ROUND.submissions) return { f: 'submit', value: submission(index, random) };
   if (random.chance(0.98)) return { f: 'work', value: shift(index, random) };
   const recurs = { everySeconds: 1 + random.int(2), times: 1 + random.int(4) };
-  return { f: 'submit', value: { id: `cron ${index}`, recurs, ...policy(random) } };
+  const spelt = isSearch ? { ...recurs, cron: spelling(recurs.everySeconds, random) } : recurs;
+  return { f: 'submit', value: { id: `cron ${index}`, recurs: spelt, ...policy(random) } };
 }
 
 export const jobs: Workload = {
@@ -85,7 +105,8 @@ export const jobs: Workload = {
       'acknowledges jobs until all have ended, or for a limited time; returns the result of its last work',
     audit: 'returns the records that the queue remembers: { moment, jobs, schedules }',
   },
-  generator: () => fromFunction((index, { random }) => operation(index, random)),
+  generator: ({ contention, keyLife }) =>
+    fromFunction((index, { random }) => operation(index, random, (contention ?? keyLife) !== undefined)),
   // `run` proves progress, because its job must be submitted, dispatched, run and acknowledged.
   progressGenerator: () => {
     const attempts = fromFunction((index) => ({

@@ -127,23 +127,26 @@ export const jobRetry = controlChecker(
 );
 
 /** Compares the jobs of each id of the operation `schedule` with the periods in which it was added. */
-function* occurrences({ requests, schedules, jobs, horizon }: Evidence): Generator<Flaw> {
+function* occurrences({ requests, schedules, jobs, horizon, waits }: Evidence): Generator<Flaw> {
   const made = Map.groupBy(jobs, ({ id }) => id.split('@')[0]);
   const periods = Map.groupBy(schedules, ({ id }) => id);
   for (const [name, { invoke }] of requests) {
     if (invoke.f !== 'schedule') continue;
-    const due = new Set(
+    /** Each occurrence, with whether it may still have waited for room when its period ended. */
+    const due = new Map(
       periods.get(name)?.flatMap((schedule) => {
-        const until = Math.min(removalOf(schedule)?.time ?? Infinity, horizon.time);
-        return idsOf(invoke.value as Submission, schedule.submitted, until);
+        const removal = removalOf(schedule);
+        const until = removal !== null && removal.index < horizon.index ? removal : horizon;
+        const ids = idsOf(invoke.value as Submission, schedule.submitted, until.time);
+        return ids.map((id, count) => [id, waits.has(until.index) && count >= schedule.occurred] as const);
       }),
     );
     for (const { id, submitted } of made.get(name) ?? []) {
       if (!due.delete(id) && submitted.index <= horizon.index)
         yield flaw('invented', id, `The schedule ${quoted(name)} was removed or over at that time.`);
     }
-    for (const id of due)
-      yield flaw('lost', id, `The schedule ${quoted(name)} was active, but made no such job.`);
+    for (const [id, mayWait] of due)
+      if (!mayWait) yield flaw('lost', id, `The schedule ${quoted(name)} was active, but made no such job.`);
   }
 }
 

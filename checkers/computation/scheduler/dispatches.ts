@@ -46,10 +46,14 @@ export function indexOfDone(job: Job | undefined): number {
   return job?.state === 'done' && job.ended !== null ? job.ended.index : Infinity;
 }
 
-function waitsOf(job: Job, { byId }: Evidence, acceptedAt: ReadonlyMap<string, number>): Wait[] {
+function waitsOf(job: Job, { byId, waits }: Evidence, acceptedAt: ReadonlyMap<string, number>): Wait[] {
   const { id, spec, submitted, attempts, revivals } = job;
-  // A scheduled job waits from the submission of its schedule on. So it counts as late if the queue creates it late.
-  const accepted = acceptedAt.get(id.split('@')[0]) ?? submitted.index;
+  // A scheduled job waits from the submission of its schedule on. So it counts as late if the queue creates it late,
+  // unless the queue was full until then.
+  const hasWaited =
+    id.includes('@') &&
+    [...waits.values()].some(({ index, time }) => index < submitted.index && time >= dueAfter(0, job));
+  const accepted = (hasWaited ? undefined : acceptedAt.get(id.split('@')[0])) ?? submitted.index;
   const released = Math.max(accepted, ...spec.after.map((other) => indexOfDone(byId.get(other))));
   // Likewise, the clock alone decides when an attempt expires, however late the queue records the expiry.
   const returns = attempts.map(({ state, started, ended }) => {

@@ -45,6 +45,8 @@ export interface Evidence {
   readonly schedules: readonly Schedule[];
   /** The index of the command after which the queue forgot a record. */
   readonly forgottenAt: ReadonlyMap<Job | Schedule, number>;
+  /** The commands at which occurrences were due and the queue was full, by index. Only then may they come late. */
+  readonly waits: ReadonlyMap<number, Moment>;
   /** Requests for jobs and schedules that may have had an effect, by id. */
   readonly requests: ReadonlyMap<string, Call>;
   /** All `work` operations, by token. */
@@ -104,8 +106,9 @@ function evidenceOf(history: History, logs: CheckContext['logs']): Evidence | un
   const found = audit?.completion?.value;
   if (audit === undefined || !isJsonObject(found) || !Array.isArray(found.jobs)) return undefined;
   const { moment: horizon, jobs: audited, schedules = [] } = found as Audit;
-  const entries = Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'forgotten'));
-  const forgotten = entries as unknown as Forgotten[];
+  const logged = (name: string): Forgotten[] =>
+    Object.values(logs).flatMap((log) => log.filter(({ event }) => event === name)) as unknown as Forgotten[];
+  const forgotten = logged('forgotten');
   const forgottenAt = new Map<Job | Schedule, number>();
   const jobs = withForgotten(
     audited,
@@ -128,6 +131,7 @@ function evidenceOf(history: History, logs: CheckContext['logs']): Evidence | un
       forgottenAt,
     ),
     forgottenAt,
+    waits: new Map(logged('schedules-wait').map(({ moment }) => [moment.index, moment])),
     requests: new Map(
       possible('submit', 'run', 'schedule').map((call) => [(call.invoke.value as Submission).id, call]),
     ),

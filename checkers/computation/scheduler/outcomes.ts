@@ -11,7 +11,7 @@ import type { Job, Shift, Submission } from './records.ts';
 
 /** Compares the accepted requests with the records. */
 function* unkept(evidence: Evidence): Generator<Flaw> {
-  const { accepted, jobs, byId, horizon } = evidence;
+  const { accepted, jobs, byId, horizon, waits } = evidence;
   const byRequest = Map.groupBy(jobs, ({ id }) => requestOf(id, evidence));
   for (const { id } of byRequest.get(undefined) ?? [])
     yield flaw(
@@ -23,7 +23,8 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
     const { value } = call.invoke;
     const ids = new Set(idsOf(value as Submission, result.submitted, horizon.time));
     for (const id of ids)
-      if (!byId.has(id)) yield flaw('lost', id, 'The job was accepted, but the audit lacks it.');
+      if (!byId.has(id) && !(id.includes('@') && waits.has(horizon.index)))
+        yield flaw('lost', id, 'The job was accepted, but the audit lacks it.');
     for (const { id, spec, submitted, state } of byRequest.get(call) ?? []) {
       if (call.invoke.f === 'run' && state !== 'done')
         yield flaw('changed', id, `A client saw the job done, but the audit has it as ${state}.`);

@@ -92,8 +92,11 @@ export type Submission = Partial<Spec> & {
   readonly id: string;
   /** The right result of the job's function, unless the function must fail. */
   readonly returns?: Json;
-  /** Makes a schedule. Its occurrences are at multiples of `everySeconds`, which divides a minute. */
-  readonly recurs?: { readonly everySeconds: number; readonly times: number };
+  /**
+   * Makes a schedule. Its occurrences are at multiples of `everySeconds`, which divides a minute. `cron` is one
+   * way to spell that.
+   */
+  readonly recurs?: { readonly everySeconds: number; readonly times: number; readonly cron?: string };
 };
 
 /** The argument of `work`. The token is unique, and is also the effect, so each effect names its attempt. */

@@ -4,6 +4,7 @@
  * transaction (interactive.ts) takes the same way when its client commits.
  */
 import { defined, textBytes, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -11,8 +12,9 @@ import {
   type NodeStatus,
   type RunningNode,
 } from '../../../harness/node/program.ts';
+import type { OptionRange } from '../../../harness/run/search-options.ts';
 import { Calls, pause } from '../calls.ts';
-import { optionsOf, positive } from '../options.ts';
+import { count, optionsOf, positive } from '../options.ts';
 import { PIECE_BYTES_MAX, withinLimits } from '../sizes.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import { transactionIn, voteIn, type Attempt, type Branch, type Decision, type Vote } from './branch.ts';
@@ -20,22 +22,39 @@ import { InteractiveTransactions, type Protocol } from './interactive.ts';
 import { homeOf, participantsOf } from './roles.ts';
 import { isRead, stepsOf, type Step } from './steps.ts';
 
-/** An interactive transaction is aborted after `idleMs` without a request. */
-export const DEFAULTS = { idleMs: 30_000 };
+export const DEFAULTS = {
+  /** An interactive transaction is aborted after this time without a request. */
+  idleMs: 30_000,
+  /** Limits on all open interactive transactions together. */
+  openMax: 256,
+  openBytesMax: 16 * PIECE_BYTES_MAX,
+  /**
+   * New transactions wait while the running ones have more bytes. Otherwise the links to the participants would
+   * overflow and drop messages, and three-phase commit cannot bear that.
+   */
+  runningBytesMax: PIECE_BYTES_MAX / 4,
+};
+
+const SETTINGS = { idleMs: positive, openMax: count, openBytesMax: count, runningBytesMax: count };
+
+/** Small limits keep transactions apart, so a search often leaves them as they are. */
+export const SEARCH_OPTIONS: Readonly<Record<keyof typeof DEFAULTS, OptionRange>> = {
+  idleMs: { oneOf: [50, 150, 1200] },
+  openMax: { oneOf: [3, DEFAULTS.openMax] },
+  openBytesMax: { oneOf: [300, DEFAULTS.openBytesMax] },
+  runningBytesMax: { oneOf: [100, DEFAULTS.runningBytesMax] },
+};
 
 /** Participants that do not vote in this time count as failed. */
 const VOTE_MS = 500;
+/** A coordinator that gives up early does so while the votes are on their way. */
+const GIVE_UP_MS_MAX = 20;
 /** How long the coordinator tries to announce an abort. */
 const ABORT_MS = 500;
 /** How long a request waits for a lock, waits for its turn, or is retried after conflicts. */
 const WAIT_MS = 1500;
 /** The pause after attempt n is at most n times this. */
 const RETRY_PAUSE_MS = 10;
-/**
- * New transactions wait while the running ones have more bytes. Otherwise the links to the participants would overflow
- * and drop messages, and three-phase commit cannot bear that.
- */
-const RUNNING_BYTES_MAX = PIECE_BYTES_MAX / 4;
 const BUSY = 'busy: large transactions are running; try again';
 const LOGGED_BYTES_MAX = 4096;
 /** The size of the range of transaction numbers that each incarnation of the coordinator gets. */
@@ -68,6 +87,7 @@ export abstract class Coordinator implements RunningNode {
   protected readonly log: DurableState;
   /** Transactions whose outcome is open, or not known to all participants. */
   protected readonly unfinished = new Set<number>();
+  readonly #limits: typeof DEFAULTS;
   #calls: Calls | undefined;
   /** Number of starts of this node. The journal calls it `life`. */
   #incarnation = 0;
@@ -76,6 +96,7 @@ export abstract class Coordinator implements RunningNode {
 
   constructor(context: NodeContext) {
     this.context = context;
+    this.#limits = optionsOf('a commit protocol', DEFAULTS, SETTINGS, context.options);
     this.log = new DurableState(context.disk, 'coordinator.journal', () => [
       { type: 'life', life: this.#incarnation },
       ...this.image(),
@@ -130,12 +151,21 @@ export abstract class Coordinator implements RunningNode {
     return this.#calls.ask(to, request, timeoutMs);
   }
 
+  /** Whether a crash can no longer lose a record of this type, or that of one transaction. */
+  protected isStored(type: string, transaction?: number): boolean {
+    const unsynced = this.log.unsynced as readonly CoordinatorRecord[];
+    return !unsynced.some((record) => record.type === type && record['transaction'] === transaction);
+  }
+
   /** Asks all participants for their votes. Waits until all have voted, one has voted no, or the time is up. */
   protected collectVotes({ branches }: Transaction): Promise<Votes> {
     const votes = new Map<NodeId, Vote | undefined>();
+    const waitMs = rarely('give up on votes early')
+      ? this.context.random.between(1, GIVE_UP_MS_MAX)
+      : VOTE_MS;
     return new Promise((resolve) => {
       for (const [participant, branch] of branches) {
-        void this.ask(participant, { type: 'vote', branch }, VOTE_MS).then((answer) => {
+        void this.ask(participant, { type: 'vote', branch }, waitMs).then((answer) => {
           const vote = voteIn(answer);
           votes.set(participant, vote);
           if (votes.size === branches.size || vote?.vote === 'no') resolve(new Map(votes));
@@ -157,6 +187,7 @@ export abstract class Coordinator implements RunningNode {
 
   /** Decides to abort, and tells these participants. An abort needs no record, and those that miss it will ask. */
   protected abort(transaction: number, participants: Iterable<NodeId>, cause: DecisionCause): void {
+    always(this.unfinished.has(transaction), 'only an unfinished transaction is aborted', { transaction });
     this.unfinished.delete(transaction);
     this.reportDecision(transaction, 'abort', cause);
     for (const participant of participants) {
@@ -176,6 +207,7 @@ export abstract class Coordinator implements RunningNode {
     const age = this.#next;
     for (let attempt = 1; ; attempt++) {
       const done = await this.#attempt({ number: this.#begin(), age, steps });
+      sometimes(attempt > 2 && typeof done !== 'string', 'a transaction commits after several conflicts');
       if (typeof done !== 'string') return { steps: done };
       if (done !== 'conflict' || clock.monotonic() > giveUp) throw new Refusal(done);
       await pause(timers, random.between(0, attempt * RETRY_PAUSE_MS));
@@ -195,12 +227,11 @@ export abstract class Coordinator implements RunningNode {
       },
       abort: (transaction, participants, why) => this.abort(transaction, participants, { why }),
     };
-    const { options, timers } = this.context;
-    const { idleMs } = optionsOf('a commit protocol', DEFAULTS, { idleMs: positive }, options);
-    return new InteractiveTransactions(protocol, timers, idleMs);
+    return new InteractiveTransactions(protocol, this.context.timers, this.#limits);
   }
 
   #begin(): number {
+    always(this.isStored('life'), 'a range of numbers is on disk before it is used');
     this.unfinished.add(this.#next);
     return this.#next++;
   }
@@ -214,7 +245,7 @@ export abstract class Coordinator implements RunningNode {
       return steps;
     }
     const giveUp = clock.monotonic() + WAIT_MS;
-    while (this.#runningBytes > RUNNING_BYTES_MAX) {
+    while (this.#runningBytes > this.#limits.runningBytesMax) {
       if (clock.monotonic() > giveUp) {
         this.abort(number, incarnations?.keys() ?? [], { why: BUSY });
         return BUSY;
@@ -227,6 +258,10 @@ export abstract class Coordinator implements RunningNode {
     this.#runningBytes += bytes;
     const outcome = await this.run(transaction);
     this.#runningBytes -= bytes;
+    if (outcome.decision === 'commit')
+      always(this.isStored('commit', number), 'a commit is on disk before its client hears of it', {
+        number,
+      });
     return outcome.decision === 'commit' ? resultsOf(steps, transaction, outcome.votes) : outcome.reason;
   }
 

@@ -8,14 +8,20 @@
  * incarnation, and a later incarnation refuses the transaction.
  */
 import { equal, textBytes, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { always } from '../../../harness/node/assertions.ts';
 import { Refusal, type NodeId, type NodeTimers, type RequestHandler } from '../../../harness/node/program.ts';
 import { malformed } from '../requests.ts';
 import { PIECE_BYTES_MAX } from '../sizes.ts';
 import { transactionIn, voteIn, type Attempt } from './branch.ts';
 import { flawOf, isAccount, isRead, STEPS_MAX, type Step } from './steps.ts';
 
-/** Limits on all open transactions together. */
-const OPEN_MAX = { count: 256, bytes: 16 * PIECE_BYTES_MAX };
+export interface InteractiveLimits {
+  /** How long a transaction stays open without a request. */
+  readonly idleMs: number;
+  /** Limits on all open transactions together. */
+  readonly openMax: number;
+  readonly openBytesMax: number;
+}
 
 /** What interactive transactions need of the coordinator. */
 export interface Protocol {
@@ -41,14 +47,13 @@ interface Open extends Attempt {
 export class InteractiveTransactions {
   readonly #protocol: Protocol;
   readonly #timers: NodeTimers;
-  readonly #idleMs: number;
+  readonly #limits: InteractiveLimits;
   readonly #open = new Map<number, Open>();
 
-  /** @param idleMs how long a transaction stays open without a request */
-  constructor(protocol: Protocol, timers: NodeTimers, idleMs: number) {
+  constructor(protocol: Protocol, timers: NodeTimers, limits: InteractiveLimits) {
     this.#protocol = protocol;
     this.#timers = timers;
-    this.#idleMs = idleMs;
+    this.#limits = limits;
   }
 
   get handlers(): Record<string, RequestHandler> {
@@ -66,8 +71,9 @@ export class InteractiveTransactions {
   }
 
   #begin(): number {
-    if (this.#open.size >= OPEN_MAX.count) {
-      throw new Refusal(`busy: ${OPEN_MAX.count} transactions are open; commit or abort some`);
+    const { openMax } = this.#limits;
+    if (this.#open.size >= openMax) {
+      throw new Refusal(`busy: ${openMax} transactions are open; commit or abort some`);
     }
     const number = this.#protocol.begin();
     const empty = { steps: [], incarnations: new Map(), bytes: 0, waitsFor: undefined };
@@ -90,12 +96,13 @@ export class InteractiveTransactions {
 
   #makeRoom(open: Open, step: Step): void {
     const bytes = textBytes(step);
+    const { openBytesMax } = this.#limits;
     if (open.steps.length === STEPS_MAX || open.bytes + bytes > PIECE_BYTES_MAX) {
       const limits = `${STEPS_MAX} steps and ${PIECE_BYTES_MAX} bytes`;
       throw new Refusal(`too-large: a transaction has at most ${limits}; commit or abort it`);
     }
-    if ([...this.#open.values()].reduce((sum, other) => sum + other.bytes, bytes) > OPEN_MAX.bytes) {
-      throw new Refusal(`busy: open transactions hold ${OPEN_MAX.bytes} bytes; commit or abort some`);
+    if ([...this.#open.values()].reduce((sum, other) => sum + other.bytes, bytes) > openBytesMax) {
+      throw new Refusal(`busy: open transactions hold ${openBytesMax} bytes; commit or abort some`);
     }
     open.bytes += bytes;
   }
@@ -113,6 +120,10 @@ export class InteractiveTransactions {
       throw new Refusal(`aborted: ${reason}`);
     }
     open.waitsFor = undefined;
+    always(
+      (open.incarnations.get(home) ?? incarnation) === incarnation,
+      'all locks at a node are from one of its lives',
+    );
     open.incarnations.set(home, incarnation);
     return vote.results[0];
   }
@@ -132,12 +143,15 @@ export class InteractiveTransactions {
   }
 
   #close(open: Open): void {
+    always(this.#open.get(open.number) === open, 'an interactive transaction ends once');
     open.cancelTimeOut();
     this.#open.delete(open.number);
   }
 
   #awaitRequest(open: Open): void {
-    open.cancelTimeOut = this.#timers.after(this.#idleMs, () => this.#abort(open, 'its client was silent'));
+    open.cancelTimeOut = this.#timers.after(this.#limits.idleMs, () =>
+      this.#abort(open, 'its client was silent'),
+    );
   }
 
   /** Ended transactions are forgotten at once. No number is used twice, so a late request is always refused. */

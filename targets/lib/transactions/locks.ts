@@ -9,6 +9,7 @@
  * transaction that waits for an older one. The coordinator retries a refused `transact` with its old age, so it
  * eventually becomes the oldest.
  */
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 
 /** A transaction that holds or wants locks. */
 export interface Claim {
@@ -38,7 +39,8 @@ export class LockTable {
     return new Promise((resolve) => {
       const entry: Entry = { claim, settle: resolve };
       this.#entries.push(entry);
-      if (rivals.length === 0) grant(entry);
+      sometimes(rivals.length > 1, 'a transaction waits behind several others');
+      if (rivals.length === 0) this.#grant(entry);
     });
   }
 
@@ -51,7 +53,7 @@ export class LockTable {
     this.#entries.forEach((entry, index) => {
       if (entry.settle === undefined) return;
       const isFree = this.#entries.slice(0, index).every(({ claim }) => !conflict(claim, entry.claim));
-      if (isFree) grant(entry);
+      if (isFree) this.#grant(entry);
     });
   }
 
@@ -66,6 +68,23 @@ export class LockTable {
     );
   }
 
+  /** Whether the transaction has this key to itself if it writes, and shares it only with readers otherwise. */
+  protects(transaction: number, key: string, writes: boolean): boolean {
+    const holders = this.#entries.filter(({ claim, settle }) => settle === undefined && claim.keys.has(key));
+    const isOwn = ({ claim }: Entry): boolean => claim.transaction === transaction;
+    const isWriter = ({ claim }: Entry): boolean => claim.keys.get(key) === true;
+    if (writes) return holders.every(isOwn) && holders.some(isWriter);
+    return holders.some(isOwn) && holders.filter(isWriter).every(isOwn);
+  }
+
+  #grant(entry: Entry): void {
+    entry.settle?.(true);
+    entry.settle = undefined;
+    const { transaction, keys } = entry.claim;
+    for (const [key, writes] of keys)
+      always(this.protects(transaction, key, writes), 'only readers share a lock', { transaction, key });
+  }
+
   #holds({ transaction, keys }: Claim): boolean {
     const own = this.#entries.filter(
       ({ claim, settle }) => claim.transaction === transaction && settle === undefined,
@@ -74,11 +93,6 @@ export class LockTable {
       own.some(({ claim }) => (writes ? claim.keys.get(key) === true : claim.keys.has(key))),
     );
   }
-}
-
-function grant(entry: Entry): void {
-  entry.settle?.(true);
-  entry.settle = undefined;
 }
 
 /** Whether two transactions use a key that at least one of them writes. */

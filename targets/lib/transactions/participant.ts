@@ -3,6 +3,7 @@
  * votes on branches, and tells clients which transactions it is in doubt about.
  */
 import type { JsonObject } from '../../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus, RunningNode } from '../../../harness/node/program.ts';
 import { Calls, pause } from '../calls.ts';
 import { withinLimits } from '../sizes.ts';
@@ -12,6 +13,8 @@ import type { Store } from './store.ts';
 
 /** How often a participant asks whether an interactive transaction is still open, and how long it waits for a yes. */
 const WATCH_MS = { every: 500, answer: 1000 };
+/** A participant that gives up early does so while the transaction's next requests are on their way. */
+const GIVE_UP_MS_MAX = 30;
 
 export abstract class Participant implements RunningNode {
   protected readonly context: NodeContext;
@@ -63,14 +66,22 @@ export abstract class Participant implements RunningNode {
     if (type !== 'vote' && type !== 'lock') return this.answer(from, request);
     const branch = branchIn(request);
     if (branch === undefined) return undefined;
-    if (this.#lostLocks(branch)) return { vote: 'no', reason: `${this.context.id} restarted` };
+    const { transaction } = branch;
+    const hasLostLocks = this.#lostLocks(branch);
+    sometimes(hasLostLocks, 'an interactive transaction has lost its locks in a restart');
+    if (hasLostLocks) return { vote: 'no', reason: `${this.context.id} restarted` };
     if (type === 'lock') {
-      void this.#watch(branch.transaction);
+      void this.#watch(transaction);
       const locked = await this.store.lock(branch);
       return locked && { ...locked, incarnation: this.#calls?.incarnation ?? null };
     }
     const vote = await this.store.prepare(branch);
-    if (vote.vote === 'yes') void this.#wait(branch);
+    if (vote.vote === 'yes') {
+      always(this.store.isStored('promised', transaction), 'a yes is on disk before it is sent', {
+        transaction,
+      });
+      void this.#wait(branch);
+    } else always(!this.store.isActive(transaction), 'a no leaves no locks behind', { transaction });
     return vote;
   }
 
@@ -87,15 +98,18 @@ export abstract class Participant implements RunningNode {
   async #watch(transaction: number): Promise<void> {
     if (this.#watched.has(transaction)) return;
     this.#watched.add(transaction);
-    let isOpen = true;
+    const { random, timers } = this.context;
+    let isOpen = !rarely('give up an interactive transaction');
+    if (!isOpen) await pause(timers, random.between(0, GIVE_UP_MS_MAX));
     while (isOpen) {
-      await pause(this.context.timers, WATCH_MS.every);
+      await pause(timers, WATCH_MS.every);
       if (!this.store.isActive(transaction)) break;
       const answer = await this.ask(this.coordinator, { type: 'open', transaction }, WATCH_MS.answer);
       isOpen = answer?.['open'] === true;
     }
     this.#watched.delete(transaction);
     if (!this.store.isActive(transaction)) return;
+    always(this.store.promised(transaction) === undefined, 'a participant gives up only before its yes');
     await this.store.decide(transaction, 'abort', `${this.coordinator} did not say that it was open`);
   }
 

@@ -7,7 +7,8 @@
  * write such a key between the restart and the decision, and the reader would have seen two different moments.
  * Before its vote, an interactive transaction has only locks here, and nothing on disk.
  */
-import { canonical, defined, type Json } from '../../../harness/base/json.ts';
+import { canonical, defined, equal, type Json } from '../../../harness/base/json.ts';
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext } from '../../../harness/node/program.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import type { Branch, Decision, Vote } from './branch.ts';
@@ -50,12 +51,13 @@ export class Store {
 
   constructor(context: NodeContext) {
     this.#context = context;
-    this.#disk = new DurableState(context.disk, 'store.journal', () => this.#image());
+    this.#disk = new DurableState(context.disk, 'store.journal', () => this.#checkedImage());
   }
 
   async recover(): Promise<void> {
     await this.#disk.recover((record) => this.#apply(record as Change, true));
     for (const { branch } of this.#promised.values()) void this.locks.acquire(claimOf(branch));
+    sometimes(this.#promised.size > 1, 'a participant restarts with several transactions in doubt');
     const decided = (wanted: Decision): number[] =>
       [...this.#decided].filter(([, decision]) => decision === wanted).map(([transaction]) => transaction);
     const known = { inDoubt: this.inDoubt, committed: decided('commit'), aborted: decided('abort') };
@@ -78,6 +80,19 @@ export class Store {
   decisionOn(transaction: number): Decision | undefined {
     if (this.#promised.has(transaction)) return undefined;
     return this.#decided.get(transaction) ?? (transaction < this.#settled ? 'abort' : undefined);
+  }
+
+  /** Like `decisionOn`, but undefined for a transaction that is forgotten. */
+  remembered(transaction: number): Decision | undefined {
+    return this.#decided.get(transaction);
+  }
+
+  /** Whether a crash can no longer lose such a record of the transaction. */
+  isStored(type: 'promised' | 'pre-committed' | 'decided', transaction: number): boolean {
+    return !(this.#disk.unsynced as readonly Change[]).some(
+      (change) =>
+        change.type === type && ('branch' in change ? change.branch : change).transaction === transaction,
+    );
   }
 
   /** Whether the transaction holds or wants locks, and has not voted yes. This participant may still abort it. */
@@ -109,7 +124,14 @@ export class Store {
 
   async #vote(branch: Branch): Promise<Vote> {
     const { transaction, participants, steps, incarnation } = branch;
-    const again = this.#promised.has(transaction);
+    const earlier = this.#promised.get(transaction)?.branch;
+    const again = earlier !== undefined;
+    if (again) always(equal(earlier.steps, steps), 'no two transactions have one number', { transaction });
+    sometimes(again, 'a participant repeats its yes');
+    if (incarnation !== undefined && !this.#isOver(transaction))
+      always(this.#isLocked(branch), 'an interactive transaction has kept its locks until its vote', {
+        transaction,
+      });
     // The client of an interactive transaction has the results of its reads already.
     const effects = await this.#perform(
       branch,
@@ -131,9 +153,7 @@ export class Store {
   /** Takes the locks of the branch, and performs these steps of it. Returns a no if the transaction cannot go on. */
   async #perform(branch: Branch, steps: Branch['steps']): Promise<Effects | Vote> {
     const { transaction } = branch;
-    if (this.#refused.has(transaction) || this.decisionOn(transaction) !== undefined) {
-      return this.#tooLate(transaction);
-    }
+    if (this.#isOver(transaction)) return this.#tooLate(transaction);
     const isLocked = this.#promised.has(transaction) || (await this.locks.acquire(claimOf(branch)));
     if (!isLocked) return this.#refuse(branch, 'conflict');
     if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
@@ -146,7 +166,16 @@ export class Store {
     return this.#disk.durable();
   }
 
+  #isOver(transaction: number): boolean {
+    return this.#refused.has(transaction) || this.decisionOn(transaction) !== undefined;
+  }
+
+  #isLocked({ transaction, steps }: Branch): boolean {
+    return steps.every((step) => this.locks.protects(transaction, canonical(step[1]), !isRead(step)));
+  }
+
   #tooLate(transaction: number): Vote {
+    sometimes(transaction < this.#settled, 'a request arrives after its transaction is forgotten');
     this.locks.release(transaction);
     return { vote: 'no', reason: 'aborted' };
   }
@@ -181,6 +210,11 @@ export class Store {
       promised?.recovered === false
         ? Math.round(this.#context.clock.monotonic() - promised.since)
         : undefined;
+    if (promised !== undefined)
+      always(this.#isLocked(promised.branch), 'a transaction keeps its locks from its vote to its decision', {
+        transaction,
+      });
+    sometimes(promised?.recovered === true && decision === 'commit', 'a promise is kept after a restart');
     if (isNew) {
       this.#record({ type: 'decided', transaction, decision });
       this.#context.failPoint(`${decision}-written`);
@@ -191,6 +225,10 @@ export class Store {
   }
 
   #record(change: Change): void {
+    if (change.type === 'promised')
+      always(!this.#isOver(change.branch.transaction), 'no yes follows a no or a decision');
+    if (change.type === 'decided')
+      always(!this.#decided.has(change.transaction), 'a participant decides once');
     this.#apply(change, false);
     this.#disk.record(change);
   }
@@ -236,6 +274,20 @@ export class Store {
     for (const known of [this.#decided, this.#refused]) {
       for (const transaction of known.keys()) if (transaction < below) known.delete(transaction);
     }
+  }
+
+  /** A mistake in the image would otherwise show only after a restart. */
+  #checkedImage(): Change[] {
+    const [image, copy] = [[...this.#image()], new Store(this.#context)];
+    for (const change of image) copy.#apply(change, true);
+    always(equal(copy.#durablePart(), this.#durablePart()), 'a rewritten journal rebuilds the store');
+    return image;
+  }
+
+  #durablePart(): Json {
+    const promised = [...this.#promised.values()].map((one) => [one.branch, one.writes, one.preCommitted]);
+    const unsettled = [...this.#decided].filter(([transaction]) => transaction >= this.#settled);
+    return [this.#settled, [...this.#values], unsettled, promised];
   }
 
   /** The journal records that rebuild the current state. */

@@ -28,6 +28,14 @@ describe('non-blocking', () => {
     }
   });
 
+  it('should not allow a commit while a participant is uncertain', () => {
+    const uncertain = { event: 'committed-while-uncertain', time: 5, transaction: 7 };
+    assert.equal(check({ n2: waited(5), n3: waited(5) }).valid, true);
+    const { valid, problems } = check({ n2: waited(5), n3: [...waited(5), uncertain] });
+    assert.equal(valid, false);
+    assert.match(problems[0].sentence, /^Transaction 7 was committed before n3 knew/);
+  });
+
   it('should have no verdict if no participant tells how long it waited', () => {
     assert.equal(check({ n2: crashed, n3: [yes, decided(5)] }).valid, 'unknown');
   });

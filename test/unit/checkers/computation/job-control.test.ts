@@ -44,6 +44,40 @@ async function record() {
   }
 }
 
+/** Two schedules find the queue full. One has its job late, and the other is removed before it has any. */
+async function recordFull() {
+  const world = await StoryWorld.up({ ...target, options: { ...target.options, queueBytes: 2000 } });
+  try {
+    const act = world.actor();
+    await act('submit', { id: 'large', input: 'x'.repeat(2000), delayMs: 1500 });
+    await act('schedule', TICK);
+    await act('submit', { id: 'once', recurs: { everySeconds: 1, times: 1 } });
+    await world.sleep(1200);
+    await act('work', { token: 'too early', holdMs: 0, end: 'ack' });
+    await act('unschedule', { id: 'tick' });
+    await world.sleep(1000);
+    await act('run', { id: 'sum', function: 'sum', input: [1], returns: 1 });
+    await act('audit');
+    const entries = world.cluster.log('n1').split('\n').filter(Boolean);
+    return { history: world.history, entries: entries.map((line) => JSON.parse(line)) };
+  } finally {
+    await world.stop();
+  }
+}
+
+describe('the checkers of job-control, with a full queue', () => {
+  it('should allow late and missing occurrences only while the queue says that it is full', async () => {
+    const { history, entries } = await recordFull();
+    const failed = (n1) =>
+      jobControl.checkers
+        .filter((checker) => checker.check(history, { logs: { n1 }, timeoutMs: 1000 }).valid === false)
+        .map(({ name }) => name);
+    assert.deepEqual(failed(entries), []);
+    const untold = failed(entries.filter(({ event }) => event !== 'schedules-wait'));
+    assert.ok(untold.includes('job-timing') && untold.includes('job-schedules'), untold.join());
+  });
+});
+
 /** The parts of a run that forgeries change. `job` finds forgotten records too. */
 function partsOf({ history, logs }) {
   const audit = history.at(-1).value;

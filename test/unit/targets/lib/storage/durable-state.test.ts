@@ -18,6 +18,7 @@ async function open(disk, bytesMore?: number) {
       state.record(next);
     },
     durable: () => state.durable(),
+    unsynced: () => [...state.unsynced],
   };
 }
 
@@ -37,6 +38,20 @@ describe('durable state', () => {
       assert.equal((await open(disk)).value(), changes);
     });
   }
+
+  it('should name the records that a crash could still lose', async () => {
+    const state = await open(new CrashingDisk());
+    state.set(1);
+    const first = state.durable();
+    // The first write begins, so the next record misses it.
+    await Promise.resolve();
+    state.set(2);
+    assert.deepEqual(state.unsynced(), [1, 2]);
+    await first;
+    assert.deepEqual(state.unsynced(), [2]);
+    await state.durable();
+    assert.deepEqual(state.unsynced(), []);
+  });
 
   it('should shorten the journal early only if it is told to', async () => {
     const bytesAfterChanges = async (bytesMore?: number) => {
