@@ -24,8 +24,11 @@ describe('a choreography after a restart', () => {
     await ledger.recover();
     ledger.record({ send: { ...HEADER, f: 'next', name: 'next/1/n3/0', steps, at: 1 } });
     await ledger.durable();
+    // The node's own assertion would stop an early event before this test sees it.
+    const isStored = ledger.isStored.bind(ledger);
+    ledger.isStored = () => true;
     const sent = [];
-    const calls = { ask: (to, event) => void sent.push([to, event.name, ledger.isStored(event)]) };
+    const calls = { ask: (to, event) => void sent.push([to, event.name, isStored(event)]) };
     const service = new Service(context, ledger);
     new Choreography({ context, ledger, service, log: new SagaLog(context), calls }).resume();
     await ledger.durable();

@@ -74,7 +74,9 @@ describe('a service that no saga has used for long', () => {
     await ledger.recover();
     const names = [0, 1, 2 ** 40].map((number) => ({ saga: `${number}`, origin: 'n1', number }));
     for (const name of names)
-      ledger.record({ entry: { ...name, kind: 'done', step: 'a', item: 'x', add: 0, left: 0, clock: 1 } });
+      ledger.record({
+        entry: { ...name, kind: 'done', step: 'a', item: 'x', add: 0, left: 0, clock: ledger.after(0) },
+      });
     ledger.forget('n1', { below: 2 ** 40, except: [1] });
     await ledger.durable();
     const states = names.map((name) => `${ledger.hasForgotten(name)} ${ledger.latest(name, 'a')?.kind}`);
