@@ -4,7 +4,7 @@
  * The time is the leader's wall clock, but it never goes back. After a leader whose clock was ahead, it must not stand
  * still either: no attempt would time out. So it runs at half speed until the wall clock has caught up.
  */
-import { always } from '../../harness/node/assertions.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeClock } from '../../harness/node/program.ts';
 
 const SLOWEST_RATE = 0.5;
@@ -22,7 +22,9 @@ export class QueueClock {
   now(applied: number): number {
     const readAt = this.#clock.monotonic();
     const slowed = this.#time + SLOWEST_RATE * (readAt - this.#readAt);
-    const time = Math.max(this.#clock.wall(), applied, slowed);
+    const wall = this.#clock.wall();
+    const time = Math.max(wall, applied, slowed);
+    sometimes(slowed > wall, 'the clock of the queue runs slowly');
     always(time >= this.#time && time >= applied, 'the clock of the queue never goes back');
     this.#time = time;
     this.#readAt = readAt;

@@ -74,7 +74,6 @@ export class QueueMachine implements StateMachine {
     if (given === null) return NOTHING;
     const command = given as QueueCommand & { readonly time: number; readonly since?: number | null };
     always(index > this.#now.index, 'commands are applied once, and in order', { index });
-    sometimes(command.time < this.#now.time, 'a command has an earlier time than the queue');
     const now = (this.#now = { index, time: Math.max(this.#now.time, command.time) });
     const [jobs, schedules] = [this.#jobs, this.#schedules];
     for (const { id, spec } of schedules.advance(now, () => jobs.ledger.hasRoom)) jobs.submit(id, spec, now);
