@@ -3,6 +3,7 @@
  * says about itself: the node of a completed read is the store if the client had to go there, and else a cache server.
  */
 import type { Json } from '../../harness/base/json.ts';
+import type { CheckContext } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 
 export interface Cache {
@@ -14,6 +15,8 @@ export interface Cache {
   readonly leaseMs: number;
   /** How long a value may be served without a word from the store. */
   readonly maxStalenessMs: number;
+  /** Whether the run's limits let the cache keep all values. If not, any miss can be right. Default: they do. */
+  readonly hasRoom?: (logs: CheckContext['logs']) => boolean;
 }
 
 /** The clocks of clients and cache servers may differ in their rates by this factor. */

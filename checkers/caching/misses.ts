@@ -88,7 +88,8 @@ function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Pro
 function checkerOf(cache: Cache, rule: Rule): Checker {
   return {
     name: rule.name,
-    applies: (history) => sparedGets(history, cache, rule).length > 0,
+    applies: (history, logs = {}) =>
+      (cache.hasRoom?.(logs) ?? true) && sparedGets(history, cache, rule).length > 0,
     check(history) {
       const keys = sparedGets(history, cache, rule);
       const judged = keys.reduce((sum, { gets }) => sum + gets, 0);

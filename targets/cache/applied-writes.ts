@@ -6,6 +6,7 @@
  * nothing behind. It stays small: a write for which its server has stopped waiting is never applied again, so it is
  * forgotten.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { WriteId } from './messages.ts';
 
@@ -34,6 +35,17 @@ export class AppliedWrites {
     const oldest = Math.max(before.oldest, told);
     const writes = [...before.writes.filter((each) => each >= oldest), write];
     this.#sessions.set(server, { session, oldest, writes });
+    const isSpent = (each: number): boolean => !this.isNew({ server, session, write: each, oldest });
+    always([...before.writes, write, before.oldest - 1].every(isSpent), 'a write is never new again');
+    always(
+      !this.isNew({ server, session: session - 1, write: write + 1, oldest }),
+      'an earlier session has ended',
+    );
+    always(session >= (known?.session ?? 0), 'the sessions of a server only grow');
+    sometimes(
+      before.writes.some((each) => each > write),
+      'writes of a server arrive out of order',
+    );
   }
 
   /** The writes that rebuild this memory. */

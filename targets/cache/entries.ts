@@ -11,6 +11,7 @@
  * is silent, or if this node was paused, the time runs out by itself.
  */
 import { textBytes, type Json } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { Changed, Row } from './messages.ts';
 
 export type Limits = {
@@ -52,6 +53,9 @@ interface Slot {
   readonly lease?: Lease | undefined;
 }
 
+/** The assertion about the sum of bytes reads all keys, so it leaves out larger caches. */
+const CHECKED_KEYS_MAX = 16;
+
 export class Entries {
   protected readonly now: () => number;
   readonly #limits: Limits;
@@ -78,16 +82,35 @@ export class Entries {
     return this.#bytes;
   }
 
+  get names(): string[] {
+    return [...this.#slots.keys()];
+  }
+
   find(name: string): Found {
     const { copy, lease } = this.#slots.get(name) ?? {};
-    const usable = copy !== undefined && this.#isUsable(copy) ? copy : undefined;
+    const now = this.now();
+    const usable = copy !== undefined && this.#isUsable(copy, now) ? copy : undefined;
+    if (usable !== undefined) this.#checkAge(usable, now);
+    sometimes(
+      copy?.isReplaced === false && usable === undefined && now < copy.expires,
+      'a value is distrusted because the store is silent',
+    );
     if (usable !== undefined && !usable.isReplaced) {
       this.#use(name, { copy, lease });
       return { value: usable.value };
     }
-    if (lease === undefined || this.now() >= lease.since + this.#limits.leaseMs)
-      return { token: this.lease(name) };
+    if (lease === undefined || now >= lease.since + this.#limits.leaseMs) return { token: this.lease(name) };
+    sometimes(usable !== undefined, 'a replaced value is served as stale');
     return this.duringLease(lease, usable);
+  }
+
+  #checkAge({ latestAt, expires, isReplaced }: Copy, now: number): void {
+    const isRecent = (time: number): boolean => now <= time + this.#limits.maxStalenessMs;
+    always(
+      isRecent(latestAt) || (!isReplaced && isRecent(this.#heardAt)),
+      'a value is served only while it is recent',
+    );
+    always(now < expires, 'a value is served only within its time to live');
   }
 
   /** Grants a lease. A token that another client has for this key becomes void. */
@@ -100,7 +123,12 @@ export class Entries {
   /** Takes a value from the store, unless the token is void. Returns whether the value was taken. */
   fill(name: string, token: string, row: Row, ttlMs = this.#limits.ttlMs): boolean {
     const lease = this.validLease(name, token);
+    sometimes(lease === undefined, 'a value comes with a void token');
     if (lease === undefined) return false;
+    always(
+      this.#slots.get(name)?.lease?.token === token,
+      'a value is taken only with the latest token of its key',
+    );
     // The client read the store after it got the token, so the value is at least as recent as the lease. The time
     // to live counts from then too, so a fill that arrives late does not prolong it.
     const copy = {
@@ -128,7 +156,20 @@ export class Entries {
       else if (copy.version >= version) this.#slots.set(name, { copy });
       else this.#slots.set(name, { copy: { ...copy, latestAt: this.latestAt(copy), isReplaced: true } });
     }
+    this.#checkInvalidated(changed);
     this.#heardAt = asked;
+  }
+
+  #checkInvalidated(changed: Changed): void {
+    always(changed !== 'all' || this.#slots.size === 0, 'a server that has missed changes is empty');
+    for (const [name, version] of changed === 'all' ? [] : Object.entries(changed)) {
+      const { copy, lease } = this.#slots.get(name) ?? {};
+      always(lease === undefined, 'an invalidation voids the token');
+      always(
+        copy === undefined || copy.isReplaced || copy.version >= version,
+        'an invalidation marks an older value',
+      );
+    }
   }
 
   /** Forgets the values and leases of some keys. */
@@ -152,8 +193,7 @@ export class Entries {
     return isReplaced ? latestAt : Math.max(latestAt, this.#heardAt);
   }
 
-  #isUsable(copy: Copy): boolean {
-    const now = this.now();
+  #isUsable(copy: Copy, now: number): boolean {
     return now < copy.expires && now <= this.latestAt(copy) + this.#limits.maxStalenessMs;
   }
 
@@ -162,9 +202,24 @@ export class Entries {
     this.#slots.set(name, slot);
     this.#bytes += slot.copy?.bytes ?? 0;
     for (const leastRecentlyUsed of this.#slots.keys()) {
-      if (this.#slots.size <= this.#limits.keysMax && this.#bytes <= this.#limits.bytesMax) return;
+      if (this.#slots.size <= this.#limits.keysMax && this.#bytes <= this.#limits.bytesMax) break;
+      sometimes(this.#slots.get(leastRecentlyUsed)?.lease !== undefined, 'a key with a lease is evicted');
+      sometimes(this.#bytes > this.#limits.bytesMax, 'a key is evicted because of its bytes');
       this.#remove(leastRecentlyUsed);
     }
+    this.#checkRoom(name, slot);
+  }
+
+  #checkRoom(used: string, { copy }: Slot): void {
+    const { keysMax, bytesMax } = this.#limits;
+    always(this.size <= keysMax && this.#bytes <= bytesMax, 'a server stays within its limits');
+    always(
+      this.#slots.has(used) || (copy?.bytes ?? 0) > bytesMax,
+      'the key that was used last is evicted last',
+    );
+    if (this.size > CHECKED_KEYS_MAX) return;
+    const bytes = [...this.#slots.values()].reduce((sum, slot) => sum + (slot.copy?.bytes ?? 0), 0);
+    always(bytes === this.#bytes, 'the count of bytes is the sum of the values');
   }
 
   #remove(name: string): void {

@@ -2,6 +2,7 @@
  * The node program. All nodes run the same program, and each finds out its role from its name. Broken variants replace
  * one of the parts.
  */
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeProgram, NodeStatus, RunningNode } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
 import { malformed, optionalNumberOf } from '../lib/requests.ts';
@@ -31,17 +32,23 @@ export function cacheProgram(replaced: Partial<Parts> = {}): NodeProgram {
 async function startStore(context: NodeContext, { Store: Own }: Parts): Promise<RunningNode> {
   const store = new Own(context);
   await store.recover();
-  new Calls(context, (server, request) => store.serve(server, request as ServerRequest));
+  context.log.info('limits', context.options);
+  const checked = <Answer>(answer: Promise<Answer>): Promise<Answer> => {
+    const isOnDisk = store.mark();
+    void answer.then(() => always(isOnDisk(), 'the store answers only with what is durable'));
+    return answer;
+  };
+  new Calls(context, (server, request) => checked(store.serve(server, request as ServerRequest)));
   context.clients.serve(
     withinLimits({
-      read: (body) => store.read(nameOf(body)),
+      read: (body) => checked(store.read(nameOf(body))),
       write(body) {
         if ('ttlMs' in body)
           throw malformed('ttlMs', "is for cached values: write through the key's cache server");
-        return store.write(updateOf(body));
+        return checked(store.write(updateOf(body)));
       },
-      delete: (body) => store.write({ name: nameOf(body) }),
-      members: (body) => store.changeMembers(body),
+      delete: (body) => checked(store.write({ name: nameOf(body) })),
+      members: (body) => checked(store.changeMembers(body)),
     }),
   );
   return { status: () => store.status() };
@@ -55,7 +62,7 @@ function startServer(context: NodeContext, { Entries: Memory, Server }: Parts): 
     const { session, members } = (await calls.ask(STORE, { f: 'join' })) as Joined;
     const entries = new Memory(() => context.clock.monotonic(), session, context.options as Limits);
     const server = new Server({ context, calls, session, members, entries });
-    held = () => ({ keys: entries.size, bytes: entries.bytes });
+    held = () => ({ keys: entries.size, bytes: entries.bytes, heard: server.heard });
     context.clients.serve({
       ...withinLimits({
         get: (body) => server.get(body),

@@ -2,6 +2,7 @@
  * The keys that have changed last, from which the store makes its invalidations. The list is limited, so a cache server
  * that is away for long costs the store nothing. When that server is back, it must distrust all its values.
  */
+import { always } from '../../harness/node/assertions.ts';
 import { fits, PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import type { Changed } from './messages.ts';
 
@@ -28,6 +29,10 @@ export class RecentChanges {
       if (this.#versions.size <= this.#keysMax) return;
       this.#versions.delete(oldest);
       this.#forgotten = Math.max(this.#forgotten, itsVersion);
+      always(
+        this.after(itsVersion - 1, () => true) === 'all',
+        'a server that missed a forgotten change distrusts all',
+      );
     }
   }
 

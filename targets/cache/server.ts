@@ -7,6 +7,7 @@
  * A spare, or a server that has left, runs like the others but owns no keys.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
 import { Backlog } from '../lib/backlog.ts';
@@ -21,6 +22,8 @@ import { nameOf, rowOf, tokenOf } from './requests.ts';
 const NEWS_GAP_MS = 50;
 /** Time for a write at the store. After it, the outcome is unknown. */
 const WRITE_MS = 2000;
+/** The same two times on rare paths. */
+const RARE = { newsGapMs: 400, writeMs: 2 };
 
 export interface ServerParts extends Joined {
   readonly context: NodeContext;
@@ -38,6 +41,7 @@ export class CacheServer {
   readonly #open = new Set<number>();
   #placement: Placement;
   #writes = 0;
+  #heard: number;
 
   constructor({ context, calls, session, members, entries }: ServerParts) {
     this.context = context;
@@ -45,6 +49,13 @@ export class CacheServer {
     this.#calls = calls;
     this.#session = session;
     this.#entries = entries;
+    // The server was empty when its session began, so earlier changes do not concern it.
+    this.#heard = session;
+  }
+
+  /** The server has heard of all changes up to this version. */
+  get heard(): number {
+    return this.#heard;
   }
 
   /** Answers `get`: the value, or what to do without one. */
@@ -64,7 +75,7 @@ export class CacheServer {
     return this.#backlog.admit(update, async () => {
       // The lease keeps this copy from replacing a later value that arrives during the write.
       const token = this.#entries.lease(name);
-      const row = await this.writeToStore(update);
+      const row = await this.writeToStore(update, rarely('give up a write early') ? RARE.writeMs : WRITE_MS);
       this.context.failPoint('written-through');
       this.#entries.fill(name, token, row, ttlMs);
       return null;
@@ -72,32 +83,44 @@ export class CacheServer {
   }
 
   async listen(): Promise<never> {
-    // The server was empty when its session began, so earlier changes do not concern it.
-    let since = this.#session;
     for (;;) {
+      const since = this.#heard;
       const asked = this.context.clock.monotonic();
       const { upTo, changed, members } = (await this.#ask({ f: 'changes', since })) as Changes;
+      always(upTo >= since, 'the versions of the store only grow');
       if (members !== undefined) {
+        const held = this.#entries.size;
         this.#placement = new Placement(members.servers);
         // A key may come back, and the server hears nothing of it in between.
         this.#entries.forget((name) => this.#placement.serverOf(name) !== this.context.id);
+        sometimes(this.#entries.size < held, 'a server loses keys to another one');
+        always(
+          this.#entries.names.every((name) => this.#placement.serverOf(name) === this.context.id),
+          'a server holds only its own keys',
+        );
       }
       this.#entries.invalidate(changed, asked);
-      since = upTo;
-      await pause(this.context.timers, NEWS_GAP_MS);
+      this.#heard = upTo;
+      await pause(this.context.timers, rarely('ask for changes late') ? RARE.newsGapMs : NEWS_GAP_MS);
     }
   }
 
   /** Resolves with the row when the update is durable. Rejects if the outcome is unknown. */
   protected async writeToStore(update: Update, timeoutMs = WRITE_MS): Promise<Row> {
-    const write = ++this.#writes;
+    const [write, heard] = [++this.#writes, this.#heard];
     const [oldest] = this.#open.add(write);
+    always(
+      [...this.#open].every((open) => open >= oldest),
+      'a server gives up no write that it waits for',
+    );
     const row = await this.#ask(
       { f: 'write', update, id: { session: this.#session, write, oldest } },
       timeoutMs,
     );
     this.#open.delete(write);
     if (row === undefined) throw new Error('the store did not answer in time');
+    const { version } = row as Row;
+    always(version === 0 || version > heard, 'a write through the cache gets a new version');
     return row as Row;
   }
 

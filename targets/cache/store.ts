@@ -10,9 +10,10 @@
  *
  * A write takes effect at once, but no answer leaves the store before everything that it shows is on disk.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
+import { equal, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { WatchedState } from '../lib/watched-state.ts';
 import { AppliedWrites, type Origin } from './applied-writes.ts';
 import type { Changed, Changes, Joined, Members, Row, ServerRequest, Update } from './messages.ts';
 import { changedServers, firstMembers } from './members.ts';
@@ -32,11 +33,13 @@ type LogRecord = {
 };
 
 const NO_ROW: Row = { value: null, version: 0 };
+/** The assertion about invalidations reads all rows, so it leaves out larger stores. */
+const CHECKED_ROWS_MAX = 1000;
 
 export class Store {
   protected readonly context: NodeContext;
   protected readonly recent: RecentChanges;
-  readonly #log: DurableState;
+  readonly #log: WatchedState;
   readonly #rows = new Map<string, Row>();
   readonly #applied = new AppliedWrites();
   #members: Members;
@@ -49,15 +52,21 @@ export class Store {
     this.recent = new RecentChanges(Number(context.options.changesMax));
     this.#members = firstMembers(context);
     this.#placement = new Placement(this.#members.servers);
-    this.#log = new DurableState(context.disk, 'store', () => this.#image());
+    this.#log = new WatchedState(context.disk, 'store', () => this.#image());
   }
 
   recover(): Promise<void> {
-    return this.#log.recover((json) => {
-      const record = json as LogRecord;
-      this.#apply(record);
-      if (record.name !== undefined) this.recent.add(record.name, record.version);
-    });
+    return this.#log.recover((record) => this.#replay(record as LogRecord));
+  }
+
+  #replay(record: LogRecord): void {
+    this.#apply(record);
+    if (record.name !== undefined) this.recent.add(record.name, record.version);
+  }
+
+  /** Returns a function that tells whether everything so far has reached the disk. */
+  mark(): () => boolean {
+    return this.#log.mark();
   }
 
   status(): NodeStatus {
@@ -90,11 +99,24 @@ export class Store {
     if (request.f === 'join') return this.#whenDurable<Joined>({ session: this.advance(), members });
     if (request.f === 'changes') {
       const changes = { upTo: this.#version, changed: this.changedAfter(request.since, server) };
+      this.#checkChanges(request.since, server, changes.changed);
       return this.#whenDurable<Changes>(request.since < members.epoch ? { ...changes, members } : changes);
     }
     const origin = { ...request.id, server };
-    if (this.#applied.isNew(origin)) await this.change(request.update, origin);
+    const isNew = this.#applied.isNew(origin);
+    sometimes(!isNew, 'the store ignores a late or repeated write');
+    if (isNew) await this.change(request.update, origin);
     return this.#show(request.update.name);
+  }
+
+  #checkChanges(since: number, server: NodeId, changed: Changed): void {
+    always(since <= this.#version, 'the store has every version that a server asks about');
+    sometimes(changed === 'all', 'a server has missed too many changes');
+    if (changed === 'all' || since === this.#version || this.#rows.size > CHECKED_ROWS_MAX) return;
+    for (const [name, { version }] of this.#rows) {
+      if (version > since && this.#placement.serverOf(name) === server)
+        always(changed[name] >= version, 'a server hears of every write to its keys');
+    }
   }
 
   /** Makes a change and announces it. Resolves when it is durable. */
@@ -139,8 +161,10 @@ export class Store {
   }
 
   #record(record: LogRecord): void {
+    always(record.version === this.#version + 1, 'each record has the next version');
     this.#log.record(record);
     this.#apply(record);
+    always(this.#members.servers.length > 0, 'a cache server remains');
   }
 
   #apply({ version, name, row, origin, members, recent }: LogRecord): void {
@@ -156,11 +180,21 @@ export class Store {
     this.#placement = new Placement(members.servers);
   }
 
-  *#image(): Iterable<LogRecord> {
+  #image(): LogRecord[] {
     const version = this.#version;
-    for (const [name, row] of this.#rows) yield { version: row.version, name, row };
-    for (const origin of this.#applied.all()) yield { version, origin };
-    yield { version, members: this.#members, recent: this.recent.save() };
+    const image: LogRecord[] = [
+      ...[...this.#rows].map(([name, row]) => ({ version: row.version, name, row })),
+      ...this.#applied.all().map((origin) => ({ version, origin })),
+      { version, members: this.#members, recent: this.recent.save() },
+    ];
+    const twin = new Store(this.context);
+    for (const record of image) twin.#replay(record);
+    always(equal(twin.#summary(), this.#summary()), 'a shortened log rebuilds the store');
+    return image;
+  }
+
+  #summary(): Json {
+    return [this.#version, [...this.#rows], this.#applied.all(), this.#members, this.recent.save()];
   }
 }
 

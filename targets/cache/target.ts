@@ -4,7 +4,7 @@ import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { cached, cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS } from '../workloads/cached.ts';
+import { cached, cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS, ROOM } from '../workloads/cached.ts';
 import { client } from './client.ts';
 import { membership } from './membership.ts';
 import { STORE } from './placement.ts';
@@ -48,10 +48,18 @@ export default defineTarget({
     maxStalenessMs: 0.99 * MAX_STALENESS_MS,
     leaseMs: LEASE_MS,
     ttlMs: 60_000,
-    keysMax: 1000,
-    // The largest value leaves little room, and a server that is cut off for some seconds misses too many changes.
-    bytesMax: 3_000_000,
-    changesMax: 16,
+    ...ROOM,
+  },
+  // A run with one of these tests neither `caching` nor `herd`.
+  searchOptions: {
+    keysMax: { least: 1, most: 16 },
+    bytesMax: { least: 8, most: 200 },
+    changesMax: { least: 1, most: 16 },
+  },
+  invariants: {
+    'the store has every version that a server has heard of': (statuses) =>
+      !(STORE in statuses) ||
+      Object.values(statuses).every(({ heard = 0 }) => Number(heard) <= Number(statuses[STORE]['version'])),
   },
   upOptions: {
     maxStalenessMs: 990,

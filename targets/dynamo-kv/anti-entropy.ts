@@ -3,6 +3,7 @@
  * keys that differ. So replicas become equal after a fault even if no client reads the keys. A message has one key, or
  * the digests of a few. New owners get their keys in the same way, and former owners hand theirs over.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import { NOTHING_SEEN, seenAfter } from './contexts.ts';
@@ -15,8 +16,6 @@ import { isSameRound } from './view.ts';
 
 /** Time from the end of one comparison to the next. */
 const PAUSE_MS = 200;
-/** Number of keys that a former owner hands over at the same time. */
-const KEYS_AT_ONCE = 16;
 
 export class AntiEntropy {
   readonly #context: NodeContext;
@@ -53,12 +52,15 @@ export class AntiEntropy {
       // In a later view, the owners may rely on this node's copy.
       if (!isConfirmed || !isSameRound(view, replica.view)) return false;
       this.#context.failPoint('handed-over');
+      always(replica.view.era === view.era, 'a key is dropped in the round in which it was handed over');
       replica.drop(key);
       return true;
     };
     const keys = [...replica.strays];
-    for (let at = 0; at < keys.length; at += KEYS_AT_ONCE)
-      if ((await Promise.all(keys.slice(at, at + KEYS_AT_ONCE).map(handOver))).includes(false)) return false;
+    const { keysAtOnce } = replica.options;
+    sometimes(keys.length > keysAtOnce, 'keys are handed over in several batches');
+    for (let at = 0; at < keys.length; at += keysAtOnce)
+      if ((await Promise.all(keys.slice(at, at + keysAtOnce).map(handOver))).includes(false)) return false;
     if (keys.length > 0) this.#context.log.info('handed-over', { keys: keys.length });
     return true;
   }
@@ -70,6 +72,7 @@ export class AntiEntropy {
     const answer = (await this.#peers.ask(peer, request, REPAIR_MS)) as Compared | undefined;
     if (answer === undefined) return false;
     const { keys, parts = [] } = answer;
+    sometimes(part.length > 1, 'a comparison goes two levels down the Merkle tree');
     if (keys !== undefined) return this.#exchange(peer, part, new Map(keys));
     for (const [digit, theirs] of parts.entries()) {
       const inner = [...part, digit];
@@ -94,21 +97,24 @@ export class AntiEntropy {
   /** Fetches the other node's versions of a key. A small copy goes along; the other node fetches a large one itself. */
   async #fetch(peer: NodeId, key: string): Promise<boolean> {
     const replica = this.#replica;
-    const [{ view }, own] = [replica, replica.copy(key)];
+    const [{ view }, own, isOnDisk] = [replica, replica.copy(key), replica.mark()];
     // The other node must not learn of a version that a crash here could undo.
     await replica.durable();
+    always(isOnDisk(), 'a repair sends only durable versions');
     let request: Exchange = {
       f: 'exchange',
       view,
       kind: 'repair',
       key,
-      versions: isSmallCopy(own) ? own : [],
+      versions: isSmallCopy(own, replica.options.pieceBytes) ? own : [],
     };
     for (;;) {
       const answer = await this.#peers.exchange(peer, request, REPAIR_MS);
       if (answer === undefined || !isSameRound(view, replica.view)) return false;
       if (!replica.ownersOf(key).includes(this.#context.id)) return false;
+      always(replica.view.era === view.era, 'stored versions travel within one era');
       const copy = replica.merge(key, answer.versions);
+      sometimes(request.except !== undefined && answer.more, 'a repair fetches a key in pieces');
       if (!answer.more) return true;
       const { seen } = seenAfter({ ...NOTHING_SEEN, seen: request.except ?? {} }, [
         ...copy,

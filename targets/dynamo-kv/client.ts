@@ -34,7 +34,18 @@ interface Seen {
 
 const NOTHING: Seen = { values: [], context: null };
 
-export const client: ClientFactory = withLargeValues((context) => {
+export const client: ClientFactory = (context) => {
+  const ofValues = valueClient(context);
+  return {
+    // Copies show only the beginnings of large values, which `withLargeValues` would take for damage.
+    invoke: (invocation, timeoutMs) =>
+      invocation.f === 'copies'
+        ? copies(context, invocation.key ?? null, timeoutMs)
+        : ofValues.invoke(invocation, timeoutMs),
+  };
+};
+
+const valueClient = withLargeValues((context) => {
   const seen = new Map<string, Seen>();
   const call = waryCalls(context);
   let { node } = context;
@@ -56,7 +67,6 @@ export const client: ClientFactory = withLargeValues((context) => {
   };
   return {
     async invoke({ f, key = null, value }, timeoutMs): Promise<Completion> {
-      if (f === 'copies') return copies(context, key, timeoutMs);
       const name = canonical(key);
       const before = isBlindWrite(value) ? NOTHING : (seen.get(name) ?? NOTHING);
       if (f === 'delete' && before.context === null) return { type: 'fail', error: 'the key was not read' };

@@ -7,6 +7,7 @@
  * While keys move to new owners, two quorums of owners need not overlap, so strict requests are refused.
  */
 import { textBytes } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { askUntil } from '../lib/quorum.ts';
 import { malformed } from '../lib/requests.ts';
@@ -23,8 +24,6 @@ import { isSettled } from './view.ts';
 const ANSWER_MS = 1500;
 /** Time that an owner or its fallback node has to answer, with sloppy quorums. */
 const SLOPPY_MS = 300;
-/** A context that gains more ranges in one era starts rounds, after which it shrinks. */
-const RANGES_MAX = 64;
 
 export interface Dependencies {
   readonly context: NodeContext;
@@ -57,7 +56,7 @@ export class Coordinator {
     const dot = this.#nextDot(access.key, era, seen.seen);
     const unmeasured = { dot, ...pastIn(era, seen), ...content, time: context.clock.wall() };
     const version: Version = { ...unmeasured, bytes: textBytes(unmeasured) };
-    if (rangesIn(era, version.past) > RANGES_MAX) replica.askForRounds();
+    if (rangesIn(era, version.past) > options.rangesMax) replica.askForRounds();
     const copies = await this.#askOwners({ ...request, versions: [version] }, options.w);
     if (copies === undefined)
       throw new Error(`fewer than ${options.w} nodes have confirmed the write so far`);
@@ -66,7 +65,7 @@ export class Coordinator {
 
   /** The siblings that `r` owners know, as far as they fit into one answer. */
   async read(access: Access, except?: Dots): Promise<Exchanged> {
-    const { r } = this.deps.options;
+    const { r, pieceBytes } = this.deps.options;
     const copies = await this.#askOwners({ ...this.#request(access), ...(except && { except }) }, r);
     if (copies === undefined) throw new Refusal(`fewer than ${r} nodes have answered`);
     const replaced = union(copies.map((copy) => copy.replaced ?? {}));
@@ -75,7 +74,7 @@ export class Coordinator {
     // An answer without versions would not bring the client any further.
     if (all.length === 0 && joined.length > 0)
       return this.read(access, union([except ?? {}, ...joined.map(({ dot }) => dotsOf(dot))]));
-    const versions = pieceOf(all);
+    const versions = pieceOf(all, pieceBytes);
     return { versions, more: versions.length < all.length || copies.some(({ more }) => more) };
   }
 
@@ -93,6 +92,7 @@ export class Coordinator {
   }
 
   #nextDot(key: string, era: number, seen: Dots): Dot {
+    always(era >= this.#made.era, 'a coordinator never returns to an earlier era');
     if (this.#made.era !== era) this.#made = { era, counts: new Map() };
     const { counts } = this.#made;
     const dot: Dot = [nameIn(era, this.name), (counts.get(key) ?? 0) + 1];
@@ -117,8 +117,9 @@ export class Coordinator {
     const { options, replica } = this.deps;
     const nodes = replica.ring.ownersOf(request.key, Infinity);
     const [owners, others] = [nodes.slice(0, options.n), nodes.slice(options.n)];
-    const asked = new Map(owners.map((owner) => [owner, this.#ask(owner, request, others)]));
-    if (request.except === undefined) void this.#repair(request, asked);
+    const heard = new Set<NodeId>();
+    const asked = new Map(owners.map((owner) => [owner, this.#ask(owner, request, others, heard)]));
+    if (request.except === undefined && !rarely('skip a read repair')) void this.#repair(request, asked);
     const quorum = askUntil(
       owners,
       (owner) => asked.get(owner) ?? Promise.resolve(undefined),
@@ -127,16 +128,38 @@ export class Coordinator {
     this.#open.add(quorum);
     const answers = await quorum;
     this.#open.delete(quorum);
-    return answers && ([...answers.values()] as Exchanged[]);
+    if (answers === undefined) return undefined;
+    const counted =
+      request.kind === 'strict' ? owners.filter((owner) => heard.has(owner)).length : heard.size;
+    always(
+      counted >= (request.versions.length > 0 ? options.w : options.r),
+      'a quorum has enough distinct nodes',
+    );
+    sometimes(!owners.some((owner) => heard.has(owner)), 'a quorum has no owner');
+    return [...answers.values()] as Exchanged[];
   }
 
-  /** Asks an owner. With sloppy quorums, falls back on one of `others`; each of them stands in for one owner only. */
-  async #ask(owner: NodeId, request: Exchange, others: NodeId[]): Promise<Exchanged | undefined> {
-    const answer = await this.#exchange(owner, request);
+  /**
+   * Asks an owner. With sloppy quorums, falls back on one of `others`; each of them stands in for one owner only.
+   *
+   * @param heard gets the node that answers
+   */
+  async #ask(
+    owner: NodeId,
+    request: Exchange,
+    others: NodeId[],
+    heard: Set<NodeId>,
+  ): Promise<Exchanged | undefined> {
+    const mayHint = request.kind === 'sloppy' && request.versions.length > 0 && others.length > 1;
+    const answer =
+      mayHint && rarely('take an owner for silent') ? undefined : await this.#exchange(owner, request);
+    if (answer !== undefined) heard.add(owner);
     if (answer !== undefined || request.kind === 'strict') return answer;
     for (let other = others.shift(); other !== undefined; other = others.shift()) {
       const inPlace = await this.#exchange(other, { ...request, for: owner });
-      if (inPlace !== undefined) return inPlace;
+      if (inPlace === undefined) continue;
+      heard.add(other);
+      return inPlace;
     }
     return undefined;
   }
@@ -158,7 +181,10 @@ export class Coordinator {
     asked: ReadonlyMap<NodeId, Promise<Exchanged | undefined>>,
   ): Promise<void> {
     const copies = await Promise.all(asked.values());
-    const versions = pieceOf(this.#joined(copies.filter((copy) => copy !== undefined)));
+    const versions = pieceOf(
+      this.#joined(copies.filter((copy) => copy !== undefined)),
+      this.deps.options.pieceBytes,
+    );
     for (const [at, owner] of [...asked.keys()].entries()) {
       const copy = copies[at];
       if (copy === undefined || copy.more || without(versions, copy.versions).length === 0) continue;
@@ -167,7 +193,9 @@ export class Coordinator {
   }
 
   #joined(copies: readonly Exchanged[]): Versions {
-    return copies.map(({ versions }) => versions).reduce(joinOf(this.deps.options), []);
+    // A copy is joined already, and most copies are equal. So beginning with the first one spares most of the work.
+    const [first = [], ...others] = copies.map(({ versions }) => versions);
+    return others.reduce(joinOf(this.deps.options), first);
   }
 }
 

@@ -2,11 +2,12 @@
  * Hinted handoff: with sloppy quorums, a node accepts versions in place of an owner that does not answer. It keeps them
  * in a journal of its own, as hints, and offers them to the owner until the owner has confirmed them.
  */
-import type { Json } from '../../harness/base/json.ts';
+import { equal } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { WatchedState } from '../lib/watched-state.ts';
 import { eraOf } from './dots.ts';
-import { hasSpread, nameOf, piecesOf, type Join, type Versions } from './versions.ts';
+import { hasSpread, nameOf, piecesOf, without, type Join, type Versions } from './versions.ts';
 
 const FILE = 'hints.journal';
 /** Time between two attempts to deliver the hints. */
@@ -24,13 +25,13 @@ type Send = (hint: Hint) => Promise<boolean>;
 export class Hints {
   readonly #context: NodeContext;
   readonly #join: Join;
-  readonly #state: DurableState;
+  readonly #state: WatchedState;
   readonly #hints = new Map<string, Hint>();
 
   constructor(context: NodeContext, join: Join) {
     this.#context = context;
     this.#join = join;
-    this.#state = new DurableState(context.disk, FILE, () => this.#image());
+    this.#state = new WatchedState(context.disk, FILE, () => this.#image());
   }
 
   recover(): Promise<void> {
@@ -63,6 +64,16 @@ export class Hints {
     return this.#state.durable();
   }
 
+  /** Returns a function that tells whether everything so far has reached the disk. */
+  mark(): () => boolean {
+    return this.#state.mark();
+  }
+
+  /** Whether any hinted version was made before this era. */
+  hasOlderThan(era: number): boolean {
+    return [...this.#hints.values()].some(({ versions }) => versions.some(({ dot }) => eraOf(dot[0]) < era));
+  }
+
   /** Offers the hints to their owners again and again. */
   async run(send: Send): Promise<void> {
     await this.handOver(send);
@@ -90,7 +101,14 @@ export class Hints {
   /** Sends the hint, and forgets it once the owner has confirmed it. Returns whether the owner confirmed. */
   protected async deliver(hint: Hint, send: () => Promise<boolean>): Promise<boolean> {
     const isConfirmed = await send();
+    const place = placeOf(hint.owner, hint.key);
+    const unsent = without(this.#hints.get(place)?.versions ?? [], hint.versions);
     if (isConfirmed) this.forget(hint);
+    sometimes(isConfirmed && unsent.length > 0, 'a hint grows while it is delivered');
+    always(
+      without(unsent, this.#hints.get(place)?.versions ?? []).length === 0,
+      'a hint keeps unsent versions',
+    );
     return isConfirmed;
   }
 
@@ -112,9 +130,13 @@ export class Hints {
     else this.#hints.delete(place);
   }
 
-  *#image(): Iterable<Json> {
-    for (const hint of this.#hints.values())
-      for (const versions of piecesOf(hint.versions)) yield { ...hint, versions };
+  #image(): Hint[] {
+    const hints = [...this.#hints.values()];
+    const image = hints.flatMap((hint) => piecesOf(hint.versions).map((versions) => ({ ...hint, versions })));
+    const twin = new Hints(this.#context, this.#join);
+    for (const hint of image) twin.#apply(hint);
+    always(equal([...twin.#hints.values()], hints), 'a shortened journal rebuilds the hints');
+    return image;
   }
 }
 

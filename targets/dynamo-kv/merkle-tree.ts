@@ -6,15 +6,17 @@
  * Each hexadecimal digit of a key's hash chooses one of 16 parts. A tree with few keys has no parts. So the form of a
  * tree depends only on its keys, and not on the order in which they came and went.
  */
+import { sometimes } from '../../harness/node/assertions.ts';
 import { hash32 } from '../lib/rings/ring.ts';
 
-/** A tree with more keys is split into parts. */
+/** By default, a tree with more keys is split into parts. */
 export const FEW_KEYS = 16;
 export const PARTS = 16;
 const DIGITS = 8;
 const BITS_OF_DIGIT = 4;
 
 export class MerkleTree {
+  readonly #leafKeys: number;
   /** The length of the hash prefix that leads to this subtree. */
   readonly #depth: number;
   /** The digest of each key's copy. Empty if the tree has parts. */
@@ -23,7 +25,8 @@ export class MerkleTree {
   /** The cached digest of this subtree. Each change clears it. */
   #digest: number | undefined;
 
-  constructor(depth = 0) {
+  constructor(leafKeys = FEW_KEYS, depth = 0) {
+    this.#leafKeys = leafKeys;
     this.#depth = depth;
   }
 
@@ -51,7 +54,7 @@ export class MerkleTree {
       return;
     }
     this.#digests.set(key, digest);
-    if (this.#digests.size > FEW_KEYS && this.#depth < DIGITS) this.#split();
+    if (this.#digests.size > this.#leafKeys && this.#depth < DIGITS) this.#split();
   }
 
   delete(key: string): void {
@@ -63,7 +66,8 @@ export class MerkleTree {
     this.#partOf(key).delete(key);
     if (!this.#parts.every(({ isSmall }) => isSmall)) return;
     const all = this.#parts.flatMap(({ digests }) => [...digests]);
-    if (all.length <= FEW_KEYS) [this.#digests, this.#parts] = [new Map(all), []];
+    sometimes(all.length <= this.#leafKeys, 'the parts of a Merkle tree become one again');
+    if (all.length <= this.#leafKeys) [this.#digests, this.#parts] = [new Map(all), []];
   }
 
   /** The subtree for this hash prefix. A small tree has no parts, so it builds a temporary one. */
@@ -71,7 +75,7 @@ export class MerkleTree {
     if (digits.length === 0) return this;
     const [digit, ...rest] = digits;
     if (!this.isSmall) return this.#parts[digit].at(rest);
-    const part = new MerkleTree(this.#depth + 1);
+    const part = new MerkleTree(this.#leafKeys, this.#depth + 1);
     for (const [key, digest] of this.#digests) if (this.#digitOf(key) === digit) part.set(key, digest);
     return part.at(rest);
   }
@@ -79,7 +83,7 @@ export class MerkleTree {
   #split(): void {
     const digests = this.#digests;
     this.#digests = new Map();
-    this.#parts = Array.from({ length: PARTS }, () => new MerkleTree(this.#depth + 1));
+    this.#parts = Array.from({ length: PARTS }, () => new MerkleTree(this.#leafKeys, this.#depth + 1));
     for (const [key, digest] of digests) this.#partOf(key).set(key, digest);
   }
 

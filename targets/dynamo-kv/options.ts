@@ -5,6 +5,8 @@
 import { UsageError } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { count, flag, optionsOf, type Setting } from '../lib/options.ts';
+import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
+import { FEW_KEYS } from './merkle-tree.ts';
 
 export interface DynamoOptions {
   /** Number of owners of each key. */
@@ -19,6 +21,14 @@ export interface DynamoOptions {
   readonly lastWriterWins: boolean;
   /** A node that holds tombstones of this many keys starts the rounds after which they are forgotten. */
   readonly forgetAt: number;
+  /** A context that gains more ranges of dots in one era starts rounds, after which it shrinks. */
+  readonly rangesMax: number;
+  /** The most bytes of siblings in one message or answer. A larger version travels alone. */
+  readonly pieceBytes: number;
+  /** A Merkle tree with more keys is split into parts. */
+  readonly leafKeys: number;
+  /** Number of keys that a former owner hands over at the same time. */
+  readonly keysAtOnce: number;
 }
 
 export const DEFAULTS: DynamoOptions = {
@@ -28,6 +38,10 @@ export const DEFAULTS: DynamoOptions = {
   sloppy: false,
   lastWriterWins: false,
   forgetAt: 1000,
+  rangesMax: 64,
+  pieceBytes: PIECE_BYTES_MAX,
+  leafKeys: FEW_KEYS,
+  keysAtOnce: 16,
 };
 
 const SETTINGS: Readonly<Record<keyof DynamoOptions, Setting>> = {
@@ -37,15 +51,21 @@ const SETTINGS: Readonly<Record<keyof DynamoOptions, Setting>> = {
   sloppy: flag,
   lastWriterWins: flag,
   forgetAt: count,
+  rangesMax: count,
+  pieceBytes: count,
+  leafKeys: count,
+  keysAtOnce: count,
 };
 
 /** Throws a UsageError that names the option that is unknown or impossible. */
 export function dynamoOptions(given: JsonObject, nodes: number): DynamoOptions {
   const options = optionsOf('dynamo-kv', DEFAULTS, SETTINGS, given);
-  const { n, r, w } = options;
+  const { n, r, w, pieceBytes } = options;
   if (n > nodes) throw tooLarge('n', n, `there are ${nodes} nodes`);
   if (r > n) throw tooLarge('r', r, `a key has ${n} owners`);
   if (w > n) throw tooLarge('w', w, `a key has ${n} owners`);
+  if (pieceBytes > PIECE_BYTES_MAX)
+    throw tooLarge('pieceBytes', pieceBytes, `a message holds ${PIECE_BYTES_MAX}`);
   return options;
 }
 

@@ -8,7 +8,7 @@ import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
 import type { Exchange, Exchanged, Message } from './messages.ts';
 import type { Replica } from './replica.ts';
-import { isSmall, piecesOf, type Versions } from './versions.ts';
+import { isSmall, piecesOf, SMALL_BYTES_MAX, type Versions } from './versions.ts';
 import type { View } from './view.ts';
 
 /** Time that another node has for a step of a repair. */
@@ -48,8 +48,7 @@ export class Peers {
   /** Asks a node, which can be this one. Undefined if the node rejects the request or does not answer in time. */
   async ask(node: NodeId, message: Message, timeoutMs: number): Promise<Result> {
     if (node === this.#context.id) return this.#handler(node, message);
-    const isLarge = message.f === 'exchange' && (message.except !== undefined || !isSmall(message.versions));
-    const answer = (await (isLarge
+    const answer = (await (message.f === 'exchange' && this.#isLarge(message)
       ? this.#askInTurn(node, message, timeoutMs + LARGE_MS)
       : this.#calls.ask(node, message, timeoutMs))) as Answer | undefined;
     if (answer !== undefined) this.#replica.learn(answer.view);
@@ -64,13 +63,18 @@ export class Peers {
   async push(owners: readonly NodeId[], key: string, versions: Versions): Promise<boolean> {
     const { view } = this.#replica;
     const pushTo = async (owner: NodeId): Promise<boolean> => {
-      for (const piece of piecesOf(versions)) {
+      for (const piece of piecesOf(versions, this.#replica.options.pieceBytes)) {
         const request: Exchange = { f: 'exchange', view, kind: 'repair', key, versions: piece };
         if ((await this.ask(owner, request, REPAIR_MS)) === undefined) return false;
       }
       return true;
     };
     return owners.length > 0 && !(await Promise.all(owners.map(pushTo))).includes(false);
+  }
+
+  /** Whether the request is large, or asks for a piece and pieces are large. */
+  #isLarge({ versions, except }: Exchange): boolean {
+    return !isSmall(versions) || (except !== undefined && this.#replica.options.pieceBytes > SMALL_BYTES_MAX);
   }
 
   #askInTurn(node: NodeId, request: Message, limitMs: number): Promise<Result> {

@@ -3,11 +3,12 @@
  * hints for others. Broken variants replace a part, or an option.
  */
 import { equal, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeProgram, RunningNode } from '../../harness/node/program.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import { AntiEntropy, type AntiEntropyClass } from './anti-entropy.ts';
 import { Coordinator, type CoordinatorClass } from './coordinator.ts';
-import { has, union } from './dots.ts';
+import { eraOf, has, union } from './dots.ts';
 import { Hints, type Hint, type HintsClass } from './hints.ts';
 import type { Compared, Exchange, Exchanged } from './messages.ts';
 import { dynamoOptions } from './options.ts';
@@ -55,10 +56,14 @@ async function start(context: NodeContext, parts: Parts): Promise<RunningNode> {
     return peers.push(isSettled(replica.view) && owners.includes(owner) ? [owner] : owners, key, versions);
   };
   const transfer = async (): Promise<boolean> => {
+    const { era } = replica.view;
     await coordinator.drained();
     const results = await Promise.all([hints.handOver(send), antiEntropy.handOver(), antiEntropy.fetchAll()]);
+    const isOnDisk = hints.mark();
     await hints.durable();
-    return !results.includes(false);
+    if (results.includes(false)) return false;
+    always(isOnDisk() && !hints.hasOlderThan(era - 1), 'a round leaves no hints from before the last era');
+    return true;
   };
   const rounds: Rounds = new Rounds({ context, replica, peers, w: options.w, transfer });
   // The simulator asks for the status after each event.
@@ -81,7 +86,9 @@ async function start(context: NodeContext, parts: Parts): Promise<RunningNode> {
  * confirm writes for the former owners again.
  */
 async function onceViewIsSafe(replica: Replica, answer?: Compared): Promise<Compared | undefined> {
-  if (!isSettled(replica.view)) await replica.durable();
+  const [{ view }, isOnDisk] = [replica, replica.mark()];
+  if (!isSettled(view)) await replica.durable();
+  always(isSettled(view) || isOnDisk(), 'a new owner is answered only when its view is durable here');
   return answer;
 }
 
@@ -96,17 +103,29 @@ async function exchange(stores: Stores, request: Exchange): Promise<Exchanged | 
   if (!accepts(stores, request)) return undefined;
   const { context, replica, hints } = stores;
   const { key, versions, for: owner, except } = request;
+  checkAge(replica, request);
   if (owner !== undefined) hints.hold(owner, key, versions);
   const copy = owner === undefined ? replica.merge(key, versions) : hints.held(key);
+  const isOnDisk = owner === undefined ? replica.mark() : hints.mark();
   context.failPoint('merged');
   await (owner === undefined ? replica : hints).durable();
+  always(isOnDisk(), 'an answer shows only durable versions');
   context.failPoint('durable');
+  const { pieceBytes } = replica.options;
   if (except === undefined)
-    return isSmall(copy) ? { versions: copy, more: false } : { versions: [], more: true };
+    return isSmall(copy, pieceBytes) ? { versions: copy, more: false } : { versions: [], more: true };
   const wanted = copy.filter(({ dot }) => !has(except, dot));
-  const piece = pieceOf(wanted);
+  const piece = pieceOf(wanted, pieceBytes);
   if (piece.length === wanted.length) return { versions: piece, more: false };
   return { versions: piece, more: true, replaced: union(wanted.slice(piece.length).map(({ past }) => past)) };
+}
+
+/** What the count of eras in rounds.ts relies on. */
+function checkAge({ view: own }: Replica, { view, kind, versions }: Exchange): void {
+  always(equal(view.changes, own.changes), 'a request counts only under the members of its sender');
+  if (kind === 'repair') always(view.era === own.era, 'stored versions travel within one era');
+  else for (const { dot } of versions) always(own.era - eraOf(dot[0]) <= 1, 'a write is at most one era old');
+  sometimes(versions.length > 0 && view.era < own.era, 'a write of the last era is accepted');
 }
 
 /**

@@ -4,10 +4,11 @@
  * would be gone. The view is in the same journal, because it decides which versions the node forgets.
  */
 import { equal, type Json } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { HashRing } from '../lib/rings/ring.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
-import { eraOf } from './dots.ts';
+import { WatchedState } from '../lib/watched-state.ts';
+import { eraOf, has } from './dots.ts';
 import { MerkleTree } from './merkle-tree.ts';
 import type { DynamoOptions } from './options.ts';
 import {
@@ -15,6 +16,7 @@ import {
   ERAS_TO_FORGET,
   hasSpread,
   isForgettable,
+  isSame,
   joinOf,
   piecesOf,
   without,
@@ -22,24 +24,27 @@ import {
   type Version,
   type Versions,
 } from './versions.ts';
-import { FIRST_VIEW, merged, ringOf, type View } from './view.ts';
+import { FIRST_VIEW, hasGrown, merged, ringOf, type View } from './view.ts';
 
 const FILE = 'replica.journal';
+/** The assertions about a merge compare all pairs of versions, so they leave out larger merges. */
+const CHECKED_VERSIONS_MAX = 32;
 
 type Change =
   | { readonly key: string; readonly versions: Versions }
   | { readonly handedOver: string }
   | { readonly view: View }
+  | { readonly decided: View['changes'] }
   | { readonly tookPart: number }
   | { readonly life: number };
 
 export class Replica {
   /** Called after each change of the view. */
   onView = (): void => undefined;
+  readonly options: DynamoOptions;
   readonly #context: NodeContext;
-  readonly #options: DynamoOptions;
   readonly #join: Join;
-  readonly #state: DurableState;
+  readonly #state: WatchedState;
   readonly #copies = new Map<string, Versions>();
   /** For each other node, the tree of the keys that both own. */
   readonly #trees = new Map<NodeId, MerkleTree>();
@@ -47,6 +52,8 @@ export class Replica {
   /** The keys that have a tombstone. */
   readonly #deleted = new Set<string>();
   #view = FIRST_VIEW;
+  /** The changes of members when an operator last asked this node for one. The view gets them once they are durable. */
+  #decided: View['changes'] | undefined;
   #ring: HashRing;
   /** The last era in whose round this node did its part. */
   #tookPart = 0;
@@ -54,16 +61,17 @@ export class Replica {
 
   constructor(context: NodeContext, options: DynamoOptions) {
     this.#context = context;
-    this.#options = options;
+    this.options = options;
     this.#join = joinOf(options);
     this.#ring = ringOf(context, FIRST_VIEW);
-    this.#state = new DurableState(context.disk, FILE, () => this.#image());
+    this.#state = new WatchedState(context.disk, FILE, () => this.#image());
   }
 
   /** Reads the journal, and begins a new incarnation. */
   async recover(): Promise<void> {
     await this.#state.recover((record) => this.#apply(record as Change));
     this.#record({ life: this.#incarnation + 1 });
+    this.learn(this.intended);
     await this.durable();
   }
 
@@ -72,12 +80,22 @@ export class Replica {
     return this.#incarnation;
   }
 
-  get counts(): { readonly keys: number; readonly tombstones: number } {
-    return { keys: this.#copies.size, tombstones: this.#deleted.size };
+  get counts(): Readonly<Record<'keys' | 'tombstones' | 'era' | 'tookPart', number>> {
+    return {
+      keys: this.#copies.size,
+      tombstones: this.#deleted.size,
+      era: this.#view.era,
+      tookPart: this.#tookPart,
+    };
   }
 
   get view(): View {
     return this.#view;
+  }
+
+  /** The view with the changes of members that are still on their way to the disk. */
+  get intended(): View {
+    return merged(this.#view, { ...FIRST_VIEW, changes: this.#decided ?? {} });
   }
 
   get ring(): HashRing {
@@ -90,7 +108,7 @@ export class Replica {
   }
 
   ownersOf(key: string): NodeId[] {
-    return this.#ring.ownersOf(key, this.#options.n);
+    return this.#ring.ownersOf(key, this.options.n);
   }
 
   copy(key: string): Versions {
@@ -99,7 +117,7 @@ export class Replica {
 
   /** The tree of the keys that this node and the other one both own. */
   treeWith(peer: NodeId): MerkleTree {
-    const tree = this.#trees.get(peer) ?? new MerkleTree();
+    const tree = this.#trees.get(peer) ?? new MerkleTree(this.options.leafKeys);
     this.#trees.set(peer, tree);
     return tree;
   }
@@ -109,13 +127,42 @@ export class Replica {
     const before = this.copy(key);
     const added = versions.length === 0 ? [] : without(this.#join(before, versions), before);
     if (added.length > 0) this.#record({ key, versions: added });
+    if (versions.length > 0) this.#checkMerge(key, [...before, ...versions]);
     this.#limitTombstones();
     return this.copy(key);
   }
 
+  /** @param known the versions that the key had before the merge, and those that were offered */
+  #checkMerge(key: string, known: Versions): void {
+    always(this.ownersOf(key).includes(this.#context.id), 'only an owner stores versions');
+    if (this.options.lastWriterWins || known.length > CHECKED_VERSIONS_MAX) return;
+    const copy = this.copy(key);
+    for (const version of known) {
+      const kept = copy.find((other) => isSame(version, other));
+      const isReplacedIn = (versions: Versions): boolean =>
+        versions.some(({ past }) => has(past, version.dot));
+      if (kept === undefined) {
+        always(isReplacedIn(known) || this.isForgotten(version), 'a merge drops only replaced versions');
+        continue;
+      }
+      always(kept.time === version.time && kept.bytes === version.bytes, 'a dot names one version');
+      always(!isReplacedIn(copy), 'a copy holds no replaced version');
+    }
+  }
+
   /** Drops a stray key that all its owners have confirmed. */
   drop(key: string): void {
+    always(!this.ownersOf(key).includes(this.#context.id), 'an owner never drops its key');
     this.#record({ handedOver: key });
+  }
+
+  /**
+   * Changes the members once the change is durable. Otherwise gossip could outlive a crash that undoes the change here,
+   * and it would take effect after every node has told the operator that it did not happen.
+   */
+  decide({ changes }: View): void {
+    this.#record({ decided: changes });
+    void this.durable().then(() => this.learn({ ...this.#view, changes }));
   }
 
   /** Merges a view into this node's own. */
@@ -124,9 +171,11 @@ export class Replica {
     if (equal(other, this.#view)) return;
     const view = merged(this.#view, other);
     if (equal(view, this.#view)) return;
+    always(hasGrown(other, view), 'a merged view has all news');
     const before = this.#deleted.size;
     this.#record({ view });
     const keys = before - this.#deleted.size;
+    sometimes(keys > 0, 'a tombstone is forgotten');
     if (keys > 0) this.#context.log.info('forgot-tombstones', { keys, era: view.era });
     this.onView();
     this.#limitTombstones();
@@ -140,6 +189,7 @@ export class Replica {
 
   /** Records that this node has done its part of the current round. */
   tookPart(): Promise<void> {
+    always(this.#strays.size === 0, 'a node that has done its part holds no keys of others');
     this.#record({ tookPart: this.#view.era });
     return this.durable();
   }
@@ -149,12 +199,17 @@ export class Replica {
     return this.#state.durable();
   }
 
+  /** Returns a function that tells whether everything so far has reached the disk. */
+  mark(): () => boolean {
+    return this.#state.mark();
+  }
+
   protected isForgotten({ dot, isTombstone = false }: Version): boolean {
     return isTombstone && isForgettable(eraOf(dot[0]), this.#view.era);
   }
 
   #limitTombstones(): void {
-    if (this.#deleted.size >= this.#options.forgetAt) this.askForRounds();
+    if (this.#deleted.size >= this.options.forgetAt) this.askForRounds();
   }
 
   #record(change: Change): void {
@@ -165,6 +220,7 @@ export class Replica {
   #apply(change: Change): void {
     if ('life' in change) this.#incarnation = change.life;
     else if ('tookPart' in change) this.#tookPart = change.tookPart;
+    else if ('decided' in change) this.#decided = change.decided;
     else if ('view' in change) this.#enter(change.view);
     else if ('handedOver' in change) this.#set(change.handedOver, []);
     else this.#set(change.key, this.#join(this.copy(change.key), change.versions));
@@ -173,6 +229,8 @@ export class Replica {
   #enter(view: View): void {
     const hasMoved = !equal(view.changes, this.#view.changes);
     const hasMissedRound = view.era > Math.max(this.#view.era, this.#tookPart + 1);
+    always(hasGrown(this.#view, view), 'a view only grows');
+    sometimes(hasMissedRound && this.#copies.size > 0, 'a node with keys has missed a round');
     this.#view = view;
     if (hasMoved) {
       this.#ring = ringOf(this.#context, view);
@@ -201,10 +259,22 @@ export class Replica {
     }
   }
 
-  *#image(): Iterable<Json> {
-    yield* [{ life: this.#incarnation }, { view: this.#view }, { tookPart: this.#tookPart }];
+  #image(): Change[] {
+    const image: Change[] = [{ life: this.#incarnation }, { view: this.#view }, { tookPart: this.#tookPart }];
+    if (this.#decided !== undefined) image.push({ decided: this.#decided });
     for (const [key, versions] of this.#copies)
-      for (const piece of piecesOf(versions)) yield { key, versions: piece };
+      for (const piece of piecesOf(versions, this.options.pieceBytes)) image.push({ key, versions: piece });
+    // The twin builds its trees anew, so this also tests the trees that were kept up change by change.
+    const twin = new Replica(this.#context, this.options);
+    for (const change of image) twin.#apply(change);
+    always(equal(twin.#summary(), this.#summary()), 'a shortened journal rebuilds the replica');
+    return image;
+  }
+
+  #summary(): Json {
+    const trees = this.#context.peers.map((peer) => this.treeWith(peer).digest);
+    const copies = Object.fromEntries([...this.#copies].map(([key, copy]) => [key, digestOf(copy)]));
+    return [this.#incarnation, this.intended, this.counts, this.#strays.size, trees, copies];
   }
 }
 

@@ -1,5 +1,6 @@
 /** The requests of clients. A malformed one gets a refusal that names the field, before anything happens. */
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type RequestHandler } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
 import { malformed } from '../lib/requests.ts';
@@ -10,7 +11,7 @@ import type { Hints } from './hints.ts';
 import type { DynamoOptions } from './options.ts';
 import type { Replica } from './replica.ts';
 import { digestOf, joinOf, pieceOf, type Version } from './versions.ts';
-import { isSettled, joinersOf, leaversOf, toggled } from './view.ts';
+import { isSettled, joinersOf, leaversOf, ringOf, toggled } from './view.ts';
 
 interface Node {
   readonly context: NodeContext;
@@ -31,6 +32,7 @@ export function requestsTo(node: Node): Readonly<Record<string, RequestHandler>>
     async read(body) {
       const [access, after] = [accessOf(body, options), seenOf(body, 'after')];
       const { versions, more } = await coordinator.read(access, after?.seen);
+      sometimes(after !== undefined, 'a client reads siblings in pieces');
       return {
         values: versions.filter(({ isTombstone }) => isTombstone !== true).map(({ value }) => value),
         context: { key: access.key, ...seenAfter(after ?? NOTHING_SEEN, versions) },
@@ -75,7 +77,8 @@ async function changeMembers({ context, options, replica }: Node, body: JsonObje
     const nodes = [context.id, ...context.peers].toSorted(inOrder);
     const node = nodes.find((name) => name === body[field]);
     if (node === undefined) throw malformed(field, `must be one of the nodes ${nodes.join(', ')}`);
-    const { nodes: members } = replica.ring;
+    const { intended } = replica;
+    const { nodes: members } = ringOf(context, intended);
     if (members.includes(node) === (field === 'remove')) {
       const least = Math.max(options.r, options.w);
       if (field === 'remove' && members.length <= least)
@@ -86,9 +89,11 @@ async function changeMembers({ context, options, replica }: Node, body: JsonObje
         throw new Refusal(
           `${context.id} is no member; ask one of ${members.toSorted(inOrder).join(', ')} to add ${node}`,
         );
-      replica.learn(toggled(replica.view, node));
+      replica.decide(toggled(intended, node));
     }
   }
+  // The first wait lets decided changes into the view. The second is for what the node has learned meanwhile.
+  await replica.durable();
   const answer = membersOf(replica);
   await replica.durable();
   return answer;

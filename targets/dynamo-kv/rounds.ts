@@ -12,6 +12,7 @@
  * versions that are older than that: the members have them, or have replaced them. Versions that nodes have stored
  * travel only within one era, so no late message has them either.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { Gossip } from './messages.ts';
@@ -79,7 +80,10 @@ export class Rounds {
     const { view } = replica;
     this.#isTransferring = true;
     if ((await transfer()) && isSameRound(view, replica.view)) {
-      await replica.tookPart();
+      const recorded = replica.tookPart();
+      const isOnDisk = replica.mark();
+      await recorded;
+      always(isOnDisk(), 'a node reports its part only when that is durable');
       context.failPoint('took-part');
       this.#note(context.id, view);
     }
@@ -93,6 +97,11 @@ export class Rounds {
     this.#done.set(node, done);
     const missing = (nodes: readonly NodeId[]): number => nodes.filter((one) => !this.#isDone(one)).length;
     if (ring.nodes.length === 0 || missing(ring.nodes) > 0 || missing(leaversOf(view, ring)) >= w) return;
+    always(
+      ring.nodes.every((member) => this.#done.get(member)?.era === view.era),
+      'a round ends only when every member has done its part in it',
+    );
+    sometimes(missing(leaversOf(view, ring)) > 0, 'a round ends without a node that has left');
     replica.learn({ ...view, settled: view.changes, era: view.era + 1 });
   }
 }

@@ -85,6 +85,27 @@ export default defineTarget({
   nodesMin: 3,
   options: { sloppy: true, forgetAt: 1 },
   upOptions: { ...DEFAULTS, sloppy: true },
+  searchOptions: {
+    forgetAt: { least: 1, most: 8 },
+    rangesMax: { least: 1, most: 8 },
+    // A version has 100 to 400 bytes.
+    pieceBytes: { oneOf: [1, 300, 600, 1500] },
+    leafKeys: { least: 2, most: 8 },
+    keysAtOnce: { least: 1, most: 8 },
+  },
+  invariants: {
+    'no member has missed a round': (statuses) =>
+      Object.values(statuses).every(
+        ({ pending, members, epoch, era }) =>
+          pending === true ||
+          (members as readonly NodeId[]).every(
+            (node) =>
+              !(node in statuses) ||
+              statuses[node]['epoch'] !== epoch ||
+              Number(statuses[node]['tookPart']) >= Number(era) - 1,
+          ),
+      ),
+  },
   // Two nodes can still take a write, whichever they are.
   mayMiss: (nodes) => Math.min(2, nodes - 2),
   client,

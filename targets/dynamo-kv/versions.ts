@@ -5,14 +5,14 @@
  *
  * Nothing limits the siblings of a key, because their writers may not know of each other. So copies travel in pieces.
  */
-import { equal, type Json } from '../../harness/base/json.ts';
+import type { Json } from '../../harness/base/json.ts';
 import { hash32 } from '../lib/rings/ring.ts';
-import { firstPiece, inPieces } from '../lib/sizes.ts';
+import { firstPiece, inPieces, PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import { has, union, type Dot, type Dots } from './dots.ts';
 import type { DynamoOptions } from './options.ts';
 
 /** Versions up to this size travel without waiting for their turn (peers.ts). */
-const SMALL_BYTES_MAX = 32 * 1024;
+export const SMALL_BYTES_MAX = 32 * 1024;
 /** The number of eras until every owner has a version or its replacement. rounds.ts explains the count. */
 const ERAS_TO_SPREAD = 4;
 /**
@@ -44,7 +44,7 @@ export type Join = (a: Versions, b: Versions) => Versions;
 /** Keeps all versions that no other one replaces. */
 export const joinSiblings: Join = (a, b) => {
   // Most joins are of equal copies.
-  if (a.length === b.length && a.every(({ dot }, at) => equal(dot, b[at].dot))) return a;
+  if (a.length === b.length && a.every((version, at) => isSame(version, b[at]))) return a;
   const all = together(a, b);
   if (all.length < 2) return all;
   const replaced = union(all.map(({ past }) => past));
@@ -67,6 +67,11 @@ function together(a: Versions, b: Versions): Versions {
   return [...all].toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, version]) => version);
 }
 
+/** Whether both have the same dot. */
+export function isSame({ dot: one }: Version, { dot: other }: Version): boolean {
+  return one[1] === other[1] && one[0] === other[0];
+}
+
 export function nameOf({ dot: [coordinator, count] }: Version): string {
   return `${coordinator}/${count}`;
 }
@@ -77,18 +82,18 @@ export function without(versions: Versions, others: Versions): Versions {
   return versions.filter((version) => !names.has(nameOf(version)));
 }
 
-export function isSmall(versions: Versions): boolean {
-  return versions.reduce((sum, { bytes }) => sum + bytes, 0) <= SMALL_BYTES_MAX;
+export function isSmall(versions: Versions, pieceBytes = PIECE_BYTES_MAX): boolean {
+  return versions.reduce((sum, { bytes }) => sum + bytes, 0) <= Math.min(SMALL_BYTES_MAX, pieceBytes);
 }
 
 /** Splits versions into pieces that each fit into a message. A piece has at least one version. */
-export function piecesOf(versions: Versions): Versions[] {
-  return inPieces(versions, ({ bytes }) => bytes);
+export function piecesOf(versions: Versions, pieceBytes = PIECE_BYTES_MAX): Versions[] {
+  return inPieces(versions, ({ bytes }) => bytes, pieceBytes);
 }
 
 /** The first versions, as far as they fit into a message. */
-export function pieceOf(versions: Versions): Versions {
-  return firstPiece(versions, ({ bytes }) => bytes).items;
+export function pieceOf(versions: Versions, pieceBytes = PIECE_BYTES_MAX): Versions {
+  return firstPiece(versions, ({ bytes }) => bytes, pieceBytes).items;
 }
 
 export function hasSpread(madeIn: number, era: number): boolean {

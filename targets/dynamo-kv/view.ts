@@ -32,6 +32,13 @@ export function merged(a: View, b: View): View {
   };
 }
 
+/** Whether no number in the view is lower than in the earlier one. */
+export function hasGrown(earlier: View, view: View): boolean {
+  const covers = (field: 'changes' | 'settled'): boolean =>
+    Object.entries(earlier[field]).every(([node, count]) => countOf(view[field], node) >= count);
+  return view.era >= earlier.era && view.goal >= earlier.goal && covers('changes') && covers('settled');
+}
+
 function largest(a: Changes, b: Changes): Changes {
   const later = Object.entries(b).filter(([node, count]) => count > countOf(a, node));
   return { ...a, ...Object.fromEntries(later) };

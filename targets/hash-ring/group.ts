@@ -11,6 +11,7 @@
  */
 import { messageOf } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -72,6 +73,7 @@ export class Group extends RaftNode {
 
   protected override entryApplied(index: number, outcome: Outcome): void {
     super.entryApplied(index, outcome);
+    always(this.#membership.view.epoch <= this.commitIndex, 'nodes follow only committed views');
     this.#store.adopt(this.#membership.view);
   }
 
@@ -102,6 +104,7 @@ export class Group extends RaftNode {
     const { view } = this.#membership;
     const { members, next } = view;
     if (next !== null) {
+      sometimes(!isSame(next, this.#ready), 'other members are wanted during a change');
       if (await this.#store.move(view)) await this.#replace(view, next, null);
     } else if (!isSame(members, this.#ready)) {
       await this.#replace(view, members, this.#ready);
@@ -111,6 +114,10 @@ export class Group extends RaftNode {
   }
 
   #replace({ epoch }: View, members: View['members'], next: View['next']): Promise<Outcome> {
+    always(
+      (next ?? []).every((node) => this.log.members.voters.includes(node)),
+      'only voters become members',
+    );
     return this.propose({ f: 'replace', epoch, members, next });
   }
 

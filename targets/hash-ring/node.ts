@@ -8,6 +8,7 @@ import { ofVoters } from '../raft/members.ts';
 import { Storage } from '../raft/storage.ts';
 import { Services } from '../lib/services.ts';
 import { firstMembers, Group } from './group.ts';
+import { ringOptions } from './options.ts';
 import { Placement } from './placement.ts';
 import { HashRing } from '../lib/rings/ring.ts';
 import { Store } from './store.ts';
@@ -18,6 +19,7 @@ export function ringProgram(parts: Partial<typeof PARTS> = {}): NodeProgram {
   const { Store: Data, Ring } = { ...PARTS, ...parts };
   return {
     async start(context) {
+      const { limits, raft } = ringOptions(context.options);
       const services = new Services(context);
       const [own, shared] = [services.contextOf('store'), services.contextOf('group')];
       const members = firstMembers(context);
@@ -29,8 +31,8 @@ export function ringProgram(parts: Partial<typeof PARTS> = {}): NodeProgram {
         placement.recover(),
         replica.recover(),
       ]);
-      const store = new Data(own, replica, placement);
-      const group = new Group(shared, storage, store);
+      const store = new Data(own, replica, placement, limits);
+      const group = new Group({ ...shared, options: raft }, storage, store);
       store.start();
       group.start();
       context.clients.serve({ ...services.requestsOf('store'), ...services.requestsOf('group') });

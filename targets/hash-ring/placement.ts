@@ -2,12 +2,14 @@
  * The view that a node follows, and the owners of each key by that view. A node adopts newer views only, and keeps them
  * on its disk: a node that went back to an old view would acknowledge writes that the next owners never see.
  */
+import { equal } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { OWNERS } from '../abd-register/owners.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { logPlacement } from '../lib/rings/placement-log.ts';
 import { HashRing } from '../lib/rings/ring.ts';
+import { WatchedState } from '../lib/watched-state.ts';
 import { isSame, isView, type View } from './views.ts';
 
 const FILE = 'view';
@@ -15,7 +17,7 @@ const FILE = 'view';
 export class Placement {
   readonly #context: Pick<NodeContext, 'disk' | 'log'>;
   readonly #Ring: typeof HashRing;
-  readonly #state: DurableState;
+  readonly #state: WatchedState;
   #view: View;
   /** The rings of the members and, during a change, of the next members. */
   #rings: readonly HashRing[] = [];
@@ -23,7 +25,7 @@ export class Placement {
   constructor(context: Pick<NodeContext, 'disk' | 'log'>, first: View, Ring = HashRing) {
     this.#context = context;
     this.#Ring = Ring;
-    this.#state = new DurableState(context.disk, FILE, () => [this.#view]);
+    this.#state = new WatchedState(context.disk, FILE, () => [this.#view]);
     this.#view = first;
   }
 
@@ -41,9 +43,13 @@ export class Placement {
 
   /** Follows this view from now on, unless it is older. Returns whether it is new. */
   adopt(view: View): boolean {
-    if (view.epoch <= this.#view.epoch) return false;
+    const { epoch, members, next } = this.#view;
+    if (view.epoch === epoch)
+      always(equal([view.members, view.next], [members, next]), 'an epoch has one view');
+    if (view.epoch <= epoch) return false;
     this.#view = view;
     this.#state.record(view);
+    sometimes(view.next === null && next === null, 'a node has missed a whole change');
     this.#follow();
     return true;
   }
@@ -51,6 +57,13 @@ export class Placement {
   #follow(): void {
     const { epoch, members, next } = this.#view;
     this.#rings = (next === null ? [members] : [members, next]).map((nodes) => new this.#Ring(nodes));
+    const groups = this.ownersOf('any key');
+    const isOwned = (nodes: readonly NodeId[], owners: readonly NodeId[] = []): boolean =>
+      nodes.filter((node) => owners.includes(node)).length === Math.min(OWNERS, nodes.length);
+    always(
+      isOwned(members, groups[0]) && isOwned(next ?? [], groups.at(1)),
+      'a key has enough owners on both sides of a change',
+    );
     logPlacement(this.#context.log, epoch, this.#rings[0]);
   }
 
@@ -63,6 +76,11 @@ export class Placement {
   isMoving(key: string): boolean {
     const [before, after = before] = this.ownersOf(key);
     return !isSame(before, after);
+  }
+
+  /** Returns a function that tells whether the view of this moment has reached the disk. */
+  mark(): () => boolean {
+    return this.#state.mark();
   }
 
   /** Resolves when this view is on disk. */

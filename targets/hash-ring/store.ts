@@ -12,42 +12,60 @@
  * When all keys are read, the next members can replace the old ones (group.ts).
  */
 import { textBytesAtMost, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
-import { minorityOfOwners } from '../abd-register/owners.ts';
+import { minorityOfOwners, OWNERS } from '../abd-register/owners.ts';
 import { Registers, type OwnerRequest } from '../abd-register/registers.ts';
 import type { Replica } from '../abd-register/replica.ts';
 import { askUntil } from '../lib/quorum.ts';
 import { inPieces, pageOf, PIECE_BYTES_MAX } from '../lib/sizes.ts';
+import { DEFAULTS, type MoveLimits } from './options.ts';
 import type { Placement } from './placement.ts';
 import { isView, type View } from './views.ts';
 
 /** How long an old member may take for a page of its keys. */
 const KEYS_MS = 1000;
-/** The most keys that are read at the same time. Their values must also fit into one piece together. */
-const BATCH = 64;
 
 /** A key whose owners change, and at most how many bytes its value has. */
 type Moving = readonly [key: string, bytes: number];
 
 export class Store extends Registers {
   readonly #placement: Placement;
+  readonly #limits: MoveLimits;
   #moved = 0;
   /** The epoch of the last change during which a client wrote here. */
   #metEpoch = 0;
 
-  constructor(context: NodeContext, replica: Replica, placement: Placement) {
+  constructor(context: NodeContext, replica: Replica, placement: Placement, limits = DEFAULTS) {
     super(context, replica, (key) => placement.ownersOf(key));
     this.#placement = placement;
+    this.#limits = limits;
   }
 
   /** Adopts a newer view. When a change is over, drops the keys that now belong to others. */
   adopt(view: View): void {
-    if (!this.#placement.adopt(view)) return;
-    const owns = (key: string): boolean =>
-      this.#placement.ownersOf(key).some((owners) => owners.includes(this.context.id));
-    const dropped = this.replica.retain(owns);
+    const { epoch } = this.#placement.view;
+    const isNew = this.#placement.adopt(view);
+    always(
+      this.#placement.view.epoch === Math.max(epoch, view.epoch),
+      'a node follows the newest view it knows',
+    );
+    if (!isNew) return;
+    const held = this.replica.keys();
+    const dropped = this.replica.retain((key) =>
+      this.#placement.ownersOf(key).some((owners) => owners.includes(this.context.id)),
+    );
+    always(
+      held.filter((key) => this.#owns(key)).length === held.length - dropped,
+      'a node keeps exactly its own keys',
+    );
+    sometimes(dropped > 0, 'a node drops keys after a change');
     this.context.log.info('view-adopted', { ...view, dropped });
     this.context.failPoint('view-adopted');
+  }
+
+  #owns(key: string): boolean {
+    return this.#placement.ownersOf(key).flat().includes(this.context.id);
   }
 
   override write(key: string, value: Json): Promise<void> {
@@ -64,7 +82,12 @@ export class Store extends Registers {
       const { view } = this.#placement;
       const isOutdated = (): boolean => this.#placement.view !== view;
       const answers = await super.askOwners(request, isOutdated);
-      if (!isOutdated()) return answers;
+      sometimes(isOutdated() && request.type === 'keep', 'a value is stored again under a newer view');
+      if (isOutdated()) continue;
+      always(view.epoch === this.#placement.view.epoch, 'a phase begins and ends under one view');
+      const owners = Math.min(OWNERS, Math.max(view.members.length, view.next?.length ?? 0));
+      always(answers === undefined || 2 * answers.length > owners, 'a phase has the answers of a majority');
+      return answers;
     }
   }
 
@@ -75,28 +98,44 @@ export class Store extends Registers {
     timeoutMs: number,
   ): Promise<JsonObject | undefined> {
     const { view } = this.#placement;
+    // This leaves values on a bare majority, which a later move must not miss.
+    if (
+      view.next === null &&
+      request['type'] === 'keep' &&
+      rarely('leave out an owner') &&
+      this.#isSpare(node, request)
+    )
+      return undefined;
     const answer = await super.ask(node, { ...request, view }, timeoutMs);
     if (!isView(answer?.['newer'])) return answer;
     this.adopt(answer['newer']);
     return undefined;
   }
 
+  /** Whether the other owners of the request's key are a majority. True of one owner at most. */
+  #isSpare(node: NodeId, { key }: JsonObject): boolean {
+    return this.#placement.ownersOf(key as string)[0].at(OWNERS - 1) === node;
+  }
+
   protected override async answer({ view, ...request }: JsonObject): Promise<JsonObject | undefined> {
     if (!isView(view)) return undefined;
     this.adopt(view);
     const isOutdated = view.epoch < this.#placement.view.epoch;
-    const answer = isOutdated ? { newer: this.#placement.view } : await this.#answerInView(request);
+    const isOnDisk = this.#placement.mark();
+    const answer = isOutdated ? { newer: this.#placement.view } : await this.#answerInView(view, request);
     // An answer promises that this node will refuse older views, so the view must be on disk first.
     await this.#placement.durable();
+    always(isOnDisk(), 'a node answers only under a durable view');
     return answer;
   }
 
-  #answerInView(request: JsonObject): Promise<JsonObject | undefined> {
+  #answerInView({ epoch }: View, request: JsonObject): Promise<JsonObject | undefined> {
+    always(epoch === this.#placement.view.epoch, 'a request has an effect only under its own view');
     if (request['type'] !== 'moving-keys') return super.answer(request);
     const after = typeof request['after'] === 'string' ? request['after'] : '';
     const moving = this.replica.keys().filter((key) => key > after && this.#placement.isMoving(key));
     const keys = moving.sort().map((key): Moving => [key, textBytesAtMost(this.replica.get(key).value)]);
-    const page = pageOf(keys);
+    const page = pageOf(keys.slice(0, this.#limits.keysPerPage));
     return Promise.resolve({ keys: page, isLast: page.length === keys.length });
   }
 
@@ -105,11 +144,14 @@ export class Store extends Registers {
     this.adopt(view);
     const keys = await this.#movingKeys(view);
     if (keys === undefined) return false;
-    for (const batch of inPieces([...keys], ([, bytes]) => bytes, PIECE_BYTES_MAX, BATCH)) {
-      await Promise.all(batch.map(([key]) => this.read(key)));
+    const unread = new Set(keys.keys());
+    for (const batch of inPieces([...keys], ([, bytes]) => bytes, PIECE_BYTES_MAX, this.#limits.keysAtOnce)) {
+      sometimes(unread.size < keys.size, 'keys move in several batches');
+      await Promise.all(batch.map(([key]) => this.read(key).then(() => unread.delete(key))));
       this.context.failPoint('keys-moved');
     }
     if (this.#placement.view.epoch !== view.epoch) return false;
+    always(unread.size === 0, 'a move reads every listed key');
     this.#moved += keys.size;
     this.context.log.info('moved', { epoch: view.epoch, keys: keys.size });
     return true;
@@ -124,19 +166,44 @@ export class Store extends Registers {
       (given) => given.size >= needed,
     );
     if (answers === undefined) return undefined;
+    const silent = members.length - answers.size;
+    always(
+      2 * silent < Math.min(OWNERS, members.length),
+      'a majority of the owners of every key lists its keys',
+    );
+    sometimes(silent > 0, 'keys move without the list of one member');
     const all = [...answers.values()].flatMap(({ keys }) => keys as readonly Moving[]);
     // The owners of a key may hold different values. The map keeps the largest size.
     return new Map(all.sort(([, one], [, other]) => one - other));
   }
 
   async #keysAt(member: NodeId): Promise<JsonObject | undefined> {
+    const { view } = this.#placement;
+    // A node that lists its own keys can tell whether the pages have left one out.
+    const own = member === this.context.id ? this.replica.keys().filter((key) => this.#hasNewOwner(key)) : [];
     let keys: readonly Moving[] = [];
     for (;;) {
       const page = await this.ask(member, { type: 'moving-keys', after: keys.at(-1)?.[0] ?? '' }, KEYS_MS);
       if (page === undefined) return undefined;
       keys = keys.concat(page['keys'] as readonly Moving[]);
-      if (page['isLast'] === true) return { keys };
+      sometimes(page['isLast'] === false, 'a member lists its keys in pages');
+      if (page['isLast'] !== true) continue;
+      always(
+        keys.every(([key], at) => at === 0 || key > keys[at - 1][0]),
+        'pages list each key once, in order',
+      );
+      const listed = new Set(keys.map(([key]) => key));
+      always(
+        view !== this.#placement.view || own.every((key) => listed.has(key)),
+        'pages list every key that moves',
+      );
+      return { keys };
     }
+  }
+
+  #hasNewOwner(key: string): boolean {
+    const groups = this.#placement.ownersOf(key);
+    return new Set(groups.flat()).size > groups[0].length;
   }
 
   override status(): NodeStatus {

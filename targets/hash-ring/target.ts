@@ -28,6 +28,15 @@ export default defineTarget({
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   mayMiss: minorityOfOwners,
+  searchOptions: {
+    keysPerPage: { least: 1, most: 16 },
+    keysAtOnce: { least: 1, most: 16 },
+    // The group's log has only a few entries for each change of members.
+    snapshotThreshold: { least: 1, most: 8 },
+    snapshotTrailing: { least: 0, most: 4 },
+    snapshotChunk: { least: 16, most: 128 },
+    maxBatch: { least: 1, most: 4 },
+  },
   client: registerClient,
   membership,
   nemesis: 'partition,kill,pause,membership',

@@ -4,6 +4,7 @@
  * leader that is late cannot undo what its successor did.
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
 import {
@@ -63,6 +64,11 @@ export class Views implements StateMachine {
     if (command.f === 'want') return this.#want(command.change, command.node);
     const { view, wanted } = this.#state;
     if (view.epoch !== command.epoch) return { ok: false, error: `the epoch is ${view.epoch}` };
+    const isNextStep =
+      view.next === null
+        ? command.next !== null && isSame(command.members, view.members)
+        : command.next === null && isSame(command.members, view.next);
+    always(isNextStep && index > view.epoch, 'a new view begins a change, or ends the one under way');
     this.#state = { view: { epoch: index, members: command.members, next: command.next }, wanted };
     return NOTHING;
   }

@@ -6,12 +6,13 @@
  * id, and does not begin again.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { pause, type CallHandler } from '../lib/calls.ts';
 import { beginningOf } from '../lib/large-values.ts';
 
-/** How long a request takes if its key is cached, and if it is not. */
-const WORK_MS = { cached: 40, fresh: 100 };
+/** How long a request takes if its key is cached, if it is not, and on a rare path. */
+const WORK_MS = { cached: 40, fresh: 100, rare: 450 };
 
 export type Work = { readonly key: string; readonly body?: Json };
 
@@ -24,11 +25,18 @@ export function backend({ timers, failPoint, log, options }: NodeContext): CallH
   const underWay = new Map<string, Promise<JsonObject>>();
   const work = async (id: string, { key, body }: Work): Promise<JsonObject> => {
     const cached = cache.has(key);
-    await pause(timers, cached ? WORK_MS.cached : WORK_MS.fresh);
+    always(!underWay.has(id), 'a backend works on a request once at a time');
+    const usualMs = cached ? WORK_MS.cached : WORK_MS.fresh;
+    await pause(timers, rarely('work slowly') ? WORK_MS.rare : usualMs);
     failPoint('work-done');
     cache.delete(key);
     const [leastRecentlyUsed] = cache.add(key);
     if (cache.size > Number(options.keysMax)) cache.delete(leastRecentlyUsed);
+    always(
+      cache.has(key) && cache.size <= Number(options.keysMax),
+      'a backend caches the last key within its limit',
+    );
+    sometimes(!cache.has(leastRecentlyUsed), 'a backend forgets a key');
     underWay.delete(id);
     if (body === undefined) return { cached };
     // The checker `own-answer` takes this as the proof that the body reached a backend.
@@ -38,6 +46,7 @@ export function backend({ timers, failPoint, log, options }: NodeContext): CallH
   return (_from, request) => {
     const call = request as BackendCall;
     if (call.f === 'health') return {};
+    sometimes(underWay.has(call.id), 'a request arrives again during its work');
     const answer = underWay.get(call.id) ?? work(call.id, call);
     underWay.set(call.id, answer);
     return answer;

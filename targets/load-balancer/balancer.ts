@@ -7,7 +7,8 @@
  *
  * Checkers count again from the log entries `balancer-started`, `backends`, `assigned` and `ended`.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
+import { equal, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
 import { Backlog } from '../lib/backlog.ts';
@@ -31,6 +32,8 @@ export class Balancer {
   readonly #calls: Calls;
   readonly #loads: BoundedLoads;
   readonly #down = new Set<NodeId>();
+  /** The backend of each request in progress, by id. Assertions hold the loads against it. */
+  readonly #open = new Map<string, NodeId>();
   readonly #backlog = new Backlog(PIECE_BYTES_MAX);
   /** Unique to this start of the node, so that backends never mistake a new request for an old one. */
   readonly #incarnation: string;
@@ -47,11 +50,15 @@ export class Balancer {
 
   /** Spreads new requests over these backends, unless the list is outdated. */
   use(members: Members): void {
+    always(members.epoch !== this.#members.epoch || equal(members, this.#members), 'an epoch has one list');
+    sometimes(members.epoch < this.#members.epoch, 'a balancer gets an outdated list');
     if (members.epoch <= this.#members.epoch) return;
     for (const backend of this.#members.backends.filter((node) => !members.backends.includes(node))) {
       const requests = this.#loads.loadOf(backend);
+      sometimes(requests > 0, 'a backend with requests begins to leave');
       if (requests > 0) this.#context.log.info('draining', { epoch: members.epoch, backend, requests });
     }
+    always(members.epoch > this.#members.epoch, 'a balancer never returns to an older list');
     this.#members = members;
     logPlacement(this.#context.log, members.epoch, new HashRing(members.backends));
     this.#spread();
@@ -61,6 +68,11 @@ export class Balancer {
   report(): { readonly epoch: number; readonly unfinished: JsonObject } {
     const { epoch, leaving } = this.#members;
     return { epoch, unfinished: Object.fromEntries(leaving.map((node) => [node, this.#loads.loadOf(node)])) };
+  }
+
+  /** The backends that have requests of this balancer, or can get some. */
+  get used(): NodeId[] {
+    return [...new Set([...this.#members.backends, ...this.#open.values()])];
   }
 
   serve(request: JsonObject): Promise<JsonObject> {
@@ -78,8 +90,15 @@ export class Balancer {
       const backend = this.#loads.assign(key);
       const id = `${this.#incarnation}/${++this.#requests}`;
       this.#context.log.info('assigned', { id, backend, key });
+      always(!this.#open.has(id), 'each request has its own id');
+      always(this.#members.backends.includes(backend), 'only a backend of the list gets new requests');
+      sometimes(attempt > 1, 'a request goes to a third backend');
+      this.#open.set(id, backend);
       const answer = await this.#calls.ask(backend, { f: 'work', id, ...work }, ANSWER_MS);
       this.#loads.release(backend);
+      this.#open.delete(id);
+      const open = [...this.#open.values()].filter((node) => node === backend).length;
+      always(this.#loads.loadOf(backend) === open, 'the load of a backend is the number of its requests');
       this.#context.log.info('ended', { id, backend });
       if (answer !== undefined) return { backend, ...answer };
       this.#mark(backend, false);
@@ -90,9 +109,15 @@ export class Balancer {
 
   async watch(): Promise<never> {
     for (;;) {
-      const checks = this.#members.backends.map(async (node) =>
-        this.#mark(node, (await this.#calls.ask(node, { f: 'health' }, HEALTH_MS)) !== undefined),
-      );
+      const checks = this.#members.backends.map(async (node) => {
+        const answer = await this.#calls.ask(node, { f: 'health' }, HEALTH_MS);
+        const isUp = answer !== undefined && !rarely('miss the answer to a health check');
+        this.#mark(node, isUp);
+        always(
+          this.#up().includes(node) === (isUp && this.#members.backends.includes(node)),
+          'a backend is up if it answers',
+        );
+      });
       await Promise.all(checks);
       await pause(this.#context.timers, HEALTH_MS);
     }

@@ -7,9 +7,10 @@
  * an older one, even through a crash.
  */
 import type { Json } from '../../harness/base/json.ts';
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { WatchedState } from '../lib/watched-state.ts';
 
 /** The balancer that changes the list of members. */
 export const REGISTRAR: NodeId = 'n1';
@@ -30,12 +31,12 @@ function firstMembers({ id, peers, spares }: NodeContext): Members {
 }
 
 export class MemberList {
-  readonly #state: DurableState;
+  readonly #state: WatchedState;
   #newest: Members;
 
   constructor(context: NodeContext) {
     this.#newest = firstMembers(context);
-    this.#state = new DurableState(context.disk, 'members', () => [this.#newest]);
+    this.#state = new WatchedState(context.disk, 'members', () => [this.#newest]);
   }
 
   /** The newest list, which may not be durable yet. */
@@ -49,12 +50,19 @@ export class MemberList {
     });
   }
 
+  /** Returns a function that tells whether the list that is the newest now has reached the disk. */
+  mark(): () => boolean {
+    return this.#state.mark();
+  }
+
   /** Keeps the list if it is newer. Resolves when the newest list is durable. */
   keep(members: Members): Promise<void> {
-    if (members.epoch > this.#newest.epoch) {
+    const { epoch } = this.#newest;
+    if (members.epoch > epoch) {
       this.#newest = members;
       this.#state.record(members);
     }
+    always(this.#newest.epoch === Math.max(epoch, members.epoch), 'a balancer keeps the newest list');
     return this.#state.durable();
   }
 }

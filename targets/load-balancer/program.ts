@@ -2,6 +2,7 @@
  * The node program. All nodes run the same program, and each finds out its role from its name. Broken variants replace
  * one of the parts.
  */
+import { always } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeProgram, type RunningNode } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
 import { BoundedLoads } from '../lib/rings/bounded-loads.ts';
@@ -42,7 +43,10 @@ async function startBalancer(context: NodeContext, { Loads, Registrar: Own }: Pa
   const list = new MemberList(context);
   await list.recover();
   const inform = async (members: Members): Promise<Report> => {
-    await list.keep(members);
+    const kept = list.keep(members);
+    const isOnDisk = list.mark();
+    await kept;
+    always(isOnDisk(), 'a balancer uses only a durable list');
     balancer.use(members);
     context.failPoint('members-adopted');
     return balancer.report();
@@ -70,6 +74,7 @@ async function startBalancer(context: NodeContext, { Loads, Registrar: Own }: Pa
     status: () => ({
       role: registrar === undefined ? 'balancer' : 'primary',
       members: list.newest,
+      used: balancer.used,
       ...balancer.report(),
     }),
   };

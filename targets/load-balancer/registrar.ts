@@ -6,12 +6,15 @@
  * A balancer that does not answer may still send requests. So a backend cannot leave as long as a balancer is down.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import { BALANCERS, type MemberList, type Members } from './members.ts';
 
 /** Time between two reports of the balancers. */
 const ROUND_MS = 50;
+/** On a rare path, the reports are this old when the registrar acts on them. */
+const LATE_MS = 300;
 
 /** A balancer's answer to a list of members: the epoch that it uses, and its unfinished requests. */
 export type Report = { readonly epoch: number; readonly unfinished: JsonObject };
@@ -50,18 +53,28 @@ export class Registrar {
       if (others.length === 0) throw new Refusal(`${node} is the last backend`);
       await this.#decide(others, this.mustDrain() ? [...leaving, node] : leaving);
     }
-    await this.#list.keep(this.#list.newest);
-    return this.#list.newest;
+    // A later list may be decided during the wait, and is not durable at its end.
+    const [answer, isOnDisk] = [this.#list.newest, this.#list.mark()];
+    await this.#list.keep(answer);
+    always(isOnDisk(), 'the registrar answers only with a durable list');
+    return answer;
   }
 
   /** Sends the list to the balancers in rounds, and removes the backends that are drained. */
   async run(): Promise<never> {
     for (;;) {
-      const members = this.#list.newest;
+      const [members, isOnDisk] = [this.#list.newest, this.#list.mark()];
       await this.#list.keep(members);
+      always(isOnDisk(), 'the registrar spreads only a durable list');
       const reports = await Promise.all(BALANCERS.map((balancer) => this.#inform(balancer, members)));
+      if (rarely('act late on reports')) await pause(this.#context.timers, LATE_MS);
       const staying = members.leaving.filter((node) => !isDrained(node, members.epoch, reports));
       const isNewest = members.epoch === this.#list.newest.epoch;
+      sometimes(!isNewest, 'the list changes while the balancers report');
+      sometimes(
+        staying.length > 0 && reports.includes(undefined),
+        'a silent balancer keeps a backend from leaving',
+      );
       if (isNewest && staying.length < members.leaving.length) await this.#decide(members.backends, staying);
       await pause(this.#context.timers, ROUND_MS);
     }
@@ -72,6 +85,15 @@ export class Registrar {
   }
 
   async #decide(backends: readonly NodeId[], leaving: readonly NodeId[]): Promise<void> {
+    const all = [...backends, ...leaving];
+    always(
+      backends.length > 0 && new Set(all).size === all.length,
+      'a list has a backend, and names no node twice',
+    );
+    always(
+      this.#list.newest.backends.every((node) => all.includes(node)),
+      'a backend drains before it leaves',
+    );
     await this.#list.keep({ epoch: this.#list.newest.epoch + 1, backends, leaving });
     this.#context.failPoint('members-decided');
   }

@@ -3,6 +3,7 @@
  */
 import { progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
+import type { NodeId } from '../../harness/node/program.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import {
   CHANGE_MEMBERS,
@@ -15,6 +16,7 @@ import {
 } from '../lib/claims.ts';
 import { bodies, EPSILON, hotKeys } from '../workloads/hot-keys.ts';
 import { client } from './client.ts';
+import { REGISTRAR, type Members } from './members.ts';
 import { membership } from './membership.ts';
 
 const variant = variantsBeside(import.meta.url);
@@ -41,6 +43,19 @@ export default defineTarget({
   mayMiss: () => 1,
   options: { epsilon: EPSILON, keysMax: 100 },
   upOptions: { epsilon: 0.25, keysMax: 10_000 },
+  // The checkers count with `EPSILON`, so that stays.
+  searchOptions: { keysMax: { least: 1, most: 16 } },
+  invariants: {
+    'no balancer is ahead of the registrar, or uses a backend that has left'(statuses) {
+      if (!(REGISTRAR in statuses)) return true;
+      const { epoch: newest, backends, leaving } = statuses[REGISTRAR]['members'] as Members;
+      return Object.values(statuses).every(
+        ({ epoch = 0, used = [] }) =>
+          Number(epoch) <= newest &&
+          (used as readonly NodeId[]).every((node) => backends.includes(node) || leaving.includes(node)),
+      );
+    },
+  },
   client,
   membership,
   // A backend can only leave while both balancers run, so the other faults are mild. A backend that left joins again.

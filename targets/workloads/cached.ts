@@ -4,6 +4,7 @@
  *
  * A client names the node that had the value as the node of its read. So checkers see which reads reached the store.
  */
+import type { Cache } from '../../checkers/caching/cache.ts';
 import { caching, herd } from '../../checkers/caching/misses.ts';
 import { timeToLive } from '../../checkers/caching/time-to-live.ts';
 import { boundedStaleness, durability } from '../../checkers/index.ts';
@@ -31,6 +32,11 @@ import { readsAndWrites } from './read-write.ts';
 export const MAX_STALENESS_MS = 1000;
 /** How long the cache promises to send no second client to the store for a key. */
 export const LEASE_MS = 300;
+/**
+ * With these limits, the cache promises to spare the store. The largest value leaves little room, and a server that is
+ * cut off for some seconds misses too many changes.
+ */
+export const ROOM = { keysMax: 1000, bytesMax: 3_000_000, changesMax: 16 };
 
 /** Caches are for values that are read more often than written. Rare writes also leave time to see a stale value. */
 const WRITE_SHARE = 0.15;
@@ -93,7 +99,18 @@ const lasting = fromFunction((index, { random }) => {
   return random.chance(CHANGE_SHARE) ? { f: 'write', key, value: index } : { ...GET, key };
 });
 
-const cache = { store: 'n1', ttlOf, leaseMs: LEASE_MS, maxStalenessMs: MAX_STALENESS_MS };
+const cache: Cache = {
+  store: 'n1',
+  ttlOf,
+  leaseMs: LEASE_MS,
+  maxStalenessMs: MAX_STALENESS_MS,
+  // The store logs the options of the run, which a search may have drawn.
+  hasRoom: ({ n1: log = [] }) =>
+    !log.some(
+      (entry) =>
+        entry.event === 'limits' && Object.entries(ROOM).some(([name, least]) => Number(entry[name]) < least),
+    ),
+};
 
 export const expiring: Workload = {
   name: 'expiring',

@@ -48,7 +48,14 @@ describe('store on a hash ring', () => {
     const value = (at) => (at < 3 ? 'x'.repeat(2e6) : at);
     keys.forEach((key, at) => replica.values.set(key, { counter: 1, write: 'w', value: value(at) }));
     const view = { epoch: 1, members: ['n1'], next: ['n2'] };
-    const placement = { view, adopt: () => false, isMoving: () => true, durable: async () => {} };
+    const placement = {
+      view,
+      adopt: () => false,
+      isMoving: () => true,
+      ownersOf: () => [['n1'], ['n2']],
+      mark: () => () => true,
+      durable: async () => {},
+    };
     const reads = [[]];
     const context = {
       id: 'n1',
