@@ -65,7 +65,7 @@ export function dynamoOptions(given: JsonObject, nodes: number): DynamoOptions {
   if (r > n) throw tooLarge('r', r, `a key has ${n} owners`);
   if (w > n) throw tooLarge('w', w, `a key has ${n} owners`);
   if (pieceBytes > PIECE_BYTES_MAX)
-    throw tooLarge('pieceBytes', pieceBytes, `a message holds ${PIECE_BYTES_MAX}`);
+    throw tooLarge('pieceBytes', pieceBytes, `a piece has at most ${PIECE_BYTES_MAX}`);
   return options;
 }
 

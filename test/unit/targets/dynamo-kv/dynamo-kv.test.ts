@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import sloppy from '../../../../targets/dynamo-kv/target.ts';
 import strict from '../../../../targets/dynamo-kv/strict.ts';
-import { dynamoOptions } from '../../../../targets/dynamo-kv/options.ts';
+import { DEFAULTS, dynamoOptions } from '../../../../targets/dynamo-kv/options.ts';
 import { large } from '../../../../targets/lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
 import { endOf, StoryWorld } from '../../../support/targets/story-world.ts';
@@ -30,6 +30,25 @@ describe('dynamo-kv', () => {
   /** The values that a node itself has. */
   const valuesAt = async (node: string, key = KEY) =>
     (await request(node, 'copy', { key })).versions?.map(({ value }) => value);
+
+  it('should show the beginning of a large value in copies, and not call it damaged', async () => {
+    await open();
+    await world.actor()('write', large(1, 40_000), KEY);
+    const { value } = await world.actor()('copies', null, KEY);
+    assert.match(value.n1[0].value, /^1 \(40000 bytes\)/);
+  });
+
+  it('should spread a change of members only when it is on disk', async () => {
+    await open();
+    const epochAt = async (node: string) => (await request(node, '_/status', {})).epoch;
+    const removed = request('n1', 'members', { remove: 'n5' });
+    // Messages take 1 ms, and a sync takes 5.
+    await world.sleep(2);
+    assert.equal(await epochAt('n2'), 0);
+    assert.equal((await removed).epoch, 1);
+    await world.sleep(2);
+    assert.equal(await epochAt('n2'), 1);
+  });
 
   it('should keep concurrent values, until a client has seen them and writes', async () => {
     await open();
@@ -165,12 +184,10 @@ describe('dynamo-kv', () => {
 describe('options of dynamo-kv', () => {
   it('should accept quorums that the owners can form', () => {
     assert.deepEqual(dynamoOptions({ n: 5, w: 5, r: 1 }, 5), {
+      ...DEFAULTS,
       n: 5,
       w: 5,
       r: 1,
-      sloppy: false,
-      lastWriterWins: false,
-      forgetAt: 1000,
     });
   });
 
@@ -179,6 +196,7 @@ describe('options of dynamo-kv', () => {
       [{ n: 6 }, /option "n" is 6, and there are 5 nodes/],
       [{ r: 4 }, /option "r" is 4, and a key has 3 owners/],
       [{ w: 4 }, /option "w" is 4, and a key has 3 owners/],
+      [{ pieceBytes: 5e6 }, /option "pieceBytes" is 5000000, and a piece has at most 4194304/],
       [{ w: 0 }, /option "w" is 0; expected a positive whole number/],
       [{ sloppy: 'yes' }, /option "sloppy" is "yes"; expected true or false/],
       [{ quorum: 2 }, /has no option "quorum"/],

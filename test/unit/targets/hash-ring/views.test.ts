@@ -34,7 +34,7 @@ describe('views of the hash ring', () => {
 
   it('should be the same after it was saved and restored', () => {
     views.apply(1, { f: 'want', change: 'add', node: 'n3' });
-    views.apply(2, { f: 'replace', epoch: 0, members: ['n1'], next: null });
+    views.apply(2, { f: 'replace', epoch: 0, members: ['n1', 'n2'], next: ['n1'] });
     const copy = new Views(['other']);
     copy.restore(views.save());
     assert.deepEqual(copy.read(), views.read());

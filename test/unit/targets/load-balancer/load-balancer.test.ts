@@ -27,6 +27,19 @@ describe('load balancer', () => {
     assert.deepEqual(new Set(served.map(({ node }) => node)), new Set(['n1', 'n2']));
   });
 
+  it('should not answer a change of members with a later list, which is not on disk yet', async () => {
+    const remove = (node) => world.cluster.call('n1', 'members', { remove: node }, 1000);
+    // The change is made already, so this request only waits for the sync of the first one.
+    const replies = [
+      remove('n3'),
+      world.sleep(1).then(() => remove('n3')),
+      world.sleep(2).then(() => remove('n4')),
+    ];
+    const [first, second, third] = (await Promise.all(replies)).map(({ body }) => body.backends);
+    assert.deepEqual(second, ['n4', 'n5']);
+    assert.deepEqual([first, third], [['n5'], ['n5']]);
+  });
+
   it('should pass the largest body on and back, and refuse a larger one, and a second one in progress', async () => {
     const send = (body) => ask(world, 'n1', 'request', { key: 'x', body });
     const body = large(1, VALUE_BYTES_MAX - 2);
