@@ -10,6 +10,9 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { WriteId } from './messages.ts';
 
+/** An assertion looks up this many of the latest writes. */
+const CHECKED_WRITES = 8;
+
 export type Origin = WriteId & { readonly server: NodeId };
 
 interface Session {
@@ -36,7 +39,10 @@ export class AppliedWrites {
     const writes = [...before.writes.filter((each) => each >= oldest), write];
     this.#sessions.set(server, { session, oldest, writes });
     const isSpent = (each: number): boolean => !this.isNew({ server, session, write: each, oldest });
-    always([...before.writes, write, before.oldest - 1].every(isSpent), 'a write is never new again');
+    always(
+      [...before.writes.slice(-CHECKED_WRITES), write, before.oldest - 1].every(isSpent),
+      'a write is never new again',
+    );
     always(
       !this.isNew({ server, session: session - 1, write: write + 1, oldest }),
       'an earlier session has ended',

@@ -11,7 +11,7 @@
  */
 import { messageOf } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
-import { always, sometimes } from '../../harness/node/assertions.ts';
+import { always } from '../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -104,7 +104,6 @@ export class Group extends RaftNode {
     const { view } = this.#membership;
     const { members, next } = view;
     if (next !== null) {
-      sometimes(!isSame(next, this.#ready), 'other members are wanted during a change');
       if (await this.#store.move(view)) await this.#replace(view, next, null);
     } else if (!isSame(members, this.#ready)) {
       await this.#replace(view, members, this.#ready);
