@@ -1,7 +1,7 @@
 /**
  * Looks through the nodes' logs for entries that should never appear, such as failed assertions and errors.
  */
-import { canonical } from '../../harness/base/json.ts';
+import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { isAssertion } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
@@ -33,8 +33,16 @@ function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   if (event !== undefined && entry.event !== event) return false;
   // The commands that a replica applied (agreement.ts) are text from clients, so they must not match.
   const own = entry.event === 'applied' && 'commands' in entry ? { ...entry, commands: null } : entry;
-  // Sorting the fields takes most of this checker's time, and a search for one word does not need it.
-  return text === undefined || text.test(text === ASSERTION ? JSON.stringify(own) : canonical(own));
+  // Making the text would take most of this checker's time, and a search for one word does not need it.
+  return text === undefined || (text === ASSERTION ? mentionsAssertion(own) : text.test(canonical(own)));
+}
+
+function mentionsAssertion(value: Json): boolean {
+  if (typeof value === 'string') return value.length >= ASSERTION.source.length && ASSERTION.test(value);
+  if (typeof value !== 'object' || value === null) return false;
+  if (!isJsonObject(value)) return value.some(mentionsAssertion);
+  for (const name in value) if (mentionsAssertion(name) || mentionsAssertion(value[name])) return true;
+  return false;
 }
 
 /** The event, the beginning of its message, and the line of the user's code that threw. */

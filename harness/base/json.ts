@@ -70,17 +70,19 @@ function isSimple(value: Json): boolean {
 export function equal(a: Json, b: Json): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
-  if (Array.isArray(a)) {
-    const items = a as readonly Json[];
-    return (
-      Array.isArray(b) && items.length === b.length && items.every((item, at) => equal(item, b[at] as Json))
-    );
-  }
-  if (!isJsonObject(a) || !isJsonObject(b)) return false;
+  if (isJsonObject(a)) return isJsonObject(b) && equalObjects(a, b);
+  if (isJsonObject(b) || a.length !== b.length) return false;
+  for (let at = 0; at < a.length; at++) if (!equal(a[at], b[at])) return false;
+  return true;
+}
+
+function equalObjects(a: JsonObject, b: JsonObject): boolean {
   if (setElements(a) !== undefined) return canonical(a) === canonical(b);
   const names = Object.keys(a);
   if (names.length !== Object.keys(b).length) return false;
-  return names.every((name) => Object.hasOwn(b, name) && equal(a[name] ?? null, b[name] ?? null));
+  for (const name of names)
+    if (!Object.hasOwn(b, name) || !equal(a[name] ?? null, b[name] ?? null)) return false;
+  return true;
 }
 
 /**
@@ -98,8 +100,9 @@ function copyOf(value: unknown): Json | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? value + 0 : null;
   if (typeof value !== 'object') return value === undefined ? undefined : copyByText(value);
   if (Array.isArray(value)) {
-    const items: Json[] = [];
-    for (const item of value) items.push(copyOf(item) ?? null);
+    // A list that grows by `push` gets room for 17 items, and most lists are shorter.
+    const items = [...(value as Json[])];
+    for (let at = 0; at < items.length; at++) items[at] = copyOf(items[at]) ?? null;
     return items;
   }
   const prototype: unknown = Object.getPrototypeOf(value);

@@ -184,8 +184,13 @@ export class RequestRouter implements NodeClients {
   }
 
   #status(): JsonObject {
-    const known = Object.entries(this.#running().status()).filter((entry) => entry[1] !== undefined);
-    return Object.fromEntries(known) as JsonObject;
+    const status = this.#running().status();
+    const known: Record<string, Json> = {};
+    for (const name of Object.keys(status)) {
+      const value = status[name];
+      if (value !== undefined) known[name] = value;
+    }
+    return known;
   }
 
   #ping(to: Json | undefined, nonces: readonly string[]): Json {

@@ -121,7 +121,7 @@ export async function simulate(
     ...(outcome.stopped === undefined ? {} : { stopped: outcome.stopped }),
     problems: outcome.problems,
     logs: Object.fromEntries(
-      [...plan.nodes, ...(plan.spares ?? [])].map((node) => [node, entriesOf(cluster.log(node))]),
+      [...plan.nodes, ...(plan.spares ?? [])].map((node) => [node, cluster.entries(node)]),
     ),
   };
 }
@@ -159,11 +159,4 @@ export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: numb
 
 function sentence({ title, explanation }: Problem): string {
   return `${title}: ${explanation}`;
-}
-
-function entriesOf(log: string): LogEntry[] {
-  return log
-    .split('\n')
-    .filter((line) => line !== '')
-    .map((line) => JSON.parse(line) as LogEntry);
 }

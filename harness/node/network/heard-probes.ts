@@ -19,10 +19,9 @@ export class HeardProbes {
 
   remember(nonce: string, from: NodeId): void {
     this.#heard.set(nonce, { from, times: 1 + (this.#heard.get(nonce)?.times ?? 0) });
-    for (const oldest of this.#heard.keys()) {
-      if (this.#heard.size <= PROBES_MAX) break;
-      this.#heard.delete(oldest);
-    }
+    if (this.#heard.size <= PROBES_MAX) return;
+    const [oldest] = this.#heard.keys();
+    this.#heard.delete(oldest);
   }
 
   find(nonce: string): HeardProbe | undefined {

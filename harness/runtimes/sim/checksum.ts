@@ -5,7 +5,8 @@
 
 /** Folds whole numbers into 32 bits, in a few nanoseconds each. Not for secrets. */
 export class Checksum {
-  #state = 0x9747b28c;
+  /** With a sign, so that V8 keeps it as a small integer. */
+  #state = 0x9747b28c | 0;
 
   /** Uses the low 32 bits of the number. */
   fold(value: number): void {

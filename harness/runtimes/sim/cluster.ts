@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { plural } from '../../base/words.ts';
 import { received, type JsonObject } from '../../base/json.ts';
+import type { LogEntry } from '../../history/checker.ts';
 import type { Ambush } from '../../node/fault-state.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../../base/time.ts';
@@ -282,6 +283,11 @@ export class SimCluster implements Cluster {
   /** The node's log so far, with one JSON line for each entry. */
   log(node: NodeId): string {
     return this.#member(node).log;
+  }
+
+  /** The entries of the node's log so far. */
+  entries(node: NodeId): LogEntry[] {
+    return [...this.#member(node).entries] as LogEntry[];
   }
 
   /** The size of all files of the node. */

@@ -26,14 +26,14 @@ import {
 } from '../../cluster/damage.ts';
 import { subjectOf, type Subject } from './event-queue.ts';
 import type { MomentRandom } from './moment-random.ts';
-import type { SimNote } from './observer.ts';
+import type { SimEntry } from './observer.ts';
 import { drawMs, type Distribution, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
 
 /** Called with the error of an operation, if any, and the bytes of a read. */
 export type DiskAnswer = (error: Error | undefined, bytes?: Uint8Array) => void;
 
-type DiskAction = Extract<SimNote, { readonly what: 'disk' }>['action'];
+type DiskAction = Extract<SimEntry, { readonly what: 'disk' }>['action'];
 
 /** An operation on a file. */
 interface Task {
@@ -50,11 +50,9 @@ export interface SimDiskPlan {
   readonly settings: SimSettings;
 }
 
-interface SimFilePlan extends SimDiskPlan {
-  readonly trouble: () => SimDiskTrouble;
-}
-
-interface SimDiskTrouble extends DiskTrouble {
+/** The faults of a disk, which all of its files share. */
+interface DiskFaults {
+  readonly trouble: DiskTrouble;
   /** No descriptor is left for a file that is not open. */
   readonly limited: boolean;
 }
@@ -88,7 +86,7 @@ class SimFile {
   readonly #node: NodeId;
   readonly #settings: SimSettings;
   readonly #random: MomentRandom;
-  readonly #trouble: () => SimDiskTrouble;
+  readonly #faults: DiskFaults;
   /** The durable bytes; undefined when the file does not exist. */
   #durable: Uint8Array[] | undefined;
   /** Counts replacements of the whole file, so that a bit flip is not undone in newer content. */
@@ -104,10 +102,10 @@ class SimFile {
   /** Callbacks for the next commit, which later syncs may join until it begins. */
   #nextCommit: DiskAnswer[] | undefined;
 
-  constructor(name: string, { node, world, settings, trouble }: SimFilePlan) {
+  constructor(name: string, { node, world, settings }: SimDiskPlan, faults: DiskFaults) {
     this.#name = name;
     this.#node = node;
-    this.#trouble = trouble;
+    this.#faults = faults;
     this.#world = world;
     this.#settings = settings;
     this.#subject = subjectOf(`${node} ${name}`);
@@ -220,7 +218,7 @@ class SimFile {
         answer(error);
       },
       crash: () => {
-        const full = action === 'replace' && this.#trouble().full === true;
+        const full = action === 'replace' && this.#faults.trouble.full === true;
         if (error === undefined && !full && this.#random.here().chance(0.5)) apply();
       },
     });
@@ -236,7 +234,7 @@ class SimFile {
     this.#current = task;
     if (task === undefined) return;
     task.begin?.();
-    const takesMs = drawMs(task.takes, this.#random.here()) + (this.#trouble().slowMs ?? 0);
+    const takesMs = drawMs(task.takes, this.#random.here()) + (this.#faults.trouble.slowMs ?? 0);
     const done = (): void => {
       // If the node has died meanwhile, this task is obsolete.
       if (this.#current !== task) return;
@@ -266,7 +264,7 @@ class SimFile {
   }
 
   get #takesWrites(): boolean {
-    return this.#outOfUse === undefined && this.#trouble().full !== true;
+    return this.#outOfUse === undefined && this.#faults.trouble.full !== true;
   }
 
   #failureOfChange(action: 'sync' | 'replace' | 'remove'): Error | undefined {
@@ -277,7 +275,8 @@ class SimFile {
 
   /** The error that the disk's faults cause for this action, if any. `failing` applies at random. */
   #failure(action: keyof typeof OPERATIONS): SystemError | undefined {
-    const { limited, full = false, failing = 0, failingOn } = this.#trouble();
+    const { limited, trouble } = this.#faults;
+    const { full = false, failing = 0, failingOn } = trouble;
     if (limited && !(action === 'sync' && this.#opened)) return systemError('EMFILE', `open ${this.#name}`);
     if (full && (action === 'sync' || action === 'replace'))
       return systemError('ENOSPC', `write ${this.#name}`);
@@ -290,7 +289,8 @@ class SimFile {
     if (this.#world.observer === undefined) return;
     const size = bytes === undefined ? {} : { bytes };
     const failure = error === undefined ? {} : { error: error.message };
-    this.#world.note({ what: 'disk', node: this.#node, action, file: this.#name, ...size, ...failure });
+    const time = this.#world.now;
+    this.#world.note({ time, what: 'disk', node: this.#node, action, file: this.#name, ...size, ...failure });
   }
 
   #keep(chunks: readonly Uint8Array[]): void {
@@ -311,13 +311,12 @@ export class SimDisk {
   /** Whether the node has no descriptor left for a file that is not open. */
   limited = false;
   readonly #files = new Map<string, SimFile>();
-  readonly #make: (name: string) => SimFile;
+  readonly #plan: SimDiskPlan;
   /** The flipped bits, each with the edition of its file. */
   readonly #flipped = new Map<FlippedBit, number>();
 
   constructor(plan: SimDiskPlan) {
-    const trouble = (): SimDiskTrouble => ({ ...this.trouble, limited: this.limited });
-    this.#make = (name) => new SimFile(name, { ...plan, trouble });
+    this.#plan = plan;
   }
 
   /** The file of this name, whether it exists or not. Throws an Error for an invalid name. */
@@ -325,7 +324,7 @@ export class SimDisk {
     const known = this.#files.get(name);
     if (known !== undefined) return known;
     requireFlatName(name);
-    const made = this.#make(name);
+    const made = new SimFile(name, this.#plan, this);
     this.#files.set(name, made);
     return made;
   }
@@ -390,7 +389,9 @@ function joined(chunks: readonly Uint8Array[], range?: ByteRange): Uint8Array {
   let at = -offset;
   for (const chunk of chunks) {
     if (at >= bytes.length) break;
-    if (at + chunk.length > 0)
+    // A view of a chunk costs more than its copy, and most chunks are wanted whole.
+    if (at >= 0 && at + chunk.length <= bytes.length) bytes.set(chunk, at);
+    else if (at + chunk.length > 0)
       bytes.set(chunk.subarray(Math.max(0, -at), bytes.length - at), Math.max(0, at));
     at += chunk.length;
   }

@@ -19,7 +19,7 @@ export function subjectOf(name: string): Subject {
 export interface SimEvent {
   /** Virtual time in nanoseconds. */
   readonly time: number;
-  /** A random tie-breaker for simultaneous events. */
+  /** A random tie-breaker for simultaneous events. It has 32 bits with a sign, so V8 stores it in place. */
   readonly tie: number;
   readonly sequence: number;
   /** Kind of event (EVENT), for checksum and journal. */
@@ -40,15 +40,14 @@ export class EventQueue {
   }
 
   push(event: SimEvent): void {
-    event.place = this.#heap.length;
-    this.#heap.push(event);
-    this.#rise(event);
+    this.#rise(event, this.#heap.length);
   }
 
   /** Removes and returns the next event; undefined when there is none. */
   pop(): SimEvent | undefined {
-    const first = this.#heap.at(0);
-    if (first !== undefined) this.remove(first);
+    if (this.#heap.length === 0) return undefined;
+    const first = this.#heap[0];
+    this.remove(first);
     return first;
   }
 
@@ -58,39 +57,41 @@ export class EventQueue {
     if (place < 0) return false;
     event.place = -1;
     const last = this.#heap.pop();
-    if (last === undefined || last === event) return true;
-    this.#put(last, place);
-    this.#rise(last);
-    this.#sink(last);
+    if (last !== undefined && last !== event) this.#rise(last, this.#sinkGap(place));
     return true;
   }
 
-  #put(event: SimEvent, place: number): void {
-    this.#heap[place] = event;
+  /** Puts the event into the gap at this place, or as far above it as it belongs. */
+  #rise(event: SimEvent, gap: number): void {
+    const heap = this.#heap;
+    let place = gap;
+    while (place > 0) {
+      const above = (place - 1) >> 1;
+      const parent = heap[above];
+      if (isBefore(parent, event)) break;
+      heap[place] = parent;
+      parent.place = place;
+      place = above;
+    }
+    heap[place] = event;
     event.place = place;
   }
 
-  #rise(event: SimEvent): void {
-    while (event.place > 0) {
-      const { place } = event;
-      const parent = this.#heap[(place - 1) >> 1];
-      if (isBefore(parent, event)) return;
-      this.#put(event, parent.place);
-      this.#put(parent, place);
+  /**
+   * Moves a gap to the bottom, and returns its place there. The last event nearly always belongs at the bottom, so this
+   * takes half as many comparisons as letting that event sink.
+   */
+  #sinkGap(gap: number): number {
+    const heap = this.#heap;
+    let place = gap;
+    for (let below = 2 * place + 1; below < heap.length; below = 2 * place + 1) {
+      if (below + 1 < heap.length && isBefore(heap[below + 1], heap[below])) below++;
+      const child = heap[below];
+      heap[place] = child;
+      child.place = place;
+      place = below;
     }
-  }
-
-  #sink(event: SimEvent): void {
-    for (;;) {
-      const { place } = event;
-      const [left, right] = [2 * place + 1, 2 * place + 2];
-      if (left >= this.#heap.length) return;
-      const isRight = right < this.#heap.length && isBefore(this.#heap[right], this.#heap[left]);
-      const child = this.#heap[isRight ? right : left];
-      if (isBefore(event, child)) return;
-      this.#put(event, child.place);
-      this.#put(child, place);
-    }
+    return place;
   }
 }
 

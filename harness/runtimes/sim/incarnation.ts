@@ -10,7 +10,7 @@ import type { PeerConnections } from '../../node/network/connections.ts';
 import { FailPoints } from '../../node/fail-points.ts';
 import { REQUEST_BYTES_MAX } from '../../node/network/frames.ts';
 import { HeardProbes } from '../../node/network/heard-probes.ts';
-import { createLog } from '../../node/log.ts';
+import { createEntryLog } from '../../node/log.ts';
 import type { Moments } from '../../node/moments.ts';
 import {
   Refusal,
@@ -39,6 +39,9 @@ import type { MomentRandom } from './moment-random.ts';
 import { drawMs, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
 
+/** Most paths are the same in a URL, and this test is cheaper than `encodeURI`. */
+const NEEDS_ESCAPES = /[^\w/.-]/;
+
 export interface IncarnationPlan {
   readonly id: NodeId;
   readonly peers: readonly NodeId[];
@@ -63,7 +66,8 @@ export interface IncarnationPlan {
   processorShare(): number;
   /** The node's wall clock, in milliseconds since the epoch. */
   wall(): number;
-  write(line: string): void;
+  /** Adds an entry to the node's log. */
+  write(entry: JsonObject): void;
   /** Whether an event of this node is running. If the program acts at any other time, the action is refused. */
   isInOwnEvent(): boolean;
   /** Schedules the program's code on the node's event loop: later if the node is paused, never if it is down. */
@@ -88,8 +92,8 @@ export class Incarnation {
     this.#born = plan.world.now;
     this.#clock = { wall: () => plan.wall(), monotonic: () => this.#monotonic() };
     this.#disk = this.#ownDisk();
-    this.log = createLog(plan.id, this.#clock, (line) => {
-      if (!this.#ended) plan.write(line);
+    this.log = createEntryLog(plan.id, this.#clock, (entry) => {
+      if (!this.#ended) plan.write(entry);
     });
     this.#router = new RequestRouter({
       id: plan.id,
@@ -139,20 +143,25 @@ export class Incarnation {
   /** Answers a client's request. Never rejects. */
   async answer(path: string, body: JsonObject): Promise<Reply> {
     try {
-      const handler = this.#router.find(encodeURI(path));
+      const handler = this.#router.find(NEEDS_ESCAPES.test(path) ? encodeURI(path) : path);
       if (textBytesAtMost(body) > REQUEST_BYTES_MAX && textBytes(body) > REQUEST_BYTES_MAX)
         throw new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`);
       return { kind: 'answer', body: encoded(path, handler, await handler(body), received) };
     } catch (error) {
-      const said = mistakeIn(error);
-      const mistake = said === undefined ? {} : { mistake: said };
-      if (error instanceof Refusal) {
-        const details = received(error.details) as JsonObject;
-        return { kind: 'refused', error: error.message, details, ...mistake };
-      }
-      logThrown(this.log, path, error);
-      return { kind: 'lost', error: messageOf(error), ...mistake };
+      return this.#failure(path, error);
     }
+  }
+
+  #failure(path: string, error: unknown): Reply {
+    const mistake = mistakeIn(error);
+    let reply: Reply;
+    if (error instanceof Refusal)
+      reply = { kind: 'refused', error: error.message, details: received(error.details) as JsonObject };
+    else {
+      logThrown(this.log, path, error);
+      reply = { kind: 'lost', error: messageOf(error) };
+    }
+    return mistake === undefined ? reply : { ...reply, mistake };
   }
 
   #context(functions: NodeProgram['functions']): NodeContext {
@@ -235,7 +244,7 @@ export class Incarnation {
     if (!wanted) return () => undefined;
     const fire = (): void => {
       if (!wanted) return;
-      if (world.observer !== undefined) world.note({ what: 'timer', node: id });
+      if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
       run();
     };
     const due = (): void => {

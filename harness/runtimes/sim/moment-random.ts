@@ -8,12 +8,13 @@
  * Mulvey).
  */
 import { RandomStream, type Random } from '../../base/random.ts';
+import type { Checksum } from './checksum.ts';
 
 const HIGH_WORD = 0x1_0000_0000;
 
 export class MomentRandom extends RandomStream {
-  readonly #now: () => number;
-  readonly #watch: (bits: number) => void;
+  readonly #clock: { readonly now: number };
+  readonly #checksum: Checksum;
   readonly #key: number;
   readonly #base: Random;
   /** Virtual time of the last call of `here`, and the number of earlier calls at that time. */
@@ -21,18 +22,18 @@ export class MomentRandom extends RandomStream {
   #asked = 0;
   #state = 0;
 
-  /** `base` seeds the place; `now` is the world's clock. */
-  constructor(base: Random, now: () => number, watch: (bits: number) => void) {
+  /** `base` seeds the place. Every draw goes into `checksum`. */
+  constructor(base: Random, clock: { readonly now: number }, checksum: Checksum) {
     super();
     this.#base = base;
     this.#key = base.int(HIGH_WORD) | 0;
-    this.#now = now;
-    this.#watch = watch;
+    this.#clock = clock;
+    this.#checksum = checksum;
   }
 
   /** The random stream for the current moment. A second call in the same moment gets different numbers. */
   here(): Random {
-    const now = this.#now();
+    const { now } = this.#clock;
     this.#asked = now === this.#moment ? this.#asked + 1 : 0;
     this.#moment = now;
     const high = Math.floor(now / HIGH_WORD);
@@ -49,7 +50,7 @@ export class MomentRandom extends RandomStream {
   protected bits(): number {
     this.#state = (this.#state + 0x9e3779b9) | 0;
     const word = mix(this.#state);
-    this.#watch(word);
+    this.#checksum.fold(word);
     return word >>> 0;
   }
 }

@@ -37,7 +37,41 @@ interface Transit {
   readonly damaged: boolean;
   lost: boolean;
   /** Its size on a real link, computed on demand. */
-  size?: number;
+  size: number | undefined;
+  /** Its place in `Transits`. */
+  isListed: boolean;
+  older: Transit | undefined;
+  newer: Transit | undefined;
+}
+
+/** The parcels on a link, as a linked list. A Set would hash every parcel, and rebuild its table all the time. */
+class Transits {
+  size = 0;
+  oldest: Transit | undefined;
+  #newest: Transit | undefined;
+
+  add(transit: Transit): void {
+    transit.isListed = true;
+    transit.older = this.#newest;
+    if (this.#newest === undefined) this.oldest = transit;
+    else this.#newest.newer = transit;
+    this.#newest = transit;
+    this.size++;
+  }
+
+  /** Returns false if the parcel is not on the link. */
+  delete(transit: Transit): boolean {
+    if (!transit.isListed) return false;
+    const { older, newer } = transit;
+    if (older === undefined) this.oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    transit.isListed = false;
+    transit.older = transit.newer = undefined;
+    this.size--;
+    return true;
+  }
 }
 
 interface SimLink {
@@ -56,7 +90,7 @@ interface SimLink {
   /** Additional delays in milliseconds, by message number. */
   readonly delays: ReadonlyMap<number, number>;
   /** Oldest first; includes parcels that wait at a paused node. */
-  readonly transits: Set<Transit>;
+  readonly transits: Transits;
   /** An upper bound for the total size of `transits`. Exact sizes are costly, and computed only when it gets large. */
   bytesAtMost: number;
 }
@@ -89,7 +123,7 @@ export class SimNetwork {
         random: world.place(`link/${from}>${to}`),
         sent: 0,
         delays: delaysOf(settings, from, to),
-        transits: new Set(),
+        transits: new Transits(),
         bytesAtMost: 0,
       });
       this.#links.set(from, new Map(others.map((to) => [to, link(to)])));
@@ -220,11 +254,13 @@ export class SimNetwork {
 
   /** Why a parcel that is sent on this link now is lost; undefined if it can arrive. */
   #obstacle(link: SimLink): LossReason | undefined {
-    const carries = link.connection.carries(this.#nowMs, link.cut);
+    const nowMs = this.#nowMs;
+    const carries = link.connection.carries(nowMs, link.cut);
     if (link.cut) return 'cut';
     if (!carries) return 'orphaned';
+    if (link.connection.isOpen(nowMs)) return undefined;
     this.#dial(link);
-    return link.connection.isOpen(this.#nowMs) || this.#mayDial(link) ? undefined : 'unconnected';
+    return link.connection.isOpen(nowMs) || this.#mayDial(link) ? undefined : 'unconnected';
   }
 
   /** Makes a connection if there is none and nothing prevents it. */
@@ -241,13 +277,23 @@ export class SimNetwork {
 
   /** Sends one copy of the parcel. */
   #depart(link: SimLink, parcel: Parcel, damaged: boolean): Transit {
-    const transit: Transit = { id: this.#transits++, parcel: copyOf(parcel), damaged, lost: false };
+    const transit: Transit = {
+      id: this.#transits++,
+      parcel: copyOf(parcel),
+      damaged,
+      lost: false,
+      size: undefined,
+      isListed: false,
+      older: undefined,
+      newer: undefined,
+    };
     const bytesAtMost = frameSizeOf(transit.parcel, textBytesAtMost);
     if (bytesAtMost > FRAME_BYTES_MAX)
       requireFitting((transit.size = frameSizeOf(transit.parcel, textBytes)));
     link.bytesAtMost += bytesAtMost;
     if (this.#world.observer !== undefined && 'message' in parcel)
       this.#world.note({
+        time: this.#world.now,
         what: 'send',
         id: transit.id,
         from: link.from,
@@ -259,7 +305,8 @@ export class SimNetwork {
 
   #dispatch(link: SimLink, transit: Transit, delayMs: number): void {
     link.transits.add(transit);
-    if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link);
+    // As on real links (harness/node/network/peer-link.ts), the newest messages are kept, since they are most useful.
+    if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link, 'overflow');
     if (link.bytesAtMost > QUEUE_MAX.bytes) this.#limitBytes(link);
     const arrive = (): void => {
       if (!transit.lost) this.#arrive(link, transit);
@@ -291,7 +338,7 @@ export class SimNetwork {
         return;
       }
       if (this.#world.observer !== undefined && 'message' in parcel)
-        this.#world.note({ what: 'deliver', id, from, to });
+        this.#world.note({ time: this.#world.now, what: 'deliver', id, from, to });
       receiver.deliver(from, parcel);
     });
     if (taken !== true && link.transits.delete(transit)) this.#drop(link, transit, 'down');
@@ -319,31 +366,30 @@ export class SimNetwork {
   }
 
   #lose(link: SimLink, why: LossReason): void {
-    for (const transit of link.transits) this.#drop(link, transit, why);
-    link.transits.clear();
+    while (link.transits.size > 0) this.#loseOldest(link, why);
   }
 
   #limitBytes(link: SimLink): void {
     const total = (): number => {
       let bytes = 0;
-      for (const transit of link.transits) bytes += transit.size ??= frameSizeOf(transit.parcel, textBytes);
+      for (let transit = link.transits.oldest; transit !== undefined; transit = transit.newer)
+        bytes += transit.size ??= frameSizeOf(transit.parcel, textBytes);
       return bytes;
     };
-    while ((link.bytesAtMost = total()) > QUEUE_MAX.bytes) this.#loseOldest(link);
+    while ((link.bytesAtMost = total()) > QUEUE_MAX.bytes) this.#loseOldest(link, 'overflow');
   }
 
-  /** As on real links (harness/node/network/peer-link.ts), the newest messages are kept, since they are most useful. */
-  #loseOldest(link: SimLink): void {
-    for (const oldest of link.transits) {
-      this.#drop(link, oldest, 'overflow');
-      link.transits.delete(oldest);
-      return;
-    }
+  #loseOldest(link: SimLink, why: LossReason): void {
+    const { oldest } = link.transits;
+    if (oldest === undefined) return;
+    link.transits.delete(oldest);
+    this.#drop(link, oldest, why);
   }
 
   #drop({ from, to }: SimLink, transit: Transit, why: LossReason): void {
     transit.lost = true;
-    if ('message' in transit.parcel) this.#world.note({ what: 'drop', id: transit.id, from, to, why });
+    if (this.#world.observer !== undefined && 'message' in transit.parcel)
+      this.#world.note({ time: this.#world.now, what: 'drop', id: transit.id, from, to, why });
   }
 
   #linkOf(from: NodeId, to: NodeId): SimLink {

@@ -7,6 +7,7 @@ import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
 import { equal, received, type Json, type JsonObject } from '../../base/json.ts';
 import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
 import { NodeAssertions, type RarePaths } from '../../node/assertions.ts';
+import { lineOf } from '../../node/log.ts';
 import { unstartedWords } from '../../node/start.ts';
 import { Moments } from '../../node/moments.ts';
 import { DIED_AT_MOMENT, type Ambush, type ArmedCrash } from '../../node/fault-state.ts';
@@ -22,7 +23,7 @@ import { isInEventOf } from './guard/guard.ts';
 import { Incarnation } from './incarnation.ts';
 import type { Parcel, Receiver, SimNetwork } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
-import type { SimNote } from './observer.ts';
+import type { SimEntry } from './observer.ts';
 import { drawMs, type Distribution, type SimSettings } from './options.ts';
 import { Pace } from './pace.ts';
 import { EventLoop, type Cause } from './event-loop.ts';
@@ -56,7 +57,7 @@ interface PendingRequest {
   done(reply: Reply): void;
 }
 
-type LifecycleChange = Extract<SimNote, { readonly what: 'life' }>['change'];
+type LifecycleChange = Extract<SimEntry, { readonly what: 'life' }>['change'];
 
 export class SimNode implements Receiver, Culprit {
   readonly id: NodeId;
@@ -70,7 +71,7 @@ export class SimNode implements Receiver, Culprit {
   readonly #random: MomentRandom;
   /** Draws how late the node's timers fire. */
   readonly #lateness: MomentRandom;
-  readonly #lines: string[] = [];
+  readonly #entries: JsonObject[] = [];
   readonly #pendingRequests = new Set<PendingRequest>();
   /** Answers that are still on their way after a death in an ambush. */
   readonly #outliving = new Set<PendingRequest>();
@@ -161,7 +162,12 @@ export class SimNode implements Receiver, Culprit {
 
   /** The whole log, one JSON line per entry. */
   get log(): string {
-    return this.#lines.join('');
+    return this.#entries.map(lineOf).join('');
+  }
+
+  /** The entries of the log, as they would be read from its text. */
+  get entries(): readonly JsonObject[] {
+    return this.#entries;
   }
 
   /** Starts a new incarnation on the old disk; resolves when the program has started. */
@@ -267,9 +273,8 @@ export class SimNode implements Receiver, Culprit {
     this.disk.crash(byPowerFailure);
     network.breakOff(this.id);
     for (const pending of this.#pendingRequests) {
-      this.#answer({ kind: 'lost', error: `${this.id} broke the connection` }, (reply) =>
-        pending.done(reply),
-      );
+      const reply: Reply = { kind: 'lost', error: `${this.id} broke the connection` };
+      this.#answer(reply, () => pending.done(reply));
     }
     this.#pendingRequests.clear();
     this.#startFailed?.(reason);
@@ -339,7 +344,8 @@ export class SimNode implements Receiver, Culprit {
   }
 
   #runEvent(code: () => void): void {
-    if (this.#plan.world.observer !== undefined) this.#observeState();
+    const { world } = this.#plan;
+    if (world.observer !== undefined) world.whenSettled(this.#observeState);
     if (this.#keepPace() === undefined) runFor(this, code);
   }
 
@@ -379,7 +385,9 @@ export class SimNode implements Receiver, Culprit {
     const pending: PendingRequest = { id: this.#visits++, isAnswered: false, done };
     this.#pendingRequests.add(pending);
     this.perform('io', () => {
-      this.#plan.world.note({ what: 'request', id: pending.id, node: this.id, path, body });
+      const { world } = this.#plan;
+      if (world.observer !== undefined)
+        world.note({ time: world.now, what: 'request', id: pending.id, node: this.id, path, body });
       void incarnation.answer(path, body).then((reply) => this.#reply(pending, path, reply));
     });
   }
@@ -388,8 +396,11 @@ export class SimNode implements Receiver, Culprit {
   #reply(pending: PendingRequest, path: string, reply: Reply): void {
     const { world } = this.#plan;
     if (!this.#pendingRequests.has(pending)) return;
-    const answer = reply.kind === 'answer' ? reply.body : reply.error;
-    world.note({ what: 'reply', id: pending.id, node: this.id, path, kind: reply.kind, answer });
+    if (world.observer !== undefined) {
+      const { kind } = reply;
+      const answer = reply.kind === 'answer' ? reply.body : reply.error;
+      world.note({ time: world.now, what: 'reply', id: pending.id, node: this.id, path, kind, answer });
+    }
     pending.isAnswered = true;
     this.#answer(reply, () => {
       if (this.#pendingRequests.delete(pending) || this.#outliving.delete(pending)) pending.done(reply);
@@ -397,28 +408,26 @@ export class SimNode implements Receiver, Culprit {
     if (reply.kind === 'answer') this.#moments?.answered(path);
   }
 
-  #answer(reply: Reply, arrive: (reply: Reply) => void): void {
+  #answer(reply: Reply, arrive: () => void): void {
     const { world, settings } = this.#plan;
     const travelMs = drawMs(settings.latencyMs, this.#random.here());
-    world.after(travelMs, EVENT.reply, () => arrive(reply), this.subject, reply);
+    world.after(travelMs, EVENT.reply, arrive, this.subject, reply);
   }
 
-  /** Tells the observer of a changed status once the running event is over. */
-  #observeState(): void {
-    const { world } = this.#plan;
-    const look = (): void => {
-      const status = this.#incarnation?.status;
-      if (status === undefined || isSameStatus(status, this.#stateSeen)) return;
-      this.#stateSeen = received(status as Json) as NodeStatus;
-      world.note({ what: 'state', node: this.id, status });
-    };
-    // The status comes from the program's own code.
-    world.whenSettled(() => runFor(this, look));
-  }
+  /** The status comes from the program's own code. */
+  readonly #observeState = (): void => runFor(this, this.#noteState);
+
+  /** Tells the observer of a changed status. */
+  readonly #noteState = (): void => {
+    const status = this.#incarnation?.status;
+    if (status === undefined || isSameStatus(status, this.#stateSeen)) return;
+    this.#stateSeen = received(status as Json) as NodeStatus;
+    this.#plan.world.note({ time: this.now, what: 'state', node: this.id, status });
+  };
 
   #noteChange(change: LifecycleChange, reason?: string): void {
     const cause = reason === undefined ? {} : { reason };
-    this.#plan.world.note({ what: 'life', node: this.id, change, ...cause });
+    this.#plan.world.note({ time: this.now, what: 'life', node: this.id, change, ...cause });
   }
 
   #begin(): Incarnation {
@@ -452,7 +461,7 @@ export class SimNode implements Receiver, Culprit {
         processorShare: () => this.#processorShare,
         isInOwnEvent: () => isInEventOf(this),
         wall: () => this.#clock.now(),
-        write: (line) => void this.#lines.push(line),
+        write: (entry) => void this.#entries.push(received(entry) as JsonObject),
         perform: (cause, run) => this.perform(cause, run),
       },
       this.#incarnations,

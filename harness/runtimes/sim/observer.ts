@@ -83,13 +83,6 @@ export type SimEntry = { readonly time: number } &
     | { readonly what: 'state'; readonly node: NodeId; readonly status: NodeStatus }
   );
 
-/** An entry without its time, which the world adds. */
-export type SimNote = SimEntry extends infer Entry
-  ? Entry extends SimEntry
-    ? Omit<Entry, 'time'>
-    : never
-  : never;
-
 /** Entries share their messages with the simulation, so an observer must copy what it wants to keep. */
 export interface SimObserver {
   note(entry: SimEntry): void;

@@ -12,7 +12,7 @@ const LIMITS = [
 ] as const;
 
 export class Pace {
-  readonly #windows = LIMITS.map((limit) => ({ ...limit, begun: 0, count: 0 }));
+  readonly #windows = LIMITS.map(({ span, most, name }) => ({ span, most, name, begun: 0, count: 0 }));
 
   /** Counts one more action; returns the exceeded limit in words, if any. */
   exceeds(now: number): string | undefined {

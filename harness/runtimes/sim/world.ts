@@ -9,8 +9,8 @@
  * processor time.
  *
  * The first rule rests on Node.js: between two callbacks of `setImmediate` it runs all microtasks and reports all
- * unhandled rejections. The callbacks are scheduled in batches, because a turn of the event loop costs 1.4 µs, and a
- * callback 0.1 µs.
+ * unhandled rejections. A callback costs as much as a small event, so one callback runs many events, and between them
+ * calls the function that Node.js would call (`drain`). An uncaught error ends its callback, and the next one goes on.
  */
 import { NANOS_PER_MS, type Interruption, type ClusterTime } from '../../base/time.ts';
 import { createRandom, type Random } from '../../base/random.ts';
@@ -20,7 +20,7 @@ import { Checksum } from './checksum.ts';
 import { EventQueue, subjectOf, type SimEvent, type Subject } from './event-queue.ts';
 import { holdGuard, releaseGuard } from './guard/guard.ts';
 import { MomentRandom } from './moment-random.ts';
-import type { SimNote, SimObserver } from './observer.ts';
+import type { SimEntry, SimObserver } from './observer.ts';
 import { watchForRunAways } from './guard/run-away.ts';
 
 /** Kinds of events. They are part of the checksum, so a number never changes. */
@@ -41,8 +41,11 @@ export const EPOCH_MS = Date.UTC(2026, 0, 1);
 /** Bound on the rounding error of converting whole nanoseconds to milliseconds and back. */
 const ROUNDING_NS = 0.01;
 
-/** Events per iteration of Node's event loop. */
-const BATCH = 256;
+/** Runs all microtasks and reports all unhandled rejections. Node.js does not promise to keep this function. */
+const drain = Reflect.get(process, '_tickCallback') as (() => void) | undefined;
+
+/** Callbacks in each iteration of Node's event loop, and events in each callback. */
+const BATCH = drain === undefined ? { callbacks: 256, events: 1 } : { callbacks: 4, events: 256 };
 
 /** Events that concern no node. */
 const HARNESS = subjectOf('harness');
@@ -87,14 +90,13 @@ export class World {
   readonly #checksum = new Checksum();
   readonly #random: Random;
   readonly #ties: Random;
-  readonly #watch = (bits: number): void => this.#checksum.fold(bits);
   #now = 0;
   #events = 0;
   #sequence = 0;
   /** Number of outside callers that are waiting. */
   #waits = 0;
   #running = false;
-  #settled: (() => void)[] = [];
+  readonly #settled: (() => void)[] = [];
   #glance: { readonly look: () => void; readonly everyNs: number } | undefined;
   #glanceAt = Infinity;
 
@@ -106,7 +108,7 @@ export class World {
   #refusal: UsageError | undefined;
 
   constructor(seed: string) {
-    this.#random = createRandom(seed, this.#watch);
+    this.#random = createRandom(seed, (bits) => this.#checksum.fold(bits));
     this.#ties = this.random('order');
     this.time = {
       now: () => this.#now,
@@ -153,15 +155,15 @@ export class World {
 
   /** The random stream of this place. Its draws depend on the moment (moment-random.ts). */
   place(purpose: string): MomentRandom {
-    return new MomentRandom(this.random(purpose), () => this.#now, this.#watch);
+    return new MomentRandom(this.random(purpose), this, this.#checksum);
   }
 
   /**
    * Tells the observer, if there is one. On hot paths, check `observer` first, because creating an entry costs time.
    */
-  note(entry: SimNote): void {
+  note(entry: SimEntry): void {
     const { observer } = this;
-    if (observer !== undefined) runForNobody(() => observer.note({ time: this.#now, ...entry }));
+    if (observer !== undefined) runForNobody(() => observer.note(entry));
   }
 
   /** Runs this after everything that the running event has caused, and before time passes. */
@@ -189,7 +191,7 @@ export class World {
     // Rounded up, so that no timer fires early, and a positive delay always advances time.
     const wait = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
     const time = this.#now + wait;
-    const tie = this.#ties.next();
+    const tie = (this.#ties.int(2 ** 32) - 2 ** 31) | 0;
     const event = { time, tie, sequence: this.#sequence++, kind, subject, content, run, place: -1 };
     this.#queue.push(event);
     return event;
@@ -203,18 +205,16 @@ export class World {
   wait<T>(begin: (settle: Settle<T>) => void): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let settled = false;
-      const isFirst = (): boolean => {
-        if (settled) return false;
-        settled = true;
-        this.#waits--;
-        return true;
-      };
       begin({
         resolve: (value) => {
-          if (isFirst()) resolve(value);
+          if (!settled) this.#waits--;
+          settled = true;
+          resolve(value);
         },
         reject: (error) => {
-          if (isFirst()) reject(error);
+          if (!settled) this.#waits--;
+          settled = true;
+          reject(error);
         },
       });
       this.#waits++;
@@ -233,15 +233,19 @@ export class World {
   }
 
   #wakeAfter(ms: number, signal: Interruption | undefined, resolve: () => void): void {
+    if (signal === undefined) {
+      this.after(ms, EVENT.wait, resolve);
+      return;
+    }
     const event = this.after(ms, EVENT.wait, () => {
-      signal?.removeEventListener('abort', wake);
+      signal.removeEventListener('abort', wake);
       resolve();
     });
     const wake = (): void => {
       this.cancel(event);
       resolve();
     };
-    signal?.addEventListener('abort', wake, { once: true });
+    signal.addEventListener('abort', wake, { once: true });
   }
 
   #until<T>(work: Promise<T>): Promise<T> {
@@ -263,7 +267,7 @@ export class World {
   }
 
   #scheduleBatch(): void {
-    for (let event = 0; event < BATCH; event++) setImmediate(this.#step);
+    for (let callback = 0; callback < BATCH.callbacks; callback++) setImmediate(() => this.#runEvents());
     setImmediate(() => {
       beginEvent();
       if (this.#waits > 0) {
@@ -276,18 +280,23 @@ export class World {
     });
   }
 
-  readonly #step = (): void => {
+  #runEvents(): void {
+    for (let left = BATCH.events; left > 0 && this.#step(); left--) drain?.();
+  }
+
+  /** Runs the next event or glance. Returns false if time stands still. */
+  #step(): boolean {
     beginEvent();
     if (this.#settled.length > 0) {
-      for (const run of this.#settled.splice(0)) run();
+      for (let run; (run = this.#settled.shift()) !== undefined;) run();
       beginEvent();
     }
-    if (this.#waits === 0 || stills > 0) return;
+    if (this.#waits === 0 || stills > 0) return false;
     if (this.#now >= this.#glanceAt) {
       this.#glanceAt = this.#now + (this.#glance?.everyNs ?? Infinity);
       this.#glance?.look();
       // What follows from the glance belongs to the harness, so the next event must wait.
-      return;
+      return true;
     }
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
@@ -300,5 +309,6 @@ export class World {
     this.#checksum.fold(event.subject.bits);
     this.journal?.event(event, this.#checksum.value);
     event.run();
-  };
+    return true;
+  }
 }

@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import { Session, type Debugger } from 'node:inspector';
-import { isOfNode } from '../../../base/stack.ts';
+import { isOfHarness, isOfNode, pathOf } from '../../../base/stack.ts';
 import { insideThread } from '../../../base/thread.ts';
 import type { PausedFrame, WatchPlan } from './run-away.ts';
 
@@ -59,7 +59,7 @@ function stopMainThread(): void {
     if (innermost === undefined) return;
     const stack = params.callFrames.map((frame) => frameOf(frame, files));
     // Between two microtasks, no code of the program is running.
-    if (stack.every(isOfNode) && steps++ < STEPS_MAX) {
+    if (!stack.some(isOfProgram) && steps++ < STEPS_MAX) {
       session.post('Debugger.stepInto');
       return;
     }
@@ -73,6 +73,10 @@ function stopMainThread(): void {
   });
   session.post('Debugger.enable');
   session.post('Debugger.pause');
+}
+
+function isOfProgram({ file }: PausedFrame): boolean {
+  return !isOfNode({ file }) && !isOfHarness({ function: '', file: pathOf(file), line: 0 });
 }
 
 function frameOf({ functionName, location }: Debugger.CallFrame, files: Map<string, string>): PausedFrame {

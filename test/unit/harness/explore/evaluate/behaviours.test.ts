@@ -3,11 +3,14 @@
  * others.
  */
 import assert from 'node:assert/strict';
-import type { SimNote } from '../../../../../harness/runtimes/sim/observer.ts';
+import type { SimEntry } from '../../../../../harness/runtimes/sim/observer.ts';
 import { Behaviours } from '../../../../../harness/explore/evaluate/behaviours.ts';
 import type { SimulatedRun } from '../../../../../harness/explore/evaluate/simulate.ts';
 import type { LogEntry } from '../../../../../harness/history/checker.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
+
+type Timeless<Entry> = Entry extends SimEntry ? Omit<Entry, 'time'> : never;
+type SimNote = Timeless<SimEntry>;
 
 interface Seen {
   readonly notes?: readonly SimNote[];
