@@ -90,7 +90,12 @@ function equalObjects(a: JsonObject, b: JsonObject): boolean {
  * plain JSON this is several times faster than writing and parsing; other values take that path.
  */
 export function received(value: Json): Json {
-  return copyOf(value) ?? null;
+  try {
+    return copyOf(value) ?? null;
+  } catch {
+    // A value that contains itself overflows the stack. JSON.stringify names the property that closes the circle.
+    return copyByText(value) ?? null;
+  }
 }
 
 /** Undefined for a value that JSON leaves out, such as a function. */

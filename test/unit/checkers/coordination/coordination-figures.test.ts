@@ -156,6 +156,13 @@ describe('figures from logs', () => {
       undefined,
     );
   });
+
+  it('should find a failed assertion in a name or deep in a value', () => {
+    const found = (fields) => problemOf(logPatterns(), [], { n2: [entry(7, 'noted', fields)] }) !== undefined;
+    assert.equal(found({ causes: [null, { name: 'AssertionError' }] }), true);
+    assert.equal(found({ assertion: 1 }), true);
+    assert.equal(found({ causes: [null, { name: 'TimeoutError' }] }), false);
+  });
 });
 
 describe('figures of replicas that disagree', () => {

@@ -125,6 +125,12 @@ describe('received', () => {
     );
   });
 
+  it('should refuse a value that contains itself, as writing does', () => {
+    const inner = {};
+    assert.deepEqual(received([inner, inner]), [{}, {}]);
+    assert.throws(() => received(Object.assign(inner, { again: inner })), /circular.*'again'/s);
+  });
+
   it('should share nothing with what was sent', () => {
     const sent = { list: [{ deep: 1 }] };
     const copy = received(sent);

@@ -20,7 +20,7 @@ describe('simulator: event queue', () => {
   it('should return events by time, then draw, then age, without removed ones', () => {
     const step = fc.record({ time: fc.nat(5), tie: fc.nat(2), removed: fc.boolean() });
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+      fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const queue = new EventQueue();
         const events = steps.map(({ time, tie }, sequence) => eventOf(time, tie, sequence));
         for (const event of events) queue.push(event);

@@ -54,6 +54,25 @@ describe('simulator: blame', () => {
     assert.deepEqual(heard, []);
   });
 
+  it('should go on with the next events after an error in a tick', async () => {
+    const seen: string[] = [];
+    const culprit = culpritOf((error) => seen.push(String(error)));
+    const tick = (): void =>
+      process.nextTick(() => {
+        throw new Error('tick');
+      });
+    const heard = await overheard(async () => {
+      const world = new World('1');
+      for (let ms = 1; ms <= 20; ms++) {
+        world.after(ms, EVENT.timer, () => runFor(culprit, tick));
+        world.after(ms + 0.5, EVENT.timer, () => seen.push(culpritNow()?.id ?? 'nobody'));
+      }
+      await world.time.sleep(21);
+    });
+    assert.deepEqual(seen, Array.from({ length: 20 }, () => ['Error: tick', 'nobody']).flat());
+    assert.deepEqual(heard, []);
+  });
+
   it('should pass on errors that belong to no node', async () => {
     const heard = await overheard(async () => {
       const world = new World('1');
