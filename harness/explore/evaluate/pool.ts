@@ -45,6 +45,8 @@ const LOAD_MS = 60_000;
 /** A process that uses `usedMs` of processor time within `withinMs` is still computing, rather than blocked. */
 const BUSY = { usedMs: 20, withinMs: 2000 } as const;
 const HEAP_MIB = 2048;
+/** A later Node.js may have dropped one of `v8Flags`, and would then refuse to start. */
+const NEWEST_TUNED_NODE = 24;
 /** Share of the machine's memory for all processes together. */
 const MEMORY_SHARE = 0.75;
 /** Time that a process gets to exit after its channel was closed. */
@@ -195,7 +197,7 @@ class Member {
   constructor(modules: TestbedModules, heapMib: number, coverage: boolean, events: MemberEvents) {
     this.#events = events;
     this.#child = fork(fileURLToPath(moduleBeside(import.meta.url, './pool-worker')), {
-      execArgv: [...process.execArgv, `--max-old-space-size=${heapMib}`],
+      execArgv: [...process.execArgv, ...v8Flags(heapMib)],
       // Code from the compile cache has no counters.
       env: coverage ? { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' } : process.env,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
@@ -307,6 +309,22 @@ class Member {
       summary: `the process that ran it died (${how})${words === '' ? '' : `: ${words}`}`,
     };
   }
+}
+
+/**
+ * Each run makes all of its objects anew, and V8 would throw away what it has learnt about them in between. The flags
+ * that prevent this save about a tenth of the processor time.
+ */
+function v8Flags(heapMib: number): string[] {
+  const limit = `--max-old-space-size=${heapMib}`;
+  if (Number.parseInt(process.versions.node) > NEWEST_TUNED_NODE) return [limit];
+  return [
+    limit,
+    `--initial-old-space-size=${Math.ceil(Math.min(heapMib, HEAP_MIB) / 8)}`,
+    '--retain-maps-for-n-gc=50',
+    '--no-flush-bytecode',
+    '--no-lazy-feedback-allocation',
+  ];
 }
 
 function closedError(): Error {
