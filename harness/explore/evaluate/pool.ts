@@ -312,8 +312,8 @@ class Member {
 }
 
 /**
- * Each run makes all of its objects anew, and V8 would throw away what it has learnt about them in between. The flags
- * that prevent this save about a tenth of the processor time.
+ * Each run makes all of its objects anew. These flags let V8 learn their shapes early, and keep what it has learnt
+ * from one run to the next.
  */
 function v8Flags(heapMib: number): string[] {
   const limit = `--max-old-space-size=${heapMib}`;

@@ -205,16 +205,18 @@ export class World {
   wait<T>(begin: (settle: Settle<T>) => void): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let settled = false;
+      const isFirst = (): boolean => {
+        if (settled) return false;
+        settled = true;
+        this.#waits--;
+        return true;
+      };
       begin({
         resolve: (value) => {
-          if (!settled) this.#waits--;
-          settled = true;
-          resolve(value);
+          if (isFirst()) resolve(value);
         },
         reject: (error) => {
-          if (!settled) this.#waits--;
-          settled = true;
-          reject(error);
+          if (isFirst()) reject(error);
         },
       });
       this.#waits++;
