@@ -19,7 +19,7 @@ export abstract class Follower extends Election {
   protected onAppendRequest(from: NodeId, request: AppendRequest): void {
     const { term, round, previousIndex, previousTerm, entries } = request;
     if (term < this.term) {
-      this.reply(from, this.reject(request, this.log.lastIndex + 1, 0));
+      this.tellTerm(from);
       return;
     }
     this.followLeader(from);
@@ -37,7 +37,19 @@ export abstract class Follower extends Election {
     }
   }
 
-  private reject({ previousIndex, round }: AppendRequest, conflictIndex: number, conflictTerm: number) {
+  /**
+   * Answers a message of an earlier term, and repeats none of its fields. The sender may lead the current term by now,
+   * and would take them for the answer to a current message. After a restart, it even uses the same rounds again.
+   */
+  private tellTerm(to: NodeId): void {
+    this.reply(to, this.reject({ previousIndex: 0, round: 0 }, this.log.lastIndex + 1, 0));
+  }
+
+  private reject(
+    { previousIndex, round }: Pick<AppendRequest, 'previousIndex' | 'round'>,
+    conflictIndex: number,
+    conflictTerm: number,
+  ) {
     const term = this.term;
     return { type: 'append-reject', term, previousIndex, conflictIndex, conflictTerm, round } as const;
   }
@@ -62,10 +74,14 @@ export abstract class Follower extends Election {
 
   /** InstallSnapshot: collects the chunks, and installs the snapshot when it is complete. */
   protected onSnapshotChunk(from: NodeId, chunk: SnapshotChunk): void {
-    if (chunk.term === this.term) this.followLeader(from);
+    if (chunk.term < this.term) {
+      this.tellTerm(from);
+      return;
+    }
+    this.followLeader(from);
     const { snapshotIndex, snapshotTerm, members } = chunk;
-    if (chunk.term < this.term || snapshotIndex <= this.commitIndex) {
-      // This answer tells an old leader the new term, and tells the current leader that the snapshot is not needed.
+    if (snapshotIndex <= this.commitIndex) {
+      // This answer tells the leader that the snapshot is not needed.
       this.reply(from, { type: 'append-reply', term: this.term, matchIndex: this.commitIndex, round: 0 });
       return;
     }

@@ -24,8 +24,8 @@ export abstract class Leader extends Follower {
   /** Index of the no-op with which this server's leadership began. */
   protected noopIndex = 0;
   /**
-   * Number of the last round of messages to all followers. Never reset, so that an answer from an earlier
-   * leadership cannot count for this one.
+   * Number of the last round of messages to all followers. It begins at 0 after a restart, so it identifies a round
+   * only together with the term.
    */
   protected round = 0;
   /** Start times of the last round that a majority answered, and of all later rounds. */
@@ -208,8 +208,10 @@ export abstract class Leader extends Follower {
   protected onSnapshotReply(from: NodeId, { term, snapshotIndex, offset }: SnapshotReply): void {
     const progress = this.answered(from, term, 0);
     if (progress?.installing?.snapshot.index !== snapshotIndex) return;
+    // If each copy of an answer got a chunk, a network that duplicates messages would multiply them with every chunk.
+    const isFurther = offset > progress.installing.offset;
     progress.installing.offset = offset;
-    this.sendChunk(from, progress);
+    if (isFurther) this.sendChunk(from, progress);
   }
 
   /** Records an answer and returns the follower's progress. Undefined unless this server leads in the answer's term. */

@@ -129,6 +129,8 @@ function recover({ records, snapshot: saved, tornBytes }: JournalContents, first
   if (snapshot !== null && log.termAt(snapshot.index) !== snapshot.term) {
     log.reset(snapshot.index, snapshot.term, snapshot.members);
   }
+  // A snapshot reaches the disk before the record of the term in which it came. No vote in that term has left then.
+  if (snapshot !== null && snapshot.term > hardState.term) hardState = { term: snapshot.term, vote: null };
   return { log, hardState, snapshot, tornBytes };
 }
 
