@@ -10,6 +10,7 @@
  * later (Raft, section 6.4). Any successor then takes office later, and gives each session its full timeout
  * from that moment.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
 import { numberOf } from '../lib/requests.ts';
 import { RaftNode } from '../raft/raft.ts';
@@ -36,6 +37,8 @@ const EXPIRED = 'session-expired';
 export class CoordinationServer extends RaftNode {
   private readonly sessions = this.createSessionClock();
   private readonly watches = new Watches(this.context.timers, (query) => this.machine.read(query));
+  /** For assertions: when this leader was elected, and when the last request arrived that it confirmed for a session. */
+  private promises = { electedAt: 0, arrivals: new Map<number, number>() };
 
   protected override createMachine(): StateMachine {
     return new Tree(this.options.maxStoreBytes);
@@ -73,6 +76,7 @@ export class CoordinationServer extends RaftNode {
   private async endSession(f: 'close-session' | 'expire-session', session: number): Promise<Outcome> {
     const outcome = await this.propose({ f, session });
     this.sessions.ended(session);
+    this.promises.arrivals.delete(session);
     return outcome;
   }
 
@@ -118,15 +122,19 @@ export class CoordinationServer extends RaftNode {
   private async inSession(session: number | null, ask: () => Promise<Outcome>): Promise<Outcome> {
     if (session === null) return ask();
     this.requireLeadership();
+    sometimes(this.sessions.isEnding(session), 'a heartbeat meets the end of its session');
     if (this.sessions.isEnding(session)) throw new Refusal('session-is-ending');
-    this.sessions.heard(session, this.now());
+    const arrived = this.now();
+    this.sessions.heard(session, arrived);
     const outcome = await ask();
     if (!outcome.ok && outcome.error === EXPIRED) this.sessions.ended(session);
+    else this.promises.arrivals.set(session, arrived);
     return outcome;
   }
 
   protected override leadershipGained(): void {
     this.sessions.reset();
+    this.promises = { electedAt: this.now(), arrivals: new Map() };
     super.leadershipGained();
   }
 
@@ -139,7 +147,18 @@ export class CoordinationServer extends RaftNode {
 
   protected override leaderTicked(): void {
     super.leaderTicked();
-    for (const session of this.sessions.overdue(this.livingSessions(), this.now())) void this.expire(session);
+    const living = this.livingSessions();
+    const { electedAt, arrivals } = this.promises;
+    for (const session of this.sessions.overdue(living, this.now())) {
+      const silentMs = this.now() - (arrivals.get(session) ?? electedAt);
+      always(
+        living.some(([id, ttlMs]) => id === session && silentMs >= ttlMs),
+        'a session expires a full timeout after the election, and after its last confirmed request',
+        { session, silentMs },
+      );
+      sometimes(!arrivals.has(session), 'a leader expires a session that it has never confirmed');
+      void this.expire(session);
+    }
   }
 
   private livingSessions(): readonly (readonly [id: number, ttlMs: number])[] {
@@ -152,7 +171,9 @@ export class CoordinationServer extends RaftNode {
       await this.endSession('expire-session', session);
       this.context.log.info('session-expired', { session });
     } catch {
-      // This node lost its leadership. Either the entry is committed later, or the next leader restarts the timeout.
+      // A leader that is busy or hands over refuses the entry, and may go on leading. It must then try again. After a
+      // loss of leadership, either the entry is committed later, or the next leader restarts the timeout.
+      this.sessions.ended(session);
     }
   }
 

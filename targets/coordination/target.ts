@@ -10,6 +10,8 @@ import { checked, noNodeFails, progressOf, safe, succeeded, variantsBeside } fro
 import { lockClaims, writerWaited } from '../lib/guarded-resource/claims.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
+import { raftInvariants } from '../raft/invariants.ts';
+import { raftSearchOptions } from '../raft/options.ts';
 import { election, lock, optimistic, readWriteLock, sessions, watches, znodes } from '../workloads/index.ts';
 import { client as nameOrder } from './broken/name-order.ts';
 import { client as previousSession } from './broken/previous-session.ts';
@@ -47,6 +49,9 @@ export default defineTarget({
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
   upOptions: { ...LOG_DEFAULTS },
+  // Each leader gives a session its full timeout, so a tenure must be longer than that.
+  searchOptions: { ...raftSearchOptions(), tenureMs: { least: 1500, most: 4000 } },
+  invariants: raftInvariants(),
   client,
   workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches],
   checkers: [electionSafety, agreement, progress],

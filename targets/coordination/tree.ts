@@ -16,6 +16,7 @@
  * well (session-clock.ts).
  */
 import { textBytes, type Json } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { answeredBefore, fingerprintOf, type LastCommand } from '../lib/replicated-log/sessions.ts';
 import {
   NOTHING,
@@ -112,7 +113,12 @@ export class Tree implements StateMachine {
     const session = this.#sessions.get(command.session);
     const fingerprint = fingerprintOf(command);
     const before = answeredBefore(session?.last, command.sequence, fingerprint);
+    sometimes(
+      before !== undefined && before === session?.last.outcome,
+      'the tree recognises a repeated command',
+    );
     if (session === undefined || before !== undefined) return before ?? failed('session-expired');
+    always(command.sequence > session.last.sequence, 'the tree applies a command only under a new number');
     const outcome = this.#update(command, session);
     session.last = { sequence: command.sequence, outcome, fingerprint };
     return outcome;
@@ -160,6 +166,11 @@ export class Tree implements StateMachine {
   }
 
   #add(path: string, data: Json, owner: number | null): Znode {
+    always(!this.#nodes.has(path), 'a new node replaces no other');
+    always(
+      this.#nodes.get(parentOf(path))?.owner === null,
+      'a new node has a parent, which is not ephemeral',
+    );
     const node = newNode(this.#zxid, data, owner);
     this.#nodes.set(path, node);
     this.#bytes += sizeOf(path, node);
@@ -195,6 +206,7 @@ export class Tree implements StateMachine {
   #remove(path: string): void {
     const node = this.#nodes.get(path);
     if (node === undefined) return;
+    always(node.children.size === 0, 'a deleted node has no children');
     if (node.owner !== null) this.#sessions.get(node.owner)?.nodes.delete(path);
     this.#bytes -= sizeOf(path, node);
     this.#nodes.delete(path);
@@ -205,8 +217,15 @@ export class Tree implements StateMachine {
   #end(id: number): Outcome {
     const session = this.#sessions.get(id);
     if (session === undefined) return failed('session-expired');
-    this.sessionEnded([...session.nodes]);
+    const owned = [...session.nodes];
+    sometimes(owned.length > 1, 'a session ends with several ephemeral nodes');
+    always(
+      owned.every((path) => this.#nodes.get(path)?.owner === id),
+      'a session takes only its own nodes with it',
+    );
+    this.sessionEnded(owned);
     this.#sessions.delete(id);
+    always(!owned.some((path) => this.#nodes.has(path)), 'ephemeral nodes end with their session');
     return NOTHING;
   }
 
@@ -259,11 +278,44 @@ export class Tree implements StateMachine {
     const at = changes.findIndex((zxid) => zxid > (since ?? 0));
     if (at === -1) return null;
     const zxid = changes[at];
+    sometimes(at < changes.length - 1, 'a watch is several changes behind');
     const type = zxid === czxid ? 'created' : 'changed';
     return { type, zxid, version: version - (changes.length - 1 - at) };
   }
 
+  /** Children, sessions and the size repeat what the nodes say. This visits all nodes, so only snapshots call it. */
+  #checkWhole(): void {
+    const counted = { bytes: 0, children: 0, ephemeral: 0 };
+    for (const [path, node] of this.#nodes) {
+      counted.bytes += sizeOf(path, node);
+      counted.children += node.children.size;
+      always(
+        path === ROOT || this.#nodes.get(parentOf(path))?.children.has(nameOf(path)) === true,
+        'a parent lists its child',
+      );
+      always(
+        node.changes.length === Math.min(node.version + 1, CHANGES_KEPT),
+        'each version of a node has its zxid',
+      );
+      if (node.owner === null) continue;
+      counted.ephemeral += 1;
+      always(
+        this.#sessions.get(node.owner)?.nodes.has(path) === true,
+        'a live session lists its ephemeral node',
+      );
+    }
+    const owned = [...this.#sessions.values()].reduce((sum, { nodes }) => sum + nodes.size, 0);
+    always(
+      counted.bytes === this.#bytes &&
+        counted.children === this.#nodes.size - 1 &&
+        counted.ephemeral === owned,
+      'the tree counts and lists no node that is gone',
+      counted,
+    );
+  }
+
   save(): string {
+    this.#checkWhole();
     const nodes = [...this.#nodes]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([path, { children: _, ...node }]): Saved['nodes'][number] => [path, node]);
@@ -287,6 +339,8 @@ export class Tree implements StateMachine {
       this.#nodes.set(path, { ...node, children: new Set() });
       if (path !== ROOT) this.#nodes.get(parentOf(path))?.children.add(nameOf(path));
       if (node.owner !== null) this.#sessions.get(node.owner)?.nodes.add(path);
+      sometimes(node.owner !== null, 'a snapshot holds an ephemeral node');
     }
+    this.#checkWhole();
   }
 }

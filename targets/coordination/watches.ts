@@ -4,6 +4,7 @@
  * at the next one, with the zxid that it has read, as ZooKeeper's clients do with SetWatches. So it misses no
  * change in between.
  */
+import { sometimes } from '../../harness/node/assertions.ts';
 import type { NodeTimers } from '../../harness/node/program.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Outcome, Query } from '../lib/replicated-log/state-machine.ts';
@@ -45,6 +46,7 @@ export class Watches {
   }
 
   rejectAll(error: Error): void {
+    sometimes(this.#waiting.size > 0, 'a watch loses its leader');
     for (const { reject } of this.#waiting) reject(error);
     this.#waiting.clear();
   }

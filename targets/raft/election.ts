@@ -7,10 +7,12 @@
  * reason servers ignore vote requests while they hear from a leader, unless the leader itself asked for the
  * election (a transfer).
  */
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
 import type { TimeoutNow, VoteReply, VoteRequest } from './messages.ts';
 import { Replica } from './replica.ts';
+import { mostVoters } from './rules.ts';
 
 export abstract class Election extends Replica {
   /** Fires when no leader was heard from for an election timeout (section 3.4 and chapter 9). */
@@ -37,11 +39,13 @@ export abstract class Election extends Replica {
     this.electionTimer.reset();
     // Learners and removed servers do not become candidates (section 4.2).
     const votes = this.electorate.voters.includes(this.context.id);
-    if (this.role !== 'leader' && votes) this.stand('pre-candidate');
+    if (this.role !== 'leader' && votes)
+      this.stand(rarely('skip the pre-vote') ? 'candidate' : 'pre-candidate');
   }
 
   /** Called for every valid message from the leader of this term. */
   protected followLeader(leader: NodeId): void {
+    always(this.leader === null || this.leader === leader, 'a term has one leader', { leader });
     if (this.role !== 'follower' || this.leader !== leader) this.becomeFollower(this.term, leader);
     this.heardFromLeader = this.context.clock.monotonic();
     this.electionTimer.reset();
@@ -92,6 +96,10 @@ export abstract class Election extends Replica {
       this.context.failPoint('vote-recorded');
       this.context.log.info('voted', { term: this.term, for: from });
     }
+    const lead = request.lastTerm - this.log.lastTerm || request.lastIndex - this.log.lastIndex;
+    always(!granted || lead >= 0, 'no vote goes to a log that is behind');
+    always(!granted || request.term === this.storage.hardState.term, 'a vote is for the current term');
+    sometimes(request.term === this.term && !free, 'two candidates ask for one vote');
     if (granted) this.electionTimer.reset();
     this.reply(from, { type: 'vote-reply', term: this.term, preVote: false, granted });
   }
@@ -113,7 +121,7 @@ export abstract class Election extends Replica {
   }
 
   /** True if a leader was heard from within the shortest election timeout. */
-  private hearsLeader(): boolean {
+  protected hearsLeader(): boolean {
     if (this.role === 'leader') return true;
     const silence = this.context.clock.monotonic() - this.heardFromLeader;
     return (this.leader !== null || this.mayOweLease) && silence < this.options.electionTimeoutMs[0];
@@ -146,6 +154,14 @@ export abstract class Election extends Replica {
   }
 
   private becomeLeader(): void {
+    always(
+      mostVoters(this.log.members, (voter) => this.granted.has(voter)),
+      'a majority elects a leader',
+    );
+    sometimes(
+      this.log.lastIndex > this.commitIndex,
+      'a new leader has entries that it does not know as committed',
+    );
     this.role = 'leader';
     this.leader = this.context.id;
     this.context.log.info('became-leader', { term: this.term });

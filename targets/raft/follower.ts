@@ -2,6 +2,7 @@
  * The follower's side of log replication: AppendEntries (section 3.5) and InstallSnapshot (chapter 5). A
  * follower answers only when the entries it acknowledges are on disk.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { Election } from './election.ts';
 import type { Entry } from './log.ts';
@@ -11,6 +12,8 @@ import type { Snapshot } from './storage.ts';
 export abstract class Follower extends Election {
   /** A partly received snapshot: which one it is, and its text so far. */
   private incoming: { readonly id: string; text: string } | null = null;
+  /** The most that this server has acknowledged in its latest term. Only an assertion reads it. */
+  private acknowledged = { term: 0, index: 0 };
 
   /**
    * AppendEntries: accepts the entries if the log has the entry before them, otherwise tells the leader where
@@ -32,9 +35,35 @@ export abstract class Follower extends Election {
       // Entries up to the base are in the snapshot. They are committed, so they equal the leader's.
       const matchIndex = previousIndex + entries.length;
       this.acceptEntries(previousIndex + 1, entries);
+      always(
+        matchIndex < this.log.baseIndex ||
+          this.log.termAt(matchIndex) === (entries.at(-1)?.term ?? previousTerm),
+        "an acknowledged log ends like the leader's",
+      );
+      const committed = this.commitIndex;
       this.commitTo(Math.min(request.commitIndex, matchIndex));
-      this.reply(from, { type: 'append-reply', term: this.term, matchIndex, round });
+      this.acknowledge(from, matchIndex, round);
+      always(
+        this.commitIndex <= Math.max(committed, this.acknowledged.index),
+        'a follower commits only what it shares with the leader',
+      );
     }
+  }
+
+  private acknowledge(to: NodeId, matchIndex: number, round: number): void {
+    const { term, acknowledged } = this;
+    if (term > acknowledged.term || matchIndex > acknowledged.index)
+      this.acknowledged = { term, index: matchIndex };
+    this.reply(to, { type: 'append-reply', term, matchIndex, round });
+  }
+
+  protected override checkState(): void {
+    super.checkState();
+    const { term, index } = this.acknowledged;
+    always(
+      term < this.term || index <= this.log.lastIndex,
+      'only a later leader removes acknowledged entries',
+    );
   }
 
   /**
@@ -68,6 +97,7 @@ export abstract class Follower extends Election {
       // Impossible in Raft. If it happens, this log line is the first visible sign of a safety violation.
       this.context.log.error('committed-entry-overwritten', { index: start, commitIndex: this.commitIndex });
     }
+    always(start > this.commitIndex, 'no committed entry is overwritten');
     this.storage.saveEntries(start, entries.slice(first));
     this.context.failPoint('follower-appended');
   }
@@ -82,7 +112,7 @@ export abstract class Follower extends Election {
     const { snapshotIndex, snapshotTerm, members } = chunk;
     if (snapshotIndex <= this.commitIndex) {
       // This answer tells the leader that the snapshot is not needed.
-      this.reply(from, { type: 'append-reply', term: this.term, matchIndex: this.commitIndex, round: 0 });
+      this.acknowledge(from, this.commitIndex, 0);
       return;
     }
     const id = `${from}/${chunk.term}/${snapshotIndex}`;
@@ -90,8 +120,9 @@ export abstract class Follower extends Election {
     if (chunk.offset === this.incoming.text.length) {
       this.incoming.text += chunk.text;
       if (chunk.last) {
+        sometimes(chunk.offset > 0, 'a snapshot arrives in pieces');
         this.install({ index: snapshotIndex, term: snapshotTerm, members, state: this.incoming.text });
-        this.reply(from, { type: 'append-reply', term: this.term, matchIndex: snapshotIndex, round: 0 });
+        this.acknowledge(from, snapshotIndex, 0);
         return;
       }
     }
@@ -100,6 +131,7 @@ export abstract class Follower extends Election {
   }
 
   private install(snapshot: Snapshot): void {
+    sometimes(true, 'a follower installs a snapshot');
     this.incoming = null;
     this.storage.saveSnapshot(snapshot, this.options.snapshotTrailing);
     this.context.failPoint('snapshot-saved');

@@ -3,12 +3,14 @@
  * 10.2), the commitment rule (section 3.6.2), snapshots for followers that are too far behind (chapter 5),
  * and the rounds of messages that confirm its leadership (section 6.4).
  */
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
 import { Follower } from './follower.ts';
 import type { Entry } from './log.ts';
 import type { AppendReject, AppendReply, SnapshotReply } from './messages.ts';
 import { Progress } from './progress.ts';
+import { checkChange, mostVoters } from './rules.ts';
 
 /**
  * A leader steps down when no majority has answered for this many of the longest election timeouts. Safety
@@ -17,6 +19,8 @@ import { Progress } from './progress.ts';
  * causes no election.
  */
 const QUORUM_SILENCE = 3;
+/** On a rare path, even a small snapshot travels in this many chunks. */
+const RARE_CHUNKS = 4;
 
 export abstract class Leader extends Follower {
   /** The state of replication to each follower; empty unless this server leads. */
@@ -74,6 +78,7 @@ export abstract class Leader extends Follower {
 
   private tick(): void {
     if (!this.hearsQuorum()) {
+      sometimes(true, 'a leader loses its majority');
       this.context.log.warn('quorum-lost', { term: this.term });
       this.becomeFollower(this.term, null);
       return;
@@ -102,6 +107,14 @@ export abstract class Leader extends Follower {
   protected append(content: Omit<Entry, 'term'>): number {
     const index = this.log.lastIndex + 1;
     const { term } = this;
+    always(this.role === 'leader', 'only a leader creates entries');
+    if (content.members !== undefined) {
+      always(
+        this.applied.term === term && this.applied.index >= this.log.membersIndex,
+        'a change of members follows the commitment of the last one, and of an entry of this term',
+      );
+      checkChange(this.log.members, content.members);
+    }
     this.storage.saveEntries(index, [{ term, ...content }]);
     if (content.members !== undefined) this.followMembers();
     this.context.failPoint('leader-appended');
@@ -129,7 +142,11 @@ export abstract class Leader extends Follower {
   private replicate(peer: NodeId, progress: Progress): void {
     while (progress.mayAppend(this.log.lastIndex, this.context.clock.monotonic())) {
       if (this.log.termAt(progress.next - 1) === undefined) this.beginInstalling(peer, progress);
-      else this.sendNext(peer, progress);
+      else if (progress.next <= this.applied.index && rarely('send a snapshot in place of entries')) {
+        if (this.storage.snapshot?.index !== this.applied.index)
+          this.takeSnapshot(this.options.snapshotTrailing);
+        this.beginInstalling(peer, progress, true);
+      } else this.sendNext(peer, progress);
     }
     if (progress.gathers(this.log.lastIndex)) this.gather();
   }
@@ -167,7 +184,8 @@ export abstract class Leader extends Follower {
     }
     const now = this.context.clock.monotonic();
     const more = progress.mayAppend(this.log.lastIndex, now);
-    const { entries, bytes } = batchOf(more ? this.log.slice(progress.next, this.options.maxBatch) : []);
+    const count = more && rarely('send one entry alone') ? 1 : this.options.maxBatch;
+    const { entries, bytes } = batchOf(more ? this.log.slice(progress.next, count) : []);
     if (more) progress.appended(entries.length, bytes, now);
     this.sendAppend(peer, previousIndex, previousTerm, entries);
   }
@@ -187,6 +205,10 @@ export abstract class Leader extends Follower {
     const progress = this.answered(from, reply.term, reply.round);
     if (progress === undefined) return;
     progress.matched(reply.matchIndex);
+    always(
+      progress.match < progress.next && progress.next <= this.log.lastIndex + 1,
+      'the next entry for a follower is after its match, and in the log',
+    );
     this.advanceCommitIndex();
     this.replicate(from, progress);
   }
@@ -217,6 +239,7 @@ export abstract class Leader extends Follower {
   /** Records an answer and returns the follower's progress. Undefined unless this server leads in the answer's term. */
   private answered(from: NodeId, term: number, round: number): Progress | undefined {
     if (this.role !== 'leader' || term !== this.term) return undefined;
+    always(round <= this.round, 'an answer names a round that has begun', { from, round });
     const progress = this.progress.get(from);
     progress?.heard(this.context.clock.monotonic(), round);
     return progress;
@@ -225,11 +248,24 @@ export abstract class Leader extends Follower {
   private advanceCommitIndex(): void {
     const index = this.replicatedIndex();
     if (index > this.commitIndex && this.mayCommit(index)) {
+      always(index >= this.noopIndex, 'a leader counts replicas only for entries of its own term');
+      always(
+        this.majority((progress) => progress.match >= index, this.storage.durable.lastIndex >= index),
+        'a majority has an entry on disk before it is committed',
+      );
       this.commitTo(index);
       // No client or follower knows of the commitment yet.
       this.context.failPoint('leader-committed');
     }
     this.leaderAdvanced();
+  }
+
+  /** For assertions: whether the followers that pass this test make a majority, with the leader if `isSelfIn`. */
+  protected majority(test: (progress: Progress) => boolean, isSelfIn = true): boolean {
+    return mostVoters(this.log.members, (voter) => {
+      const progress = this.progress.get(voter);
+      return progress === undefined ? voter === this.context.id && isSelfIn : test(progress);
+    });
   }
 
   /** The highest index that a majority has on disk. */
@@ -262,11 +298,15 @@ export abstract class Leader extends Follower {
   }
 
   /** Sends the latest snapshot to a follower that needs compacted entries. */
-  private beginInstalling(peer: NodeId, progress: Progress): void {
+  private beginInstalling(peer: NodeId, progress: Progress, isSplit = rarely('send short chunks')): void {
     const { snapshot } = this.storage;
     if (snapshot === null)
       throw new Error(`the log begins after ${this.log.baseIndex}, but there is no snapshot`);
-    progress.installing = { snapshot, offset: 0, sentAt: 0 };
+    const size = Math.min(
+      this.options.snapshotChunk,
+      Math.ceil(snapshot.state.length / (isSplit ? RARE_CHUNKS : 1)),
+    );
+    progress.installing = { snapshot, size, offset: 0, sentAt: 0 };
     this.context.log.info('snapshot-sent', { to: peer, index: snapshot.index });
     this.sendChunk(peer, progress);
   }
@@ -274,8 +314,8 @@ export abstract class Leader extends Follower {
   private sendChunk(to: NodeId, { installing }: Progress): void {
     if (installing === null) return;
     installing.sentAt = this.context.clock.monotonic();
-    const { snapshot, offset } = installing;
-    const end = offset + this.options.snapshotChunk;
+    const { snapshot, size, offset } = installing;
+    const end = offset + size;
     this.send(to, {
       type: 'snapshot-chunk',
       term: this.term,

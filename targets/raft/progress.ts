@@ -18,9 +18,11 @@ export class Progress {
   /** When the follower last answered, on the monotonic clock. */
   heardAt: number;
   /**
-   * The snapshot being sent, the length of the text that the follower has, and when the last chunk was sent.
+   * The snapshot being sent, the length of its chunks and of the text that the follower has, and when the last chunk
+   * was sent.
    */
-  installing: { readonly snapshot: Snapshot; offset: number; sentAt: number } | null = null;
+  installing: { readonly snapshot: Snapshot; readonly size: number; offset: number; sentAt: number } | null =
+    null;
   readonly #limits: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>;
   #probing = true;
   #inflight = 0;

@@ -3,6 +3,7 @@
  * and the dispatch of incoming messages.
  */
 import type { Json } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
 import { Backlog } from '../lib/backlog.ts';
 import { storeHandlers, type Waiting } from '../lib/replicated-log/requests.ts';
@@ -20,6 +21,12 @@ interface Transfer {
   readonly stopWaiting: () => void;
 }
 
+/**
+ * A server hands over on a rare path only for this long after its start. Services give their clients new time-outs with
+ * each leader, so a search could see no session expire if leaders changed for ever.
+ */
+const RESTLESS_MS = 4000;
+
 /** A Raft node. Broken variants extend it. */
 export class RaftNode extends Reads {
   /** Clients that wait for a command to be applied, by log index. */
@@ -28,6 +35,9 @@ export class RaftNode extends Reads {
   private transfer: Transfer | null = null;
   /** The last term in which this server asked a successor to start an election. */
   private lastTransfer = 0;
+  /** When this server started, and when it was last elected or tried to hand over, on the monotonic clock. */
+  private readonly startedAt = this.context.clock.monotonic();
+  private tenureBegan = 0;
 
   start(): void {
     const { term, log, storage, applied } = this;
@@ -37,6 +47,7 @@ export class RaftNode extends Reads {
       snapshotIndex: applied.index,
       tornBytes: storage.tornBytes,
     });
+    this.checkState();
     this.context.network.receive((from, message) => this.receive(from, message));
     this.context.clients.serve(withinLimits(this.clientHandlers()));
     this.startElectionTimer();
@@ -61,7 +72,19 @@ export class RaftNode extends Reads {
     }
     if (message.type === 'vote-request' && this.isDisruptive(message)) return;
     if (message.term > this.term && !isHypothetical(message)) this.becomeFollower(message.term, null);
+    const { term, vote, commitIndex } = this;
+    const { lastIndex } = this.log;
     this.dispatch(from, message);
+    always(
+      message.term >= term ||
+        (this.term === term &&
+          this.vote === vote &&
+          this.commitIndex === commitIndex &&
+          this.log.lastIndex === lastIndex),
+      'a message of an earlier term changes nothing',
+    );
+    always(this.commitIndex >= commitIndex, 'the commit index never falls');
+    this.checkState();
   }
 
   private dispatch(from: NodeId, message: Message): void {
@@ -113,6 +136,10 @@ export class RaftNode extends Reads {
   }
 
   protected override entryApplied(index: number, outcome: Outcome): void {
+    always(
+      !this.proposals.has(index) || (this.role === 'leader' && this.applied.term === this.term),
+      'a client gets the outcome of its own command',
+    );
     this.proposals.get(index)?.resolve(outcome);
     this.proposals.delete(index);
   }
@@ -122,8 +149,30 @@ export class RaftNode extends Reads {
     this.askSuccessor();
   }
 
+  protected override leadershipGained(): void {
+    this.tenureBegan = this.context.clock.monotonic();
+    super.leadershipGained();
+  }
+
+  /** Hands over to any other voter when the tenure is over. */
+  protected override leaderTicked(): void {
+    super.leaderTicked();
+    const { id, clock, random } = this.context;
+    const { tenureMs } = this.options;
+    const now = clock.monotonic();
+    const isOver = tenureMs > 0 && now - this.tenureBegan >= tenureMs;
+    if (!isOver && !(now - this.startedAt < RESTLESS_MS && rarely('hand over leadership'))) return;
+    const others = this.log.members.voters.filter((voter) => voter !== id);
+    const answering = others.filter((voter) => (this.progress.get(voter)?.round ?? 0) >= this.round - 2);
+    if (this.transfer !== null || answering.length === 0) return;
+    this.tenureBegan = now;
+    // If the successor does not take over, this server goes on leading.
+    this.transferLeadership(random.pick(answering)).catch(() => undefined);
+  }
+
   protected override leadershipLost(): void {
     super.leadershipLost();
+    sometimes(this.proposals.size > 0, 'a leader is deposed while commands wait');
     for (const { reject } of this.proposals.values()) {
       reject(new Error('leadership was lost before the command was committed; it may or may not be'));
     }
@@ -155,6 +204,7 @@ export class RaftNode extends Reads {
   protected override followLeader(leader: NodeId): void {
     super.followLeader(leader);
     if (this.transfer?.to !== leader) return;
+    sometimes(true, 'leadership is handed over');
     this.transfer.stopWaiting();
     this.transfer.resolve({ ok: true, value: leader, term: this.term });
     this.transfer = null;

@@ -2,6 +2,7 @@
  * Linearizable reads without a log entry (section 6.4): by ReadIndex, or optionally under a lease (section
  * 6.4.1). A lease costs no messages, but relies on clocks that run at about the same rate.
  */
+import { always } from '../../harness/node/assertions.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import type { Outcome, Query } from '../lib/replicated-log/state-machine.ts';
 import { Reconfiguration } from './reconfiguration.ts';
@@ -21,11 +22,30 @@ export abstract class Reads extends Reconfiguration {
    */
   protected read(query: Query): Promise<Outcome> {
     this.requireLeadership();
-    if (this.holdsLease()) return Promise.resolve(this.machine.read(query));
-    return new Promise((resolve, reject) => {
+    if (this.holdsLease()) {
+      this.checkCurrent();
+      return Promise.resolve(this.machine.read(query));
+    }
+    const roundBefore = this.round;
+    return new Promise((answer, reject) => {
+      const resolve = (outcome: Outcome): void => {
+        this.checkCurrent();
+        always(
+          this.majority(({ round }) => round > roundBefore),
+          'a majority confirms the leader after a read arrives',
+        );
+        answer(outcome);
+      };
       this.reads.add({ query, index: this.readIndex(), round: this.round + 1, resolve, reject });
       this.leaderAdvanced();
     });
+  }
+
+  private checkCurrent(): void {
+    always(
+      this.role === 'leader' && this.applied.term === this.term,
+      'a read is answered by a leader that has applied an entry of its term',
+    );
   }
 
   /**
@@ -66,5 +86,14 @@ export abstract class Reads extends Reconfiguration {
   protected override leadershipLost(): void {
     super.leadershipLost();
     this.reads.rejectAll(this.notLeader());
+  }
+
+  override status(): ReturnType<Reconfiguration['status']> {
+    const status = Object.assign(super.status(), { noopIndex: this.noopIndex });
+    if (!this.options.leaseReads) return status;
+    return Object.assign(status, {
+      holdsLease: this.role === 'leader' && this.holdsLease(),
+      keepsLease: this.hearsLeader(),
+    });
   }
 }

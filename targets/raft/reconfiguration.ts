@@ -4,12 +4,13 @@
  * voter steps down when that change is committed (section 4.2.2). A new leader completes a joint consensus
  * that its predecessor started.
  */
+import { rarely } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Outcome } from '../lib/replicated-log/state-machine.ts';
 import { Leader } from './leader.ts';
-import { changed, changeOf, promoted, settled } from './members.ts';
+import { changed, changeOf, promoted, settled, type Members } from './members.ts';
 
 /**
  * The leader gives up on a learner that has not caught up after this many of the longest election timeouts.
@@ -46,7 +47,7 @@ export abstract class Reconfiguration extends Leader {
     const next = changed(this.log.members, change);
     const promote = 'add' in change && !change.learner && this.isNoVoter(change.add) ? change.add : null;
     if (next === undefined && promote === null) return Promise.resolve(this.toldMembers());
-    if (next !== undefined) this.append({ command: null, members: next });
+    if (next !== undefined) this.beginChange(next);
     const since = clock.monotonic();
     return new Promise((resolve, reject) => {
       const deadline = since + PATIENCE * this.options.electionTimeoutMs[1];
@@ -64,6 +65,12 @@ export abstract class Reconfiguration extends Leader {
    */
   protected mayChangeMembers(): boolean {
     return this.log.membersIndex <= this.commitIndex && this.noopIndex <= this.commitIndex;
+  }
+
+  /** Joint consensus is right for any change, also for that of one server. */
+  private beginChange(next: Members): void {
+    const outgoing = rarely('change one server by joint consensus') ? this.log.members.voters : next.outgoing;
+    this.append({ command: null, members: { ...next, outgoing } });
   }
 
   private isNoVoter(node: NodeId): boolean {
@@ -84,7 +91,7 @@ export abstract class Reconfiguration extends Leader {
     }
     const promote = this.change?.promote ?? null;
     if (promote !== null && this.isNoVoter(promote)) {
-      if (this.hasCaughtUp(promote)) this.append({ command: null, members: promoted(members, promote) });
+      if (this.hasCaughtUp(promote)) this.beginChange(promoted(members, promote));
       return;
     }
     this.change?.resolve(this.toldMembers());

@@ -10,7 +10,9 @@
  * Section numbers in this folder refer to Diego Ongaro's dissertation, "Consensus: Bridging Theory and
  * Practice" (2014).
  */
+import { fnv1a } from '../../harness/base/fnv.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
@@ -20,10 +22,14 @@ import type { RaftLog } from './log.ts';
 import { Electorate } from './members.ts';
 import type { Message } from './messages.ts';
 import { raftOptions, type RaftOptions } from './options.ts';
-import type { Storage } from './storage.ts';
+import { checkOutgoing } from './rules.ts';
+import type { Snapshot, Storage } from './storage.ts';
 
 /** A pre-candidate asks whether it could win an election (section 9.6). */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
+
+/** An early compaction waits for this many entries, because a snapshot for each one would slow a search down. */
+const EARLY_SNAPSHOT_ENTRIES = 8;
 
 export abstract class Replica {
   protected readonly context: NodeContext;
@@ -44,6 +50,11 @@ export abstract class Replica {
   /** lastApplied: the last entry applied to the state machine, and its term. */
   protected applied: { readonly index: number; readonly term: number } = { index: 0, term: 0 };
   #electorate: Electorate;
+  /** The snapshot that `status` has seen last, and its checksum. */
+  #summed: { readonly snapshot: Snapshot | null; readonly checksum: number } = {
+    snapshot: null,
+    checksum: 0,
+  };
 
   constructor(context: NodeContext, storage: Storage) {
     this.context = context;
@@ -79,6 +90,7 @@ export abstract class Replica {
 
   /** Sends immediately. Use it only for messages that do not depend on an unfinished write. */
   protected send(to: NodeId, message: Message): void {
+    checkOutgoing(this.context.id, to, message, this.storage);
     this.context.network.send(to, message);
   }
 
@@ -117,6 +129,7 @@ export abstract class Replica {
     while (this.applied.index < this.commitIndex) {
       const next = this.applied.index + 1;
       const { term, command } = this.log.entryAt(next);
+      always(term >= this.applied.term, 'the terms of applied entries never fall');
       const outcome = this.applyCommand(next, command);
       this.applied = { index: next, term };
       this.entryApplied(next, outcome);
@@ -131,7 +144,7 @@ export abstract class Replica {
 
   /** Compacts a long log (chapter 5). Each server does so by itself, from its applied state. */
   private takeSnapshotIfDue(): void {
-    const { index, term } = this.applied;
+    const { index } = this.applied;
     const { log, machine, storage } = this;
     const entryAt = (at: number): Json => (at > log.baseIndex ? log.entryAt(at) : null);
     const base = compactionDue(
@@ -139,32 +152,69 @@ export abstract class Replica {
       storage.snapshot,
       this.options,
     );
-    if (base === undefined) return;
-    storage.saveSnapshot({ index, term, members: log.membersAt(index), state: machine.save() }, index - base);
+    const unsaved = index - (storage.snapshot?.index ?? 0);
+    if (base !== undefined) this.takeSnapshot(index - base);
+    else if (unsaved >= EARLY_SNAPSHOT_ENTRIES && rarely('compact the whole log early')) this.takeSnapshot(0);
+  }
+
+  /** @param trailing how many applied entries stay in the log */
+  protected takeSnapshot(trailing: number): void {
+    const { index, term } = this.applied;
+    const state = this.machine.save();
+    this.storage.saveSnapshot({ index, term, members: this.log.membersAt(index), state }, trailing);
     this.context.log.info('snapshot-taken', { index, term });
+    // Whatever a snapshot lacks then shows without a restart.
+    if (this.role === 'leader' || !rarely('go on from the snapshot')) return;
+    this.restoreSnapshot();
+    always(this.machine.save() === state, 'a restored state equals the saved one');
   }
 
   /** Loads the latest snapshot. Everything in a snapshot is committed. */
   protected restoreSnapshot(): void {
     if (this.storage.snapshot === null) return;
     const { index, term, state } = this.storage.snapshot;
+    always(index >= this.commitIndex, 'a snapshot undoes no committed entry');
     this.machine.restore(state);
     this.applied = { index, term };
     this.commitIndex = index;
   }
 
+  /** Asserts what holds between any two events. */
+  protected checkState(): void {
+    const { log, storage, applied, term } = this;
+    always(
+      storage.hardState.term === term && storage.hardState.vote === this.vote,
+      'term and vote are recorded',
+    );
+    always(log.lastTerm <= term, 'no entry is from a later term than the current one');
+    always(applied.index === this.commitIndex, 'exactly the committed entries are applied');
+    always(log.termAt(applied.index) === applied.term, 'the last applied entry stays in the log');
+    always(log.baseIndex <= (storage.snapshot?.index ?? 0), 'a snapshot covers all compacted entries');
+    always(this.role !== 'leader' || log.lastTerm === term, "a leader's log ends in its own term");
+  }
+
   /** The answer to `_/status`. */
   status(): NodeStatus & { readonly [field: string]: Json } {
+    const { snapshot, durable } = this.storage;
+    if (this.#summed.snapshot !== snapshot)
+      this.#summed = { snapshot, checksum: fnv1a(snapshot?.state ?? '') };
+    const { voters, learners, outgoing } = this.log.members;
     return {
       role: this.role,
       epoch: this.term,
+      vote: this.vote,
       leader: this.leader,
       commitIndex: this.commitIndex,
       applied: this.applied.index,
       lastIndex: this.log.lastIndex,
       lastTerm: this.log.lastTerm,
-      snapshotIndex: this.storage.snapshot?.index ?? 0,
-      ...this.log.members,
+      durableIndex: durable.lastIndex,
+      durableTerm: durable.lastTerm,
+      snapshotIndex: snapshot?.index ?? 0,
+      snapshotChecksum: this.#summed.checksum,
+      voters,
+      learners,
+      outgoing,
       membersIndex: this.log.membersIndex,
     };
   }

@@ -7,6 +7,7 @@
  * from there on.
  */
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
@@ -29,6 +30,9 @@ export type Snapshot = {
   readonly members: Members;
 };
 
+/** The hard state and the end of the log that a crash would leave. */
+type Durable = HardState & { readonly lastIndex: number; readonly lastTerm: number };
+
 /** What the disk held when the node started. */
 interface Recovered {
   readonly log: RaftLog;
@@ -44,6 +48,7 @@ export class Storage {
   readonly #journal: Journal;
   #hardState: HardState;
   #snapshot: Snapshot | null;
+  #durable: Durable;
 
   private constructor(disk: NodeDisk, recovered: Recovered) {
     this.#journal = new Journal(disk, FILES, () => this.#image());
@@ -51,6 +56,7 @@ export class Storage {
     this.tornBytes = recovered.tornBytes;
     this.#hardState = recovered.hardState;
     this.#snapshot = recovered.snapshot;
+    this.#durable = this.#current();
   }
 
   /**
@@ -71,15 +77,28 @@ export class Storage {
     return this.#snapshot;
   }
 
+  /** Only assertions read this. The protocol waits with `whenDurable`. */
+  get durable(): Durable {
+    return this.#durable;
+  }
+
   saveHardState(hardState: HardState): void {
+    const { term, vote } = this.#hardState;
+    always(
+      hardState.term > term || (hardState.term === term && (vote === null || vote === hardState.vote)),
+      'terms grow, and each has one vote',
+    );
     this.#hardState = hardState;
     this.#journal.record(hardStateRecord(hardState));
+    this.#noteWhenDurable();
   }
 
   /** Replaces everything in the log from this index on. */
   saveEntries(from: number, entries: readonly Entry[]): void {
+    sometimes(from <= this.log.lastIndex, 'a follower replaces conflicting entries');
     this.log.write(from, entries);
     this.#journal.record(entriesRecord(from, entries));
+    this.#noteWhenDurable();
   }
 
   /**
@@ -91,6 +110,17 @@ export class Storage {
     if (this.log.termAt(snapshot.index) === snapshot.term) this.log.compact(snapshot.index - trailing);
     else this.log.reset(snapshot.index, snapshot.term, snapshot.members);
     this.#journal.compact(snapshot);
+    this.#noteWhenDurable();
+  }
+
+  #current(): Durable {
+    const { term, vote } = this.#hardState;
+    return { term, vote, lastIndex: this.log.lastIndex, lastTerm: this.log.lastTerm };
+  }
+
+  #noteWhenDurable(): void {
+    const current = this.#current();
+    this.#journal.whenDurable(() => (this.#durable = current));
   }
 
   /** Calls `run` once everything recorded so far is durable: immediately if it is already. */
@@ -120,6 +150,7 @@ function recover({ records, snapshot: saved, tornBytes }: JournalContents, first
   let hardState: HardState = { term: 0, vote: null };
   for (const record of records) hardState = replay(record, log) ?? hardState;
   const snapshot = saved === null ? null : snapshotOf(saved);
+  sometimes(snapshot !== null, 'a server restarts from a snapshot');
   if (log.baseIndex > (snapshot?.index ?? 0)) {
     throw new CorruptFileError(
       SNAPSHOT_FILE,

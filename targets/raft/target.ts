@@ -8,8 +8,9 @@ import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts'
 import { logClient } from '../lib/replicated-log/client.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { handovers } from './handovers.ts';
+import { raftInvariants } from './invariants.ts';
 import { membership } from './membership.ts';
-import { DEFAULTS } from './options.ts';
+import { DEFAULTS, raftSearchOptions } from './options.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -23,6 +24,19 @@ export default defineTarget({
   // batches.
   options: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
   upOptions: { ...DEFAULTS },
+  searchOptions: {
+    ...raftSearchOptions(),
+    maxSessions: { least: 3, most: 32 },
+    tenureMs: { least: 300, most: 3000 },
+    // In a narrow range, candidates often stand at the same time.
+    electionTimeoutMs: {
+      oneOf: [
+        [150, 300],
+        [300, 340],
+      ],
+    },
+  },
+  invariants: raftInvariants(),
   client: logClient,
   membership,
   workloads: [...storeWorkloads, handovers],

@@ -114,7 +114,7 @@ export class ConfigurationGroup extends RaftNode {
   }
 
   override status(): ReturnType<RaftNode['status']> {
-    return { ...super.status(), membership: this.membership };
+    return Object.assign(super.status(), { membership: this.membership });
   }
 
   /**

@@ -3,6 +3,7 @@
  * members first, at the request of an operator, and announces them as the roster. The leader of every other group then
  * adds and removes its own members, one at a time, until they match the roster.
  */
+import { rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { RaftNode } from '../raft/raft.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
@@ -66,7 +67,7 @@ export abstract class Group extends RaftNode {
 
   /** Proposes one of the group's internal commands, unless the same one is already pending. */
   protected order(name: string, command: Command): void {
-    if (this.ordered.has(name)) return;
+    if (this.ordered.has(name) && !rarely('order a step twice')) return;
     this.ordered.add(name);
     void this.attempt(() => this.propose(command)).then(() => this.ordered.delete(name));
   }

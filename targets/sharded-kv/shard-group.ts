@@ -4,6 +4,7 @@
  * log. Clients wait for a shard from the moment when it is frozen until it is installed, so this time must be short.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always, rarely } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
 import { Repeats } from '../lib/replicated-log/flow.ts';
 import { storeHandlers } from '../lib/replicated-log/requests.ts';
@@ -55,7 +56,7 @@ export class ShardGroup extends Group {
     this.requireLeadership();
     const shards = this.machineOfShards;
     const shard = shardOf(key, shards.configuration.shards.length);
-    const isHere = shards.serves(shard, epoch);
+    const isHere = shards.serves(shard, epoch) || rarely('leave the check of the owner to the log');
     if (!isHere) this.#noteMove(shard);
     // The state machine checks again. This early check only saves log entries while clients wait for a shard.
     const outcome: Json = isHere
@@ -102,7 +103,12 @@ export class ShardGroup extends Group {
   protected sendShard(leader: NodeId, epoch: number, shard: number, offset = 0): void {
     const content = this.machineOfShards.contentOf(shard);
     if (content === undefined) return;
-    const piece = pieceOf(content, offset);
+    const { configuration } = this.machineOfShards;
+    always(
+      configuration.epoch === epoch && configuration.shards[shard].since === epoch,
+      'a shard is sent only in the epoch of its move',
+    );
+    const piece = pieceOf(content, offset, this.context.sharding.maxPiece);
     if (!this.#repeats.allows(`${shard} from ${offset} in ${epoch} to ${leader}`, piece.content.values))
       return;
     this.context.log.debug('shard-sent', { epoch, shard });
@@ -126,5 +132,9 @@ export class ShardGroup extends Group {
     // Groups that entered this epoch earlier are already waiting for their shards.
     if (f === 'reconfigure')
       for (const state of this.context.exchange.states.values()) this.supply(state.leader, state);
+  }
+
+  override status(): ReturnType<Group['status']> {
+    return Object.assign(super.status(), { moved: this.machineOfShards.totals });
   }
 }

@@ -6,6 +6,7 @@
  * can be copied from any replica. It is deleted with the next epoch, which begins only when the new owner has the copy.
  * A shard that the group owns, but does not have, is awaited. Its pieces arrive one by one, each as an entry.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { StoreQuery } from '../lib/replicated-log/operations.ts';
 import {
   NOTHING,
@@ -36,6 +37,7 @@ export class ShardMachine implements StateMachine {
   #shards = new Map<number, Shard>();
   /** The values in the pieces that have arrived, for each shard that is still awaited. */
   #arriving = new Map<number, ShardContent['values']>();
+  #totals: Readonly<Record<string, string>> = {};
 
   constructor(group: string, first: Configuration, limits: ShardLimits) {
     this.#group = group;
@@ -46,6 +48,11 @@ export class ShardMachine implements StateMachine {
 
   get configuration(): Configuration {
     return this.#configuration;
+  }
+
+  /** The totals of the shards that were frozen or installed in this epoch, as of that moment. Snapshots lack them. */
+  get totals(): Readonly<Record<string, string>> {
+    return this.#totals;
   }
 
   get awaited(): readonly number[] {
@@ -98,15 +105,45 @@ export class ShardMachine implements StateMachine {
 
   #shardFor({ key }: ShardCommand | StoreQuery, epoch: number): Shard | undefined {
     const shard = shardOf(key, this.#configuration.shards.length);
-    return this.serves(shard, epoch) ? this.#shards.get(shard) : undefined;
+    const served = this.serves(shard, epoch) ? this.#shards.get(shard) : undefined;
+    sometimes(served === undefined, 'a request meets a move in the log');
+    always(
+      served === undefined || this.#configuration.shards[shard].group === this.#group,
+      'only its owner serves a shard',
+    );
+    return served;
   }
 
   /** Takes the epochs one by one, so that no move is left out. */
   #reconfigure(next: Configuration): Outcome {
     if (next.epoch !== this.#configuration.epoch + 1) return NOTHING;
+    always(
+      this.awaited.length + this.#arriving.size === 0,
+      'an epoch ends only when its shards have arrived',
+    );
     for (const shard of this.frozen) this.#shards.delete(shard);
+    const before = this.#configuration;
     this.#configuration = next;
+    always(
+      before.shards.every(({ group }, shard) => (group === this.#group) === this.#shards.has(shard)),
+      'a group enters an epoch with exactly the shards that it owned in the last one',
+    );
+    always(
+      next.shards.every(
+        ({ group, since }, shard) =>
+          since === (group === before.shards[shard].group ? before.shards[shard].since : next.epoch),
+      ),
+      'a shard has the epoch of its last move',
+    );
+    this.#totals = {};
+    for (const shard of this.frozen) this.#noteTotals(shard);
     return NOTHING;
+  }
+
+  #noteTotals(shard: number): void {
+    const totals = this.#shards.get(shard)?.totals;
+    if (totals !== undefined)
+      this.#totals = { ...this.#totals, [`${shard} in epoch ${this.#configuration.epoch}`]: totals };
   }
 
   /** Whether this is the next piece of an awaited shard, and no late or repeated one. */
@@ -117,11 +154,20 @@ export class ShardMachine implements StateMachine {
   }
 
   #install({ epoch, shard, content, offset, more }: GroupCommand & { readonly f: 'install' }): Outcome {
-    if (!this.needs(epoch, shard, offset)) return NOTHING;
+    const isNeeded = this.needs(epoch, shard, offset);
+    sometimes(!isNeeded, 'a late or repeated piece is in the log');
+    if (!isNeeded) return NOTHING;
+    const { group, since } = this.#configuration.shards[shard];
+    always(
+      group === this.#group && since === epoch && !this.#shards.has(shard),
+      'a shard is installed once, in the epoch of its move',
+    );
+    sometimes(more === true, 'a shard moves in pieces');
     const values = [...(this.#arriving.get(shard) ?? []), ...content.values];
     this.#arriving.delete(shard);
     if (more === true) this.#arriving.set(shard, values);
     else this.#shards.set(shard, new Shard(this.#limits, this.received({ ...content, values })));
+    this.#noteTotals(shard);
     return NOTHING;
   }
 
@@ -145,6 +191,7 @@ export class ShardMachine implements StateMachine {
       arriving?: [number, ShardContent['values']][];
     };
     this.#arriving = new Map(saved.arriving);
+    sometimes(this.#arriving.size > 0, 'a snapshot holds a part of a shard');
     this.#configuration = saved.configuration;
     this.#shards = new Map(saved.shards.map(([shard, content]) => [shard, new Shard(this.#limits, content)]));
   }

@@ -8,6 +8,7 @@
  * number would lock out all later sessions.)
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
 import type { LogOptions } from '../lib/replicated-log/options.ts';
 import type { StoreQuery, StoreCommand } from '../lib/replicated-log/operations.ts';
@@ -45,8 +46,8 @@ export type ShardPiece = {
 };
 
 /** The piece that follows this many values. All replicas of a frozen shard cut it at the same places. */
-export function pieceOf(content: ShardContent, offset: number): ShardPiece {
-  const { entries: values } = batchOf(content.values.slice(offset));
+export function pieceOf(content: ShardContent, offset: number, maxPiece = Infinity): ShardPiece {
+  const { entries: values } = batchOf(content.values.slice(offset, offset + maxPiece));
   const more = offset + values.length < content.values.length;
   return {
     content: more ? { ...EMPTY, values } : { ...content, values },
@@ -87,7 +88,13 @@ export class Shard {
     const fresh = once.session > this.#forgotten ? FRESH : undefined;
     const fingerprint = fingerprintOf(command);
     const before = answeredBefore(this.#sessions.get(once.session) ?? fresh, once.sequence, fingerprint);
+    const last = this.#sessions.get(once.session);
+    sometimes(before !== undefined && before === last?.outcome, 'a shard recognises a repeated command');
     if (before !== undefined) return before;
+    always(
+      once.session > this.#forgotten && once.sequence > (last?.sequence ?? 0),
+      'a shard applies a command only in a live session, and under a new number',
+    );
     const outcome = this.#store.update(command);
     this.#remember(once.session, { sequence: once.sequence, outcome, fingerprint });
     return outcome;
@@ -96,8 +103,18 @@ export class Shard {
   #remember(session: number, last: LastCommand): void {
     this.#sessions.set(session, last);
     if (this.#sessions.size <= this.#maxSessions) return;
+    sometimes(true, 'a shard forgets a session');
+    const before = this.#forgotten;
     this.#forgotten = [...this.#sessions.keys()].reduce((a, b) => Math.min(a, b));
     this.#sessions.delete(this.#forgotten);
+    always(this.#forgotten > before, 'a shard forgets sessions in ascending order');
+  }
+
+  /** Figures that a move must not change. They do not come from `save`, which may be what is wrong. */
+  get totals(): string {
+    let commands = 0;
+    for (const { sequence } of this.#sessions.values()) commands += sequence;
+    return `${this.#store.bytes} bytes, ${commands} commands, forgotten ${this.#forgotten}`;
   }
 
   save(): ShardContent {

@@ -4,8 +4,11 @@
 import { agreement, electionSafety, interruption, progress } from '../../checkers/index.ts';
 import { withKeyLives } from '../../checkers/placement/key-moves.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/target.ts';
+import type { NodeStatus } from '../../harness/node/program.ts';
+import { defineTarget, type Invariant } from '../../harness/run/target.ts';
 import { dataMoved, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { raftInvariants } from '../raft/invariants.ts';
+import { raftSearchOptions } from '../raft/options.ts';
 import { append, kv, set } from '../workloads/index.ts';
 import { deletes } from '../workloads/store/deletes.ts';
 import { largeValuesUnder } from '../workloads/store/large-values.ts';
@@ -23,6 +26,21 @@ const crowded = Array.from({ length: 400 }, (_, index) => `large ${index}`).filt
   (key) => shardOf(key, DEFAULTS.shards) === 0,
 );
 
+const groupsOf = (status: NodeStatus): readonly NodeStatus[] => status['groups'] as readonly NodeStatus[];
+
+/** All replicas that have frozen or installed a shard in an epoch report the same totals of it. */
+const arrivesWhole: Invariant = (statuses) => {
+  const seen = new Map<string, string>();
+  for (const replica of Object.values(statuses).flatMap(groupsOf)) {
+    const moved = replica['moved'] as Readonly<Record<string, string>>;
+    for (const move in moved) {
+      if ((seen.get(move) ?? moved[move]) !== moved[move]) return false;
+      seen.set(move, moved[move]);
+    }
+  }
+  return true;
+};
+
 export default defineTarget({
   name: 'sharded-kv',
   summary: 'A key-value store in shards, which move between Raft groups while clients work.',
@@ -37,6 +55,19 @@ export default defineTarget({
     raft: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
   },
   upOptions: { ...DEFAULTS },
+  searchOptions: {
+    ...raftSearchOptions('raft.'),
+    'raft.maxSessions': { least: 3, most: 32 },
+    'raft.tenureMs': { least: 500, most: 3000 },
+    shards: { oneOf: [4, 6] },
+    groups: { oneOf: [2, 3, 4] },
+    rotateMs: { least: 200, most: 1000 },
+    maxPiece: { least: 1, most: 4 },
+  },
+  invariants: {
+    ...raftInvariants((status) => [status, ...groupsOf(status)]),
+    'a shard arrives as it was frozen': arrivesWhole,
+  },
   client,
   membership,
   workloads: [kv, append, set, deletes, largeValuesUnder((index) => crowded[index]), moves].map(

@@ -9,6 +9,7 @@
  */
 import { fnv1a } from '../../../harness/base/fnv.ts';
 import { canonical, type Json } from '../../../harness/base/json.ts';
+import { always } from '../../../harness/node/assertions.ts';
 import type { StoreCommand } from './operations.ts';
 import { RecentAnswers } from './recent-answers.ts';
 import { NOTHING, type Command, type Outcome, type Query, type StateMachine } from './state-machine.ts';
@@ -76,6 +77,10 @@ export class SessionMachine implements StateMachine {
     const fingerprint = fingerprintOf(command);
     const before = answeredBefore(this.#sessions.get(once.session), once.sequence, fingerprint);
     if (before !== undefined) return before;
+    always(
+      once.sequence > (this.#sessions.get(once.session)?.sequence ?? Infinity),
+      'a command is applied only in a live session, and under a new number',
+    );
     const outcome = this.#store.update(command);
     this.#sessions.set(once.session, { sequence: once.sequence, outcome, fingerprint });
     return outcome;

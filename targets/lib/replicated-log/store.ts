@@ -6,6 +6,7 @@
  * or the store into a node's memory. An update first works out its changes, and makes them only if all are allowed.
  */
 import { canonical, equal, textBytes, type Json } from '../../../harness/base/json.ts';
+import { always } from '../../../harness/node/assertions.ts';
 import { PIECE_BYTES_MAX, VALUE_BYTES_MAX } from '../sizes.ts';
 import { kindOf, type MicroOperation, type StoreQuery, type Update } from './operations.ts';
 import { STORE_BYTES_DEFAULT } from './options.ts';
@@ -156,7 +157,14 @@ export class Store {
     else this.#cells.set(name, cell);
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   save(): [string, Json][] {
+    let bytes = 0;
+    for (const [name, cell] of this.#cells) bytes += name.length + cell.bytes;
+    always(bytes === this.#bytes, 'the size of the store is that of its keys and values');
     const values = Array.from(this.#cells, ([name, { value }]): [string, Json] => [name, value]);
     return values.sort(([a], [b]) => (a < b ? -1 : 1));
   }

@@ -7,6 +7,7 @@ import { WATCH_MS } from '../../../../targets/coordination/line.ts';
 import coordination from '../../../../targets/coordination/target.ts';
 import { StoryWorld } from '../../../support/targets/story-world.ts';
 import { cutOff, leaderOf } from './ensemble.ts';
+import { breaking } from '../raft/assertions.ts';
 
 type Story = (world: StoryWorld) => Promise<unknown>;
 
@@ -116,9 +117,12 @@ describe('broken variants of coordination', () => {
   for (const [variant, story, checker] of STORIES) {
     const caughtBy = checker ?? coordination.variants?.[variant]?.caughtBy ?? assert.fail(variant);
 
-    it(`should break: ${variant}`, async () => {
-      assert.equal(await verdictOf(story, caughtBy, variant), false);
-    });
+    it(
+      `should break: ${variant}`,
+      breaking(async () => {
+        assert.equal(await verdictOf(story, caughtBy, variant), false);
+      }),
+    );
 
     it(`should pass the story of ${variant}: the correct service`, async () => {
       assert.equal(await verdictOf(story, caughtBy), true);

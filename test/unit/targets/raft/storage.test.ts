@@ -156,12 +156,13 @@ describe('raft storage', () => {
     }
   });
 
-  it('should drop a log that contradicts an installed snapshot', async () => {
+  it('should drop a log that contradicts an installed snapshot, and take the term of the snapshot', async () => {
     const { disk, state } = memoryDisk();
     const storage = await Storage.open(disk, MEMBERS);
     for (let index = 1; index <= 10; index++) storage.saveEntries(index, [entry(1, index)]);
     await durable(storage);
     state.freezeAfter = 1;
+    storage.saveHardState({ term: 2, vote: null });
     storage.saveSnapshot({ index: 8, term: 2, state: 'eight', members: MEMBERS }, 2);
     assert.equal(storage.log.lastIndex, 8);
     await new Promise((resolve) => setImmediate(resolve));

@@ -10,6 +10,7 @@ import { node as noFreeze } from '../../../../targets/sharded-kv/broken/no-freez
 import { node as oldEpoch } from '../../../../targets/sharded-kv/broken/old-epoch.ts';
 import target from '../../../../targets/sharded-kv/target.ts';
 import { ShardedWorld } from './sharded-world.ts';
+import { breaking } from '../raft/assertions.ts';
 
 /** Returns what clients saw, and what they should have seen. */
 type Story = (world: ShardedWorld) => Promise<readonly [seen: Json, right: Json]>;
@@ -67,10 +68,13 @@ describe('broken variants of sharded-kv', () => {
   });
 
   for (const [variant, [program, story]] of Object.entries(STORIES)) {
-    it(`should show its mistake: ${variant}`, async () => {
-      const [seen, right] = await story(await ShardedWorld.up(program));
-      assert.notDeepEqual(seen, right);
-    });
+    it(
+      `should show its mistake: ${variant}`,
+      breaking(async () => {
+        const [seen, right] = await story(await ShardedWorld.up(program));
+        assert.notDeepEqual(seen, right);
+      }),
+    );
 
     it(`should pass the story of ${variant}: the correct store`, async () => {
       const [seen, right] = await story(await ShardedWorld.up());
