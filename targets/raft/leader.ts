@@ -206,7 +206,8 @@ export abstract class Leader extends Follower {
     if (progress === undefined) return;
     progress.matched(reply.matchIndex);
     always(
-      progress.match < progress.next && progress.next <= this.log.lastIndex + 1,
+      progress.installing !== null ||
+        (progress.match < progress.next && progress.next <= this.log.lastIndex + 1),
       'the next entry for a follower is after its match, and in the log',
     );
     this.advanceCommitIndex();

@@ -8,6 +8,7 @@ import { node as earlyChange } from '../../../../targets/raft/broken/early-chang
 import { node as correct } from '../../../../targets/raft/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 import { problemsOf, startClients } from '../../../support/targets/list-workload.ts';
+import { breaking } from './assertions.ts';
 import { Observer } from './observer.ts';
 
 const votersOf = (fabric: Fabric, node: string): Json => [...(fabric.status(node).voters as string[])].sort();
@@ -220,7 +221,7 @@ describe('raft membership before an own-term commit', () => {
     ['be refused', correct, true],
     ['be seen to be taken by the variant that is wrong', earlyChange, false],
   ] as const) {
-    it(`should ${name}`, async () => {
+    const test = async (): Promise<void> => {
       const fabric = await Fabric.up({ nodes: 4, spares: 0, program });
       const first = await fabric.leader();
       fabric.crash(first);
@@ -235,6 +236,7 @@ describe('raft membership before an own-term commit', () => {
       await fabric.run(20);
       assert.equal(/not yet committed/.test(answer), refused, answer);
       assert.equal((fabric.status(leader).voters as string[]).includes(first), refused);
-    });
+    };
+    it(`should ${name}`, refused ? test : breaking(test));
   }
 });

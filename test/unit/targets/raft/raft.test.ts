@@ -7,6 +7,7 @@ import type { Json } from '../../../../harness/base/json.ts';
 import { RaftNode } from '../../../../targets/raft/raft.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 import { Observer } from './observer.ts';
+import { breaking } from './assertions.ts';
 
 /** Omits step 1 of section 6.4, although the commit index of a new leader may lag. */
 class ReadsAtCommitIndex extends RaftNode {
@@ -77,9 +78,12 @@ describe('raft clients', () => {
     assert.deepEqual(await readBeforeNoop(RaftNode), { early: 'nothing', late: 1 });
   });
 
-  it('should read stale values without that rule', async () => {
-    assert.deepEqual(await readBeforeNoop(ReadsAtCommitIndex), { early: null, late: null });
-  });
+  it(
+    'should read stale values without that rule',
+    breaking(async () => {
+      assert.deepEqual(await readBeforeNoop(ReadsAtCommitIndex), { early: null, late: null });
+    }, 'a read is answered by a leader that has applied an entry of its term'),
+  );
 
   it('should drop malformed messages and continue', async () => {
     const { fabric, leader } = await up(3);

@@ -10,6 +10,7 @@ import { encodeRecord } from '../../../../targets/lib/storage/record.ts';
 import { LOG_FILE } from '../../../../targets/raft/storage.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 import { Observer } from './observer.ts';
+import { breaking } from './assertions.ts';
 
 const termsOf = (entries: readonly Entry[]): number[] => entries.map(({ term }) => term);
 
@@ -153,9 +154,12 @@ describe('raft commitment (figure 3.7)', () => {
     assert.deepEqual(problems, []);
   });
 
-  it('should lose a committed entry without the rule', async () => {
-    const { commitIndex, problems } = await figure37(CountsOldTerms, false);
-    assert.equal(commitIndex, 2);
-    assert.ok(problems.length > 0);
-  });
+  it(
+    'should lose a committed entry without the rule',
+    breaking(async () => {
+      const { commitIndex, problems } = await figure37(CountsOldTerms, false);
+      assert.equal(commitIndex, 2);
+      assert.ok(problems.length > 0);
+    }, 'a leader counts replicas only for entries of its own term'),
+  );
 });

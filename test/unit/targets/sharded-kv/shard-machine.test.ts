@@ -64,8 +64,10 @@ describe('group of shards', () => {
 
   it('should refuse clients that do not know the last move of the shard', () => {
     const [a, b] = [machineOf('a'), machineOf('b')];
-    for (const configuration of [SECOND, THIRD]) for (const each of [a, b]) enter(each, configuration);
-    copy(machineOf('a'), a);
+    for (const each of [a, b]) enter(each, SECOND);
+    copy(a, b);
+    for (const each of [a, b]) enter(each, THIRD);
+    copy(b, a);
     assert.deepEqual([read(a, 1), read(a, 2), read(a, 3)], [MOVED, MOVED, DONE]);
   });
 
