@@ -116,7 +116,10 @@ export class RaftNode extends Reads {
     }
   }
 
-  /** Puts a command in the log. Resolves when it is committed and applied (section 6.3). */
+  /**
+   * Puts a command in the log. Resolves when it is committed and applied (section 6.3). Throws a Refusal at once,
+   * also on a leader, if it is busy or hands over.
+   */
   protected propose(command: Command): Promise<Outcome> {
     this.requireLeadership();
     if (this.transfer !== null)

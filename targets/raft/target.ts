@@ -26,7 +26,7 @@ export default defineTarget({
   upOptions: { ...DEFAULTS },
   searchOptions: {
     ...raftSearchOptions(),
-    maxSessions: { least: 3, most: 32 },
+    maxSessions: { least: 6, most: 32 },
     tenureMs: { least: 300, most: 3000 },
     // In a narrow range, candidates often stand at the same time.
     electionTimeoutMs: {

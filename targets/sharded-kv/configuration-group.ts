@@ -96,11 +96,11 @@ export class ConfigurationGroup extends RaftNode {
     const { rotateMs } = this.context.sharding;
     const restedMs = this.context.clock.monotonic() - this.movedAt;
     if (!this.isSettled()) this.announce();
-    else if (rotateMs > 0 && restedMs >= rotateMs) this.rotate();
+    else if (rotateMs > 0 && restedMs >= rotateMs) void this.rotate();
   }
 
   /** Each group passes half of its shards on to the next group, so that many operations meet a move. */
-  private rotate(): void {
+  private async rotate(): Promise<void> {
     const { epoch, shards } = this.decided.configuration;
     const { random, groups } = this.context;
     const moves = groups.flatMap((name, at): Move[] => {
@@ -109,8 +109,11 @@ export class ConfigurationGroup extends RaftNode {
       return leaving.map((shard) => ({ shard, to: groups[(at + 1) % groups.length] }));
     });
     this.movedAt = this.context.clock.monotonic();
-    // If leadership is lost, the next leader decides what to move.
-    void this.propose({ f: 'move', epoch, moves }).catch(() => undefined);
+    try {
+      await this.propose({ f: 'move', epoch, moves });
+    } catch {
+      // Leadership is lost, or is being handed over. The next leader decides what to move.
+    }
   }
 
   override status(): ReturnType<RaftNode['status']> {

@@ -57,7 +57,7 @@ export default defineTarget({
   upOptions: { ...DEFAULTS },
   searchOptions: {
     ...raftSearchOptions('raft.'),
-    'raft.maxSessions': { least: 3, most: 32 },
+    'raft.maxSessions': { least: 4, most: 32 },
     'raft.tenureMs': { least: 500, most: 3000 },
     shards: { oneOf: [4, 6] },
     groups: { oneOf: [2, 3, 4] },

@@ -36,6 +36,9 @@ export const MISNUMBERINGS: Readonly<Record<string, (last: number) => number>> =
   earlier: (last) => last - 1,
 };
 
+/** The longest pause after a session has expired. Without it, many clients would expire each other's new sessions. */
+const EXPIRED_PAUSE_MS = 500;
+
 export class LogClient implements Client {
   readonly #context: ClientContext;
   readonly #requests: Requests;
@@ -63,7 +66,11 @@ export class LogClient implements Client {
     if (refusal !== undefined) return refusal;
     const body = { key, value, session: this.#session, sequence: this.#sequenceFor(value) };
     const attempts = await this.#requests.request(f, body, deadline);
-    if (attempts.kind === 'answer' && attempts.body.error === 'session-expired') this.#session = null;
+    if (attempts.kind === 'answer' && attempts.body.error === 'session-expired') {
+      this.#session = null;
+      const pause = this.#context.random.between(0, EXPIRED_PAUSE_MS);
+      await this.#context.sleep(Math.min(pause, Math.max(0, deadline - this.#context.now())));
+    }
     return completionOfCommand(attempts, value);
   }
 
