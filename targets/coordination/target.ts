@@ -49,8 +49,15 @@ export default defineTarget({
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100, maxBatch: 16 },
   upOptions: { ...LOG_DEFAULTS },
-  // Each leader gives a session its full timeout, so a tenure must be longer than that.
-  searchOptions: { ...raftSearchOptions(), tenureMs: { least: 1500, most: 4000 } },
+  searchOptions: {
+    ...raftSearchOptions(),
+    // The tree is small and changes seldom.
+    snapshotThreshold: { least: 1, most: 16 },
+    snapshotTrailing: { least: 0, most: 2 },
+    snapshotChunk: { least: 256, most: 2048 },
+    // Each leader gives a session its full timeout, so a tenure must be longer than that.
+    tenureMs: { least: 1500, most: 4000 },
+  },
   invariants: raftInvariants(),
   client,
   workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches],

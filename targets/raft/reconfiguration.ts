@@ -69,8 +69,9 @@ export abstract class Reconfiguration extends Leader {
 
   /** Joint consensus is right for any change, also for that of one server. */
   private beginChange(next: Members): void {
-    const outgoing = rarely('change one server by joint consensus') ? this.log.members.voters : next.outgoing;
-    this.append({ command: null, members: { ...next, outgoing } });
+    const isJoint = rarely('change one server by joint consensus');
+    const joint = isJoint ? changed(this.log.members, { voters: next.voters }) : undefined;
+    this.append({ command: null, members: joint ?? next });
   }
 
   private isNoVoter(node: NodeId): boolean {

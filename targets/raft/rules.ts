@@ -50,7 +50,7 @@ export function checkOutgoing(from: NodeId, to: NodeId, message: Message, { dura
 /** Every majority of the new members must overlap every majority of the old ones (sections 4.1 and 4.3). */
 export function checkChange(before: Members, after: Members): void {
   const distance = (a: readonly NodeId[], b: readonly NodeId[]): number =>
-    new Set(a).symmetricDifference(new Set(b)).size;
+    [...a, ...b].filter((node) => a.includes(node) !== b.includes(node)).length;
   const wasJoint = before.outgoing.length > 0;
   const overlaps =
     after.outgoing.length > 0
