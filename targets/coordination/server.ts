@@ -37,7 +37,7 @@ const EXPIRED = 'session-expired';
 export class CoordinationServer extends RaftNode {
   private readonly sessions = this.createSessionClock();
   private readonly watches = new Watches(this.context.timers, (query) => this.machine.read(query));
-  /** For assertions: when this leader was elected, and when the last request arrived that it confirmed for a session. */
+  /** For assertions: when this leader was elected, and when each session's last confirmed request arrived. */
   private promises = { electedAt: 0, arrivals: new Map<number, number>() };
 
   protected override createMachine(): StateMachine {

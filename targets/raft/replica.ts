@@ -28,8 +28,8 @@ import type { Snapshot, Storage } from './storage.ts';
 /** A pre-candidate asks whether it could win an election (section 9.6). */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
-/** An early compaction waits for this many entries, because a snapshot for each one would slow a search down. */
-const EARLY_SNAPSHOT_ENTRIES = 8;
+/** An early compaction waits for some entries, and for more if the state is large. It would slow a search down. */
+const EARLY_SNAPSHOT = { entries: 8, charactersPerEntry: 1024 };
 
 export abstract class Replica {
   protected readonly context: NodeContext;
@@ -153,8 +153,10 @@ export abstract class Replica {
       this.options,
     );
     const unsaved = index - (storage.snapshot?.index ?? 0);
+    const least =
+      EARLY_SNAPSHOT.entries + (storage.snapshot?.state.length ?? 0) / EARLY_SNAPSHOT.charactersPerEntry;
     if (base !== undefined) this.takeSnapshot(index - base);
-    else if (unsaved >= EARLY_SNAPSHOT_ENTRIES && rarely('compact the whole log early')) this.takeSnapshot(0);
+    else if (unsaved >= least && rarely('compact the whole log early')) this.takeSnapshot(0);
   }
 
   /** @param trailing how many applied entries stay in the log */

@@ -1,4 +1,4 @@
-/** Each invariant over all servers holds for a real cluster, and fails when one promise is taken out of its statuses. */
+/** Each invariant holds for a real cluster, and fails when one promise is taken out of its statuses. */
 import assert from 'node:assert/strict';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import type { NodeStatus } from '../../../../harness/node/program.ts';

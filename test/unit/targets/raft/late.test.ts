@@ -6,7 +6,7 @@ import { Fabric } from '../../../support/targets/fabric.ts';
 
 describe('raft with late messages', () => {
   for (const isLate of [true, false])
-    it(`should ${isLate ? 'not take the answer to an earlier term' : 'take a current answer'} as proof for a read`, async () => {
+    it(`should ${isLate ? 'not confirm a read by a late' : 'confirm a read by a current'} message`, async () => {
       const fabric = await Fabric.up({ nodes: 3, program: node });
       const leader = await fabric.leader();
       const [follower] = fabric.others(leader);
