@@ -17,6 +17,7 @@
  * compare-and-set: that needs consensus.
  */
 import { canonical, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -24,15 +25,17 @@ import {
   type NodeStatus,
   type RunningNode,
 } from '../../harness/node/program.ts';
-import { Calls } from '../lib/calls.ts';
+import { Calls, pause } from '../lib/calls.ts';
 import { askUntil } from '../lib/quorum.ts';
 import { Configuration } from '../lib/replicated-log/configuration.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import type { Replica } from './replica.ts';
-import { newestIn, versionedIn, type Versioned } from './versions.ts';
+import { isNewer, newestIn, versionedIn, type Versioned } from './versions.ts';
 
 /** Timeouts of the two phases. The second is longer: once a value may have been stored, the client cannot retry. */
-const PATIENCE_MS = { newest: 1000, keep: 3000 };
+export const PATIENCE = { newestMs: 1000, keepMs: 3000 };
+/** The longest delay of a request on the rare path. Meanwhile, only some owners have a new value. */
+const LATE_MS = 150;
 
 /** Asks an owner for its newest value, or to keep a value if it has no newer one. */
 export type OwnerRequest = JsonObject & { readonly type: 'newest' | 'keep'; readonly key: string };
@@ -45,9 +48,11 @@ export class Registers implements RunningNode {
   protected readonly replica: Replica;
   readonly #ownersOf: Owners;
   readonly #calls: Calls;
+  readonly #patience: typeof PATIENCE;
   #writes = 0;
 
-  constructor(context: NodeContext, replica: Replica, ownersOf: Owners) {
+  constructor(context: NodeContext, replica: Replica, ownersOf: Owners, patience = PATIENCE) {
+    this.#patience = patience;
     this.context = context;
     this.replica = replica;
     this.#ownersOf = ownersOf;
@@ -72,9 +77,13 @@ export class Registers implements RunningNode {
   }
 
   async write(key: string, value: Json): Promise<void> {
-    const { counter } = await this.newest(key);
+    const newest = await this.newest(key);
     const write = `${this.context.id}/${this.replica.incarnation}/${++this.#writes}`;
-    if (await this.keep(key, { counter: counter + 1, write, value })) return;
+    const versioned = { counter: newest.counter + 1, write, value };
+    always(versioned.counter > newest.counter, 'a write gets a version above all that it found');
+    always(write !== newest.write, 'each write has a name of its own', { write });
+    if (await this.keep(key, versioned)) return;
+    sometimes(true, 'a write fails between its phases');
     throw new Error('too few owners have stored the value; it may or may not take effect');
   }
 
@@ -82,7 +91,14 @@ export class Registers implements RunningNode {
   protected async newest(key: string): Promise<Versioned> {
     const answers = await this.askOwners({ type: 'newest', key });
     if (answers === undefined) throw new Refusal('too few owners of the key answered');
-    return newestIn(answers);
+    const newest = newestIn(answers);
+    const found = answers.map(versionedIn).filter((versioned) => versioned !== undefined);
+    always(!found.some((other) => isNewer(other, newest)), 'the first phase finds the newest answer');
+    sometimes(
+      found.some((other) => isNewer(newest, other)),
+      'owners answer with different versions',
+    );
+    return newest;
   }
 
   /** The second phase. Resolves with whether a majority has stored this value or a newer one. */
@@ -108,10 +124,19 @@ export class Registers implements RunningNode {
     const owners = [...new Set(groups.flatMap(({ voters }) => voters))];
     const answers = await askUntil(
       owners,
-      (owner) => this.ask(owner, request, PATIENCE_MS[request.type]),
+      (owner) => {
+        const ask = (): Promise<JsonObject | undefined> =>
+          this.ask(owner, request, this.#patience[`${request.type}Ms`]);
+        if (!rarely('ask an owner late')) return ask();
+        return pause(this.context.timers, this.context.random.between(0, LATE_MS)).then(ask);
+      },
       (given) => isPointless() || groups.every((group) => group.hasQuorum(new Set(given.keys()))),
     );
-    return answers === undefined ? undefined : [...answers.values()];
+    if (answers === undefined) return undefined;
+    const hasMajority = ({ voters }: Configuration): boolean =>
+      2 * voters.filter((owner) => answers.has(owner)).length > voters.length;
+    always(groups.every(hasMajority) || isPointless(), 'a phase ends with a majority of the owners');
+    return [...answers.values()];
   }
 
   protected ask(node: NodeId, request: JsonObject, timeoutMs: number): Promise<JsonObject | undefined> {
@@ -125,7 +150,7 @@ export class Registers implements RunningNode {
     if (type === 'newest') return this.replica.get(key);
     const versioned = versionedIn(request);
     if (type !== 'keep' || versioned === undefined) return undefined;
-    await this.replica.keep(key, versioned);
+    await this.replica.keepChecked(key, versioned);
     this.context.failPoint('value-kept');
     return {};
   }

@@ -1,7 +1,8 @@
 /** The newest values that a node holds as an owner of their keys. They are on its disk before it acknowledges them. */
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { CountedState } from '../lib/counted-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { isNewer, UNWRITTEN, versionedIn, type Versioned } from './versions.ts';
 
@@ -9,11 +10,11 @@ const FILE = 'values';
 
 export class Replica {
   protected readonly values = new Map<string, Versioned>();
-  readonly #state: DurableState;
+  readonly #state: CountedState;
   #incarnation = 0;
 
-  constructor(disk: NodeDisk) {
-    this.#state = new DurableState(disk, FILE, () => this.#image());
+  constructor(disk: NodeDisk, journalBytes?: number) {
+    this.#state = new CountedState(disk, FILE, () => this.#checkedImage(disk), journalBytes);
   }
 
   /** The number of this incarnation of the node. It grows with each start. */
@@ -33,6 +34,15 @@ export class Replica {
     if (typeof life === 'number') this.#incarnation = life + 1;
     else if (typeof key === 'string' && versioned !== undefined) this.values.set(key, versioned);
     else throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+  }
+
+  #checkedImage(disk: NodeDisk): JsonObject[] {
+    const records = [...this.#image()];
+    const restored = new Replica(disk);
+    for (const record of records) restored.#apply(record);
+    always(equal([...restored.values], [...this.values]), 'a new journal restores every value');
+    always(restored.#incarnation > this.#incarnation, 'the next incarnation gets a higher number');
+    return records;
   }
 
   *#image(): Iterable<JsonObject> {
@@ -59,6 +69,23 @@ export class Replica {
     }
     this.values.set(key, versioned);
     await this.record({ key, ...versioned });
+  }
+
+  /** Like `keep`, and asserts what an owner promises when it acknowledges a value. */
+  keepChecked(key: string, versioned: Versioned): Promise<void> {
+    const before = this.get(key);
+    const kept = this.#state.checked(this.keep(key, versioned));
+    const after = this.get(key);
+    const isBehind = ({ counter, write }: Versioned): boolean =>
+      after.counter === counter ? after.write < write : after.counter < counter;
+    always(!isBehind(before) && !isBehind(versioned), 'an owner holds the newest value that it was given', {
+      key,
+    });
+    const isSameWrite = before.counter === versioned.counter && before.write === versioned.write;
+    always(!isSameWrite || equal(before.value, versioned.value), 'a version has one value', { key });
+    sometimes(before.counter === versioned.counter && !isSameWrite, 'two writes have the same counter');
+    sometimes(before.counter > versioned.counter, 'an old value arrives after a newer one');
+    return kept;
   }
 
   /**

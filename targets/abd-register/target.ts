@@ -17,6 +17,11 @@ export default defineTarget({
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   mayMiss: minorityOfOwners,
+  searchOptions: {
+    newestMs: { oneOf: [150, 400] },
+    keepMs: { oneOf: [150, 600] },
+    journalBytes: { least: 1, most: 8192 },
+  },
   client: registerClient,
   workloads: [readWrite, readWriteDelete],
   checkers: [progress],

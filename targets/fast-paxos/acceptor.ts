@@ -6,6 +6,7 @@
  *
  * Votes and promises are durable before any other node learns of them.
  */
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
@@ -107,7 +108,14 @@ export abstract class Acceptor extends Learner {
     this.electionTimer.reset();
     const { applied, storage } = this;
     const all = storage.votes.toSorted((a, b) => a.slot - b.slot);
-    const [votes, piece] = nextPiece(all, ({ slot }) => slot, after);
+    let [votes, piece] = nextPiece(all, ({ slot }) => slot, after);
+    if (votes.length > 1 && rarely('promise in small pieces'))
+      [votes, piece] = [[votes[0]], { ...piece, until: votes[0].slot }];
+    const covered = storage.votes.filter(
+      ({ slot }) => slot > (after ?? 0) && slot <= (piece.until ?? Infinity),
+    );
+    always(ballot === storage.promised, 'an acceptor reports only to the ballot that it has promised');
+    always(votes.length === covered.length, 'a promise reports every vote');
     if (!this.repeats.allows(`promise ${ballot} after ${after ?? 0}`, votes)) return;
     storage.whenDurable(() => this.send(from, { type: 'promise', ballot, applied, votes, ...piece }));
   }
@@ -205,6 +213,19 @@ export abstract class Acceptor extends Learner {
 
   /** Phase 2b. */
   protected vote(vote: Vote): void {
+    const { slot, round } = vote;
+    const own = this.storage.voteAt(slot);
+    always(round.ballot >= this.storage.promised, 'an acceptor keeps its promise', { slot });
+    always(own === undefined || compareRounds(round, own.round) > 0, 'an acceptor votes in rising rounds', {
+      slot,
+    });
+    always(!this.isChosen(slot), 'an acceptor votes only in open slots', { slot });
+    const isAllowed = this.any?.ballot === round.ballot && slot >= this.any.from;
+    always(
+      round.step !== FAST_STEP || (round.fast && isAllowed),
+      'a fast vote needs the permission of its ballot',
+      { slot },
+    );
     if (vote.round.ballot > this.storage.promised) this.ballotRaised();
     this.storage.vote(vote);
     if (vote.round.step <= FAST_STEP) {
@@ -228,6 +249,7 @@ export abstract class Acceptor extends Learner {
    * section 2.3).
    */
   #tellNow(): void {
+    this.assertDurable(this.#untold);
     const { classic = [], others = [] } = Object.groupBy(this.#untold, ({ round }) =>
       round.step === CLASSIC_STEP ? 'classic' : 'others',
     );
@@ -265,6 +287,7 @@ export abstract class Acceptor extends Learner {
   #lose({ entry, delays }: Vote, kind: Kind | undefined): void {
     const pending = this.pending.get(entry.id);
     if (pending === undefined) return;
+    sometimes(true, 'an entry loses its slot and gets another');
     // Coordinated recovery takes a proposal and the votes for it; uncoordinated recovery takes only votes.
     const recovery = this.options.uncoordinated ? 1 : 2;
     pending.delays = Math.max(pending.delays, kind === 'recovered' ? delays + recovery : delays);
@@ -303,7 +326,7 @@ export abstract class Acceptor extends Learner {
     if (!isCollision(votes, this.quorums)) return;
     this.collisions += 1;
     this.context.log.debug('collision', { slot: open.slot });
-    const entry = this.valueToRecover(votes, votes.length);
+    const entry = this.safeValue(votes, votes.length);
     const delays = delaysOf(entry, votes) + 1;
     this.vote({ slot: open.slot, round: { ...round, step: round.step + 1 }, entry, delays });
   }

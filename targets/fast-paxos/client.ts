@@ -66,8 +66,16 @@ class Proposer {
 
 export const fastClient: ClientFactory = (context) => {
   const proposer = new Proposer(context);
-  return logClient({
+  const client = logClient({
     ...context,
     call: (_node, path, body, timeoutMs) => proposer.call(path, body, timeoutMs),
   });
+  return {
+    async invoke(invocation, timeoutMs) {
+      const completion = await client.invoke(invocation, timeoutMs);
+      // Even one request can get two slots. The session may have expired after the first copy was applied.
+      const isOpen = completion.type === 'fail' && completion.error === 'session-expired';
+      return isOpen ? { ...completion, type: 'info' } : completion;
+    },
+  };
 };

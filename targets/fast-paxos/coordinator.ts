@@ -9,6 +9,7 @@
  * coordinator suggests the value to acceptors that have not voted. If that does not help either, it starts a
  * new ballot with a new phase 1.
  */
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { batchOf, transferMs } from '../lib/replicated-log/flow.ts';
@@ -20,17 +21,23 @@ import type { Entry } from './entry.ts';
 import { votesIn, type OpenSlot } from './learner.ts';
 import type { Accepted, Heard, PromiseReply, Reject } from './messages.ts';
 import { highestRound, isCollision, tally } from './quorums.ts';
-import { CLASSIC_STEP, FAST_STEP, FOUND_STEP, type Kind, type Round, type Vote } from './votes.ts';
+import {
+  CLASSIC_STEP,
+  compareRounds,
+  FAST_STEP,
+  FOUND_STEP,
+  sameEntry,
+  type Kind,
+  type Round,
+  type Vote,
+} from './votes.ts';
 
 /** A slot that is not chosen after this many times `recoveryMs` needs a new ballot. */
 const STUCK_FACTOR = 5;
 /** An acceptor that has not answered for this many heartbeats does not count towards a fast quorum. */
 const SILENT_HEARTBEATS = 4;
-/**
- * The share of collisions is measured over this many slots. Fewer would be noisy, and more would delay the return to
- * classic rounds.
- */
-const COUNTED_SLOTS = 64;
+/** A coordinator takes the rare path to a new ballot only after this time, so that it still makes progress. */
+const SETTLED_MS = 1000;
 /** Message delays from a proposal to the votes for it. */
 const PHASE_DELAYS = 2;
 /** Maximum number of proposals repeated in one message. */
@@ -85,6 +92,8 @@ export abstract class Coordinator extends Acceptor {
   #counted = { collisions: 0, applied: 0 };
   /** No fast round before this time on the monotonic clock, because the last one had too many collisions. */
   #restUntil = -Infinity;
+  /** When this node began to lead, on the monotonic clock. */
+  #ledSince = 0;
   #highest: Ballot = NO_BALLOT;
 
   /** True while this node coordinates a classic round, in which it assigns slots to commands. */
@@ -103,6 +112,8 @@ export abstract class Coordinator extends Acceptor {
    */
   #beginBallot(): void {
     const ballot = this.ballots.next(Math.max(this.#highest, this.storage.promised), this.context.id);
+    always(ballot > this.storage.promised, 'a new ballot is above every promise');
+    always(this.ballots.proposerOf(ballot) === this.context.id, 'a node stands only in its own ballots');
     this.promise(ballot);
     this.candidacy = {
       ballot,
@@ -145,6 +156,11 @@ export abstract class Coordinator extends Acceptor {
       this.#prepare(from, candidacy);
       return;
     }
+    sometimes(reply.after !== undefined, 'a promise arrives in pieces');
+    always(
+      reply.ballot === candidacy.ballot && reply.until === undefined,
+      'only whole promises of this ballot count',
+    );
     candidacy.promises.set(from, { ...reply, votes });
     if (candidacy.promises.size >= this.quorums.classic) this.#lead(candidacy);
   }
@@ -165,6 +181,10 @@ export abstract class Coordinator extends Acceptor {
     const votes = replies.flatMap((reply) => reply.votes.filter(({ slot }) => slot > base));
     const last = Math.max(base, ...votes.map(({ slot }) => slot));
     const bySlot = Map.groupBy(votes, ({ slot }) => slot);
+    always(2 * replies.length > this.nodes.length, 'a coordinator has the promises of a majority');
+    sometimes(base > this.applied, 'a new coordinator lacks chosen slots');
+    sometimes(bySlot.size < last - base, 'a new coordinator fills a gap');
+    this.#ledSince = this.now();
     candidacy.leads = true;
     candidacy.base = base;
     candidacy.next = last + 1;
@@ -173,9 +193,13 @@ export abstract class Coordinator extends Acceptor {
     const round = { ballot: candidacy.ballot, step: FOUND_STEP, fast: false };
     for (let slot = base + 1; slot <= last; slot++) {
       const reported = bySlot.get(slot) ?? [];
-      const entry = this.valueToRecover(reported, replies.length);
+      const entry = this.safeValue(reported, replies.length);
       // The promise carries the vote in place of the message to the learners, so it adds no message delay.
       this.#propose([{ slot, round, entry, delays: delaysOf(entry, reported) }]);
+    }
+    for (const { applied, votes: reported } of replies) {
+      const isCovered = applied <= candidacy.base && reported.every(({ slot }) => slot < candidacy.next);
+      always(isCovered, 'new entries get slots after all that were reported');
     }
     this.#heartbeat(candidacy);
     for (const { entry, delays } of this.pending.values()) this.assign(entry, delays);
@@ -242,9 +266,25 @@ export abstract class Coordinator extends Acceptor {
    * once: repeats would crowd out proposals that still need votes, and a node that misses it fetches the entry.
    */
   #propose(proposals: readonly Vote[]): void {
+    for (const vote of proposals) this.#assertProposable(vote);
     for (const vote of proposals)
       if (!this.isChosen(vote.slot)) this.#proposals.set(vote.slot, { vote, sentAt: this.now() });
     this.sendToAll({ type: 'accept', proposals });
+  }
+
+  #assertProposable({ slot, round, entry }: Vote): void {
+    const { candidacy } = this;
+    const leads = candidacy?.leads === true && candidacy.ballot === round.ballot;
+    always(
+      leads && round.ballot === this.storage.promised,
+      'only the coordinator of the promised ballot proposes',
+    );
+    const isFastSlot = slot >= (candidacy?.fastFrom ?? Infinity);
+    const isRight = slot > (candidacy?.base ?? 0) && isFastSlot === round.step > FAST_STEP && !round.fast;
+    always(isRight, 'classic and fast rounds keep to their own slots', { slot, round });
+    const before = this.#proposals.get(slot)?.vote;
+    const isNew = before === undefined || compareRounds(round, before.round) > 0;
+    always(isNew || sameEntry(before.entry, entry), 'a round has one proposal for a slot', { slot, round });
   }
 
   /**
@@ -261,8 +301,10 @@ export abstract class Coordinator extends Acceptor {
   }
 
   protected override slotChosen(slot: number, entry: Entry, kind: Kind | undefined): void {
-    const round = this.#proposals.get(slot)?.vote.round;
-    if (round?.step === CLASSIC_STEP) this.#announce(slot, round.ballot);
+    const vote = this.#proposals.get(slot)?.vote;
+    // A later ballot, which this node does not know yet, may have chosen another entry.
+    if (vote?.round.step === CLASSIC_STEP && sameEntry(vote.entry, entry))
+      this.#announce(slot, vote.round.ballot);
     this.#proposals.delete(slot);
     super.slotChosen(slot, entry, kind);
     this.#planAssignment();
@@ -273,6 +315,8 @@ export abstract class Coordinator extends Acceptor {
    * of the event loop, for all slots together.
    */
   #announce(slot: number, ballot: Ballot): void {
+    const isOwn = this.#proposals.get(slot)?.vote.entry.id === this.storage.chosenAt(slot)?.id;
+    always(isOwn, 'a coordinator announces only its own proposals', { slot });
     this.#unannounced.push(slot);
     if (this.#unannounced.length > 1) return;
     queueMicrotask(() => {
@@ -311,7 +355,8 @@ export abstract class Coordinator extends Acceptor {
     const step = round.step + 1;
     if ((this.#proposals.get(open.slot)?.vote.round.step ?? 0) >= step) return;
     const votes = votesIn(open, round);
-    const entry = this.valueToRecover(votes, votes.length);
+    const entry = this.safeValue(votes, votes.length);
+    sometimes(round.step === FAST_STEP, 'the coordinator recovers from a collision');
     this.collisions += 1;
     this.context.log.debug('collision', {
       slot: open.slot,
@@ -335,7 +380,8 @@ export abstract class Coordinator extends Acceptor {
       for (const node of unheard) this.#prepare(node, candidacy);
       return;
     }
-    if (this.#mustLeaveFastRound(candidacy) || this.#isStuck(candidacy)) {
+    const givesUp = this.now() - this.#ledSince > SETTLED_MS && rarely('begin a new ballot');
+    if (givesUp || this.#mustLeaveFastRound(candidacy) || this.#isStuck(candidacy)) {
       this.#beginBallot();
       return;
     }
@@ -366,6 +412,10 @@ export abstract class Coordinator extends Acceptor {
     const isSteady = this.now() - candidacy.quorumSince >= this.options.fastAfterMs;
     if (this.options.fastRounds && isSteady && this.now() >= this.#restUntil) {
       candidacy.fastFrom = candidacy.next;
+      always(
+        [...this.#proposals.keys()].every((slot) => slot < Number(candidacy.fastFrom)),
+        'a fast round begins after all proposals',
+      );
       this.#countAnew();
     }
     return false;
@@ -377,8 +427,9 @@ export abstract class Coordinator extends Acceptor {
    */
   #collidesTooOften(): boolean {
     const slots = this.applied - this.#counted.applied;
-    if (slots < COUNTED_SLOTS) return false;
+    if (slots < this.options.countedSlots) return false;
     const tooOften = this.collisions - this.#counted.collisions > this.options.collisionsMax * slots;
+    sometimes(tooOften, 'too many collisions end a fast round');
     if (tooOften) this.#restUntil = this.now() + this.options.restMs;
     this.#countAnew();
     return tooOften;

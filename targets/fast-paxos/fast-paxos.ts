@@ -8,6 +8,7 @@
  * logs these numbers too.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { rarely } from '../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -21,6 +22,7 @@ import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
 import { storeHandlers, type LogService, type Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome, Query } from '../lib/replicated-log/state-machine.ts';
 import { withinLimits } from '../lib/sizes.ts';
+import { Witness } from '../lib/witness.ts';
 import type { Pending } from './acceptor.ts';
 import { Coordinator } from './coordinator.ts';
 import type { Entry } from './entry.ts';
@@ -30,6 +32,8 @@ import type { Storage } from './storage.ts';
 
 /** A request that arrives without an id gets a random one below this number. */
 const IDS = 2 ** 48;
+/** The longest delay of a request on the rare path. Late requests overtake each other, and so collide. */
+const LATE_MS = 60;
 
 /** A request of this node's client, or an entry that another node forwarded. */
 interface Request extends Pending {
@@ -44,6 +48,7 @@ interface Request extends Pending {
 export class FastPaxosNode extends Coordinator {
   protected override readonly pending = new Map<string, Request>();
   readonly #backlog = new Backlog();
+  readonly #witness = new Witness();
   readonly #decisionLog = new DecisionLog(this.context);
 
   start(): void {
@@ -79,6 +84,7 @@ export class FastPaxosNode extends Coordinator {
         this.onPrepare(from, message);
         break;
       case 'promise':
+        this.#witness.note(from, 'promised', message.ballot);
         this.onPromise(from, message);
         break;
       case 'reject':
@@ -94,9 +100,11 @@ export class FastPaxosNode extends Coordinator {
         this.onAccept(from, message);
         break;
       case 'voted':
+        for (const { slot, round } of message.votes) this.#noteVote(from, round.ballot, slot);
         this.onVoted(from, message);
         break;
       case 'accepted':
+        for (const slot of message.slots) this.#noteVote(from, message.ballot, slot);
         this.onAccepted(from, message);
         break;
       case 'chosen':
@@ -118,6 +126,11 @@ export class FastPaxosNode extends Coordinator {
         this.onSnapshotChunk(from, message);
         break;
     }
+  }
+
+  #noteVote(acceptor: NodeId, ballot: number, slot: number): void {
+    this.#witness.note(acceptor, 'promised', ballot);
+    this.#witness.note(acceptor, 'lastSlot', slot);
   }
 
   /**
@@ -159,7 +172,8 @@ export class FastPaxosNode extends Coordinator {
         new Promise((resolve, reject) => {
           const request = this.#requestFor(entry, REQUEST_DELAYS);
           request.waiting.push({ resolve, reject });
-          this.#route(request, isDirect);
+          if (rarely('handle a request late')) this.#routeLate(request, isDirect);
+          else this.#route(request, isDirect);
         }),
     );
   }
@@ -187,6 +201,12 @@ export class FastPaxosNode extends Coordinator {
     } else if (!isKnownToAll && this.coordinator !== null && this.coordinator !== this.context.id) {
       this.send(this.coordinator, proposal);
     }
+  }
+
+  #routeLate(request: Request, isKnownToAll: boolean): void {
+    this.context.timers.after(this.context.random.between(0, LATE_MS), () => {
+      if (this.pending.has(request.entry.id)) this.#route(request, isKnownToAll);
+    });
   }
 
   #onPropose({ entry, delays }: Propose): void {
@@ -233,6 +253,9 @@ export class FastPaxosNode extends Coordinator {
       snapshotIndex: this.storage.snapshot?.index ?? 0,
       learned: { ...this.learned },
       collisions: this.collisions,
+      promised: this.storage.promised,
+      lastSlot: this.storage.votes.reduce((last, { slot }) => Math.max(last, slot), this.applied),
+      ...this.#witness.status(),
     };
   }
 }

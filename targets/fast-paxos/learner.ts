@@ -9,6 +9,7 @@
  * A node is built in layers, each a class that extends the one before: Learner, Acceptor, Coordinator,
  * FastPaxosNode (clients). A broken variant overrides one method of any layer.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Ballots } from '../lib/replicated-log/ballots.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
@@ -29,13 +30,7 @@ import type { Decided, Fetch, Message, Voted } from './messages.ts';
 import { fastPaxosOptions, type FastPaxosOptions } from './options.ts';
 import { choosableValue, quorumsOf, type Quorums } from './quorums.ts';
 import type { Storage } from './storage.ts';
-import { compareRounds, kindOf, sameEntry, type Kind, type Round, type Vote } from './votes.ts';
-
-/**
- * Number of outcomes that a node keeps for late requests. Clients send to all nodes at once, and a copy can
- * arrive after the entry is applied.
- */
-const RECENT_MAX = 4096;
+import { compareRounds, FAST_STEP, kindOf, sameEntry, type Kind, type Round, type Vote } from './votes.ts';
 
 /** A slot whose chosen entry this node does not know. */
 export interface OpenSlot {
@@ -67,7 +62,7 @@ export abstract class Learner {
   protected applied = 0;
   protected readonly open = new Map<number, OpenSlot>();
   /** Outcomes of recently applied entries, by id. */
-  protected readonly recent = new RecentAnswers<string, { readonly outcome: Outcome }>(RECENT_MAX);
+  protected readonly recent: RecentAnswers<string, { readonly outcome: Outcome }>;
   protected readonly repeats: Repeats;
   /** Number of slots learned from votes, by kind of round. */
   protected readonly learned: Record<Kind, number> = { fast: 0, classic: 0, recovered: 0 };
@@ -91,6 +86,7 @@ export abstract class Learner {
       new SessionStore(this.options.maxSessions, this.options.maxStoreBytes),
       context,
     );
+    this.recent = new RecentAnswers(this.options.maxOutcomes);
     this.repeats = new Repeats(context.clock);
     this.#restoreSnapshot();
   }
@@ -122,10 +118,45 @@ export abstract class Learner {
     return choosableValue(votes, heard, this.quorums) ?? NO_OP;
   }
 
+  /** Like `valueToRecover`, and asserts that the reported votes allow no other entry to be chosen (rule O4). */
+  protected safeValue(votes: readonly Vote[], heard: number): Entry {
+    const entry = this.valueToRecover(votes, heard);
+    always(this.#isQuorum(heard, false), 'recovery hears a majority');
+    const latest = votes.filter((vote) => votes.every(({ round }) => compareRounds(round, vote.round) <= 0));
+    for (const { slot, round, entry: other } of latest) {
+      if (sameEntry(other, entry)) continue;
+      const possible =
+        latest.filter((vote) => sameEntry(vote.entry, other)).length + this.nodes.length - heard;
+      const isRuledOut = round.fast && !this.#isQuorum(possible, true);
+      always(isRuledOut, 'recovery keeps an entry that may be chosen', { slot });
+    }
+    always(
+      votes.length === 0 || latest.some((vote) => sameEntry(vote.entry, entry)),
+      'recovery takes an entry of the latest round',
+    );
+    return entry;
+  }
+
+  /** The quorum requirement of section 3.1, for assertions, which must not rely on the sizes that they check. */
+  #isQuorum(size: number, fast: boolean): boolean {
+    const { length } = this.nodes;
+    return fast ? 2 * size + Math.floor(length / 2) + 1 > 2 * length : 2 * size > length;
+  }
+
   /** Sends immediately. A message to this node itself arrives in a later microtask. */
   protected send(to: NodeId, message: Message): void {
+    if (message.type === 'prepare' || message.type === 'promise')
+      always(message.ballot <= this.storage.durablePromise, 'a ballot is promised on disk before it is used');
+    if (message.type === 'voted' || message.type === 'promise') this.assertDurable(message.votes);
     if (to === this.context.id) queueMicrotask(() => this.dispatch(to, message));
     else this.context.network.send(to, message);
+  }
+
+  protected assertDurable(votes: readonly Vote[]): void {
+    always(
+      votes.every((vote) => this.storage.isDurable(vote)),
+      'a vote is on disk before a node hears of it',
+    );
   }
 
   protected sendToAll(message: Message): void {
@@ -158,6 +189,12 @@ export abstract class Learner {
     const open = this.openAt(vote.slot);
     const before = open.votes.get(from);
     if (before !== undefined && compareRounds(before.round, vote.round) > 0) return;
+    for (const [voter, { round, entry }] of open.votes) {
+      if (compareRounds(round, vote.round) !== 0 || sameEntry(entry, vote.entry)) continue;
+      always(round.fast && voter !== from, 'only different acceptors in a fast round vote differently', {
+        slot: vote.slot,
+      });
+    }
     open.votes.set(from, vote);
     const needed = vote.round.fast ? this.quorums.fast : this.quorums.classic;
     // This vote can complete a quorum only for its own entry.
@@ -166,6 +203,14 @@ export abstract class Learner {
       if (vote.round.fast) this.slotContested(open, vote.round);
       return;
     }
+    const same = alike.filter(
+      ({ round, entry }) => compareRounds(round, vote.round) === 0 && entry.id === vote.entry.id,
+    );
+    always(this.#isQuorum(same.length, vote.round.fast), 'a chosen entry has a quorum in one round');
+    sometimes(
+      vote.round.fast && vote.round.step > FAST_STEP,
+      'acceptors recover from a collision by themselves',
+    );
     const kind = kindOf(vote.round);
     this.learned[kind] += 1;
     this.choose(vote.slot, vote.entry, { kind, delays: Math.max(...alike.map(({ delays }) => delays)) });
@@ -175,7 +220,11 @@ export abstract class Learner {
     if (slot <= this.storage.base) return;
     const known = this.storage.chosenAt(slot);
     if (known !== undefined) {
-      if (!sameEntry(known, entry)) this.context.log.warn('chosen-twice', { slot, known, entry });
+      always(sameEntry(known, entry), 'a slot has one chosen entry', {
+        slot,
+        known: known.id,
+        other: entry.id,
+      });
       return;
     }
     this.storage.choose(slot, entry);
@@ -192,6 +241,7 @@ export abstract class Learner {
       this.storage.release(this.applied);
       this.open.delete(this.applied);
       const outcome = this.#apply(this.applied, entry);
+      sometimes(this.recent.has(entry.id), 'an entry is chosen in two slots');
       if (entry.id !== NO_OP.id && !this.recent.has(entry.id)) this.recent.set(entry.id, { outcome });
       this.entryApplied(entry, outcome, this.#decisions.get(this.applied));
       this.#decisions.delete(this.applied);
@@ -257,6 +307,7 @@ export abstract class Learner {
     if (chunk.index <= this.applied) return;
     const whole = this.#incoming.add(from, chunk);
     if (whole === 'misplaced') return;
+    sometimes(whole !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
     if (whole === 'unfinished') this.#fetch(from);
     else this.#install(whole);
   }
@@ -278,6 +329,7 @@ export abstract class Learner {
   #restoreSnapshot(): void {
     if (this.storage.snapshot === null) return;
     this.machine.restore(this.storage.snapshot.state);
+    always(this.storage.snapshot.index > this.applied, 'a snapshot takes no applied entry back');
     this.applied = this.storage.snapshot.index;
   }
 }

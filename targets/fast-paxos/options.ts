@@ -2,7 +2,7 @@
  * Options of a Fast Paxos node.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
-import { flag, optionsOf, positive } from '../lib/options.ts';
+import { count, flag, optionsOf, positive } from '../lib/options.ts';
 import { LOG_DEFAULTS, LOG_SETTINGS, type LogOptions } from '../lib/replicated-log/options.ts';
 
 /** All times are in milliseconds. */
@@ -22,10 +22,14 @@ export interface FastPaxosOptions extends Omit<LogOptions, 'maxInflight'> {
    * rounds.
    */
   readonly collisionsMax: number;
+  /** That share is measured over this many slots. Fewer are noisy, and more delay the return to classic rounds. */
+  readonly countedSlots: number;
   /** How long classic rounds last after too many collisions. */
   readonly restMs: number;
   /** A node gives up on a client's request after this time. */
   readonly patienceMs: number;
+  /** Number of outcomes that a node keeps, because its copy of a request can arrive after the entry is applied. */
+  readonly maxOutcomes: number;
 }
 
 /** Slots are decided independently, so the number of unanswered batches has no limit. */
@@ -41,8 +45,10 @@ export const DEFAULTS: FastPaxosOptions = {
   resendMs: 150,
   fastAfterMs: 200,
   collisionsMax: 0.3,
+  countedSlots: 64,
   restMs: 3000,
   patienceMs: 3000,
+  maxOutcomes: 4096,
 };
 
 /**
@@ -57,8 +63,10 @@ export function fastPaxosOptions(given: JsonObject): FastPaxosOptions {
     resendMs: positive,
     fastAfterMs: positive,
     collisionsMax: positive,
+    countedSlots: count,
     restMs: positive,
     patienceMs: positive,
+    maxOutcomes: count,
   };
   return optionsOf<FastPaxosOptions>('fast-paxos', DEFAULTS, settings, given);
 }

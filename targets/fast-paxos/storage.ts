@@ -5,7 +5,8 @@
  * Promises and votes must be durable before other nodes learn of them. Chosen entries need not be: they are
  * written along with the next vote, and a node that loses them in a crash learns them again.
  */
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
@@ -35,10 +36,13 @@ export class Storage {
   #unrecorded: Choice[] = [];
   #base = 0;
   #snapshot: Snapshot | null;
+  /** What has reached the disk and what has not, for assertions. */
+  #durablePromise: Ballot;
+  readonly #unsynced = new Set<Vote>();
 
   private constructor(disk: NodeDisk, { records, snapshot, tornBytes }: JournalContents) {
     this.tornBytes = tornBytes;
-    this.#journal = new Journal(disk, FILES, () => this.#image());
+    this.#journal = new Journal(disk, FILES, () => this.#checkedImage(disk));
     for (const record of records) this.#replay(record);
     this.#snapshot = snapshotIn(SNAPSHOT_FILE, snapshot);
     const index = this.#snapshot?.index ?? 0;
@@ -50,6 +54,7 @@ export class Storage {
     }
     // After a crash between the writes of snapshot and log, the log may have gaps before the snapshot.
     this.#compact(index);
+    this.#durablePromise = this.#promised;
   }
 
   /** Reads the disk. Throws a CorruptFileError for damage that a crash cannot cause. */
@@ -61,6 +66,14 @@ export class Storage {
 
   get promised(): Ballot {
     return this.#promised;
+  }
+
+  get durablePromise(): Ballot {
+    return this.#durablePromise;
+  }
+
+  isDurable(vote: Vote): boolean {
+    return !this.#unsynced.has(vote);
   }
 
   get snapshot(): Snapshot | null {
@@ -93,8 +106,10 @@ export class Storage {
 
   /** Promises to ignore all lower ballots. */
   promise(ballot: Ballot): void {
+    always(ballot > this.#promised, 'promises only rise');
     this.#promised = ballot;
     this.#journal.record(promiseRecord(ballot));
+    this.whenDurable(() => (this.#durablePromise = ballot));
   }
 
   /** Records a vote, which also promises the vote's ballot. */
@@ -103,6 +118,12 @@ export class Storage {
     if (this.#unrecorded.length > 0) this.#journal.record({ type: 'chosen', choices: this.#unrecorded });
     this.#unrecorded = [];
     this.#journal.record({ type: 'vote', vote });
+    always(this.#promised === vote.round.ballot, 'a vote is in the promised ballot');
+    this.#unsynced.add(vote);
+    this.whenDurable(() => {
+      this.#unsynced.delete(vote);
+      this.#durablePromise = vote.round.ballot;
+    });
   }
 
   #take(vote: Vote): void {
@@ -120,6 +141,10 @@ export class Storage {
 
   /** Drops the vote in this slot. Call it once this slot and all earlier ones are known to be chosen. */
   release(slot: number): void {
+    always(
+      this.#chosen.has(slot) || slot <= (this.#snapshot?.index ?? 0),
+      'a vote stays until its slot is chosen',
+    );
     this.#votes.delete(slot);
   }
 
@@ -128,8 +153,10 @@ export class Storage {
    * covers.
    */
   saveSnapshot(snapshot: Snapshot, base: number): void {
+    always(snapshot.index > (this.#snapshot?.index ?? 0), 'a snapshot is newer than the one before');
     this.#snapshot = snapshot;
     this.#compact(base);
+    always(this.#base <= snapshot.index, 'the snapshot covers every compacted slot');
     for (const slot of this.#votes.keys()) if (slot <= snapshot.index) this.release(slot);
     this.#journal.compact(snapshot);
   }
@@ -143,6 +170,20 @@ export class Storage {
   /** Calls `run` once all promises and votes so far are durable: immediately if they are already. */
   whenDurable(run: () => void): void {
     this.#journal.whenDurable(run);
+  }
+
+  #checkedImage(disk: NodeDisk): Json[] {
+    const records = [...this.#image()];
+    const restored = new Storage(disk, { records, snapshot: this.#snapshot, tornBytes: 0 });
+    const stateOf = (storage: Storage): Json => {
+      const chosen = [...storage.#chosen].filter(([slot]) => slot > restored.#base);
+      return [storage.#promised, storage.votes, chosen];
+    };
+    always(
+      equal(stateOf(restored), stateOf(this)),
+      'a new journal restores promise, votes and chosen entries',
+    );
+    return records;
   }
 
   /** The records of a new journal with the current state. */

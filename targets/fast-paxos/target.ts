@@ -5,6 +5,7 @@ import { agreement, electionSafety, progress } from '../../checkers/index.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { noneForgets } from '../lib/witness.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { fastClient } from './client.ts';
 import { DEFAULTS } from './options.ts';
@@ -20,6 +21,31 @@ export default defineTarget({
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100 },
   upOptions: { ...DEFAULTS },
+  searchOptions: {
+    fastRounds: { oneOf: [true, true, false] },
+    uncoordinated: { oneOf: [true] },
+    electionTimeoutMs: {
+      oneOf: [
+        [150, 300],
+        [300, 350],
+      ],
+    },
+    recoveryMs: { oneOf: [30, 200] },
+    resendMs: { oneOf: [50, 300] },
+    fastAfterMs: { least: 1, most: 2000 },
+    collisionsMax: { oneOf: [0.01, 1] },
+    countedSlots: { least: 4, most: 64 },
+    restMs: { oneOf: [100, 1000] },
+    patienceMs: { oneOf: [300, 1000] },
+    maxOutcomes: { least: 1, most: 64 },
+    snapshotThreshold: { least: 4, most: 200 },
+    snapshotTrailing: { least: 0, most: 50 },
+    snapshotChunk: { least: 256, most: 16_384 },
+    maxBatch: { least: 1, most: 16 },
+    gatherMs: { least: 1, most: 50 },
+    maxSessions: { oneOf: [8, 16, 32] },
+  },
+  invariants: { 'no acceptor forgets a promise or a vote': noneForgets },
   client: fastClient,
   workloads: storeWorkloads,
   checkers: [agreement, electionSafety, progress],

@@ -7,6 +7,7 @@
  * only. In a restart the waiting clients lose their connections, and ask again.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeStatus } from '../../harness/node/program.ts';
 import { acquireRequest, LockServer, type AcquireRequest } from '../lib/guarded-resource/lock-server.ts';
 import { numberOf } from '../lib/requests.ts';
@@ -24,8 +25,8 @@ type Grant = { readonly token: number; readonly waitedMs: number };
 
 export class LeaseLockServer extends LockServer {
   readonly #lines = new Map<string, Waiter[]>();
-  /** The locks that have a timer for the end of their lease. */
-  readonly #watched = new Set<string>();
+  /** The locks that have a timer for the end of their lease, and when it is due. */
+  readonly #watched = new Map<string, number>();
 
   /** Faults that aim at leaders hit this node, because it alone grants locks. */
   override status(): NodeStatus {
@@ -38,7 +39,9 @@ export class LeaseLockServer extends LockServer {
    */
   protected override async acquire(body: JsonObject): Promise<Json> {
     const grant = await this.#wait(acquireRequest(body), numberOf(body, 'waitMs'));
+    const { recorded } = this.state;
     await this.durable();
+    this.state.assertSynced(recorded);
     return grant;
   }
 
@@ -71,6 +74,11 @@ export class LeaseLockServer extends LockServer {
     const { key } = waiter.request;
     const line = this.#lines.get(key) ?? [];
     if (!line.includes(waiter)) return;
+    const freeAt = this.holder(key)?.expires ?? this.now();
+    always((this.#watched.get(key) ?? Infinity) <= freeAt, 'a client waits only until the lock is free', {
+      key,
+    });
+    sometimes(line.length > 1, 'a client gives up while others wait');
     this.#setLine(
       key,
       line.filter((other) => other !== waiter),
@@ -84,11 +92,15 @@ export class LeaseLockServer extends LockServer {
     if (line === undefined) return;
     const lease = this.holder(key);
     if (lease !== undefined) {
-      this.#watch(key, lease.expires - this.now());
+      this.#watch(key, lease.expires);
       return;
     }
     const [first, ...rest] = line;
     this.#setLine(key, rest);
+    always(
+      rest.every(({ since }) => since >= first.since),
+      'clients get a lock in the order in which they asked',
+    );
     first.settle(this.#grantTo(first, now));
     this.#serve(key, now);
   }
@@ -96,15 +108,24 @@ export class LeaseLockServer extends LockServer {
   /** Grants the lock, unless this node was paused for so long that the client has given up. */
   #grantTo({ request, since, until }: Waiter, now: number): Grant | undefined {
     if (now > until) return undefined;
+    const last = this.fence(request.key);
     this.grant(request);
-    return { token: this.fence(request.key), waitedMs: now - since };
+    const grant = { token: this.fence(request.key), waitedMs: now - since };
+    always(grant.token > last, 'each grant has a greater token');
+    always(
+      since + grant.waitedMs <= this.context.clock.monotonic() + 1,
+      'a client is not told of a longer wait than it had',
+    );
+    sometimes(grant.waitedMs > 0, 'a client gets the lock after waiting in line');
+    return grant;
   }
 
-  #watch(key: string, ms: number): void {
-    if (this.#watched.has(key)) return;
-    this.#watched.add(key);
-    this.context.timers.after(Math.max(ms, 0), () => {
-      this.#watched.delete(key);
+  /** The timer of an earlier lease will do, unless that lease was longer and was released. */
+  #watch(key: string, expires: number): void {
+    if ((this.#watched.get(key) ?? Infinity) <= expires) return;
+    this.#watched.set(key, expires);
+    this.context.timers.after(Math.max(expires - this.now(), 0), () => {
+      if (this.#watched.get(key) === expires) this.#watched.delete(key);
       this.#serve(key);
     });
   }

@@ -7,7 +7,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
-import { LOCK_DEFAULTS } from '../lib/guarded-resource/lock-server.ts';
+import { LOCK_DEFAULTS, LOCK_RANGES } from '../lib/guarded-resource/options.ts';
 import { lock, optimistic } from '../workloads/index.ts';
 import { client as leaseAfterPause } from './broken/lease-after-pause.ts';
 import { client } from './service.ts';
@@ -23,6 +23,7 @@ export default defineTarget({
   nodes: 2,
   nodesMin: 2,
   upOptions: LOCK_DEFAULTS,
+  searchOptions: LOCK_RANGES,
   client,
   workloads: [lock, optimistic],
   checkers: [progress],

@@ -6,6 +6,8 @@
  * leader. So a node that returns from a partition does not depose a working leader. With `readLeases`, this
  * silence is what makes the leader's lease valid.
  */
+import { equal } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { nextPiece } from '../lib/replicated-log/promises.ts';
@@ -15,6 +17,8 @@ import { Replica } from './replica.ts';
 export abstract class Acceptor extends Replica {
   /** When the leader was last heard from, on the monotonic clock. */
   private heardFromLeader = -Infinity;
+  /** The leader that was heard then. */
+  private heardLeader: NodeId | null = null;
   private readonly startedAt = this.context.clock.monotonic();
 
   /** Called when this acceptor promises a ballot or hears from its leader. */
@@ -35,7 +39,20 @@ export abstract class Acceptor extends Replica {
       this.promise(ballot);
       this.postponeElection();
     } else if (after !== undefined) this.postponeElection();
-    const [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
+    always(ballot === this.promised, 'an acceptor reports only to the ballot that it has promised');
+    let [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
+    if (accepted.length > 1 && rarely('promise in small pieces'))
+      [accepted, piece] = [[accepted[0]], { ...piece, until: accepted[0][0] }];
+    for (
+      let at = Math.max(slot, (after ?? 0) + 1, this.log.base + 1);
+      at <= (piece.until ?? this.log.last);
+      at++
+    ) {
+      const reported = accepted.find(([other]) => other === at);
+      always(reported?.[1] === this.log.at(at)?.ballot, 'a promise reports every accepted command', {
+        slot: at,
+      });
+    }
     this.reply(from, { type: 'promise', ballot, from: slot, base: this.log.base, accepted, ...piece });
   }
 
@@ -50,7 +67,9 @@ export abstract class Acceptor extends Replica {
     const [shortest] = this.options.electionTimeoutMs;
     // Before a restart, this acceptor may have confirmed a lease that still holds. So it ignores all candidates.
     if (this.options.readLeases && now - this.startedAt < shortest) return true;
-    return this.leader !== null && this.leader !== candidate && now - this.heardFromLeader < shortest;
+    // A late prepare message from before the leader's restart ends the following, but not the leader's lease.
+    const leader = this.options.readLeases ? this.heardLeader : this.leader;
+    return leader !== null && leader !== candidate && now - this.heardFromLeader < shortest;
   }
 
   /** Phase 2b, for all slots of the message. */
@@ -63,6 +82,7 @@ export abstract class Acceptor extends Replica {
     if (ballot > this.promised) this.promise(ballot);
     if (this.role !== 'follower' || this.leader !== from) this.follow(from);
     this.heardFromLeader = this.context.clock.monotonic();
+    this.heardLeader = from;
     this.postponeElection();
     this.accept(first, ballot, commands);
     this.acceptedFrom(from, accept);
@@ -75,11 +95,23 @@ export abstract class Acceptor extends Replica {
    * the same command in it.
    */
   private accept(from: number, ballot: Ballot, commands: Accept['commands']): void {
+    always(ballot === this.promised, 'an acceptor accepts only in the ballot that it has promised');
+    commands.forEach((command, offset) => this.assertCompatible(from + offset, ballot, command));
     const isNew = (slot: number): boolean => slot > this.applied && this.log.at(slot)?.ballot !== ballot;
     const first = commands.findIndex((_command, offset) => isNew(from + offset));
     if (first === -1) return;
     const entries = commands.slice(first).map((command) => ({ ballot, command }));
     this.storage.saveEntries(from + first, entries);
     this.context.failPoint('acceptor-accepted');
+  }
+
+  /** A ballot has one command for a slot, and later ballots repeat a chosen one (PMS 2.2, P2b). */
+  private assertCompatible(slot: number, ballot: Ballot, command: Accept['commands'][number]): void {
+    const own = this.log.at(slot);
+    if (own === undefined || own.ballot > ballot) return;
+    const isSame = equal(own.command, command);
+    always(isSame || own.ballot < ballot, 'a ballot has one command for a slot', { slot, ballot });
+    always(isSame || slot > this.applied, 'later ballots propose the chosen command', { slot, ballot });
+    sometimes(!isSame, 'a later ballot replaces an accepted command');
   }
 }

@@ -6,6 +6,8 @@
  * node keeps accepting proposals from the current leader. A candidate leads only once its own promise is durable, and
  * always picks a ballot above that promise. So no ballot ever has two proposals for a slot.
  */
+import { equal } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
@@ -50,6 +52,8 @@ export abstract class Candidate extends Learner {
     this.follow(null);
     this.role = 'candidate';
     this.ballot = this.ballots.next(Math.max(this.promised, this.latest), this.context.id);
+    always(this.ballot > this.promised, 'a new ballot is above every promise');
+    always(this.ballots.proposerOf(this.ballot) === this.context.id, 'a node stands only in its own ballots');
     this.latest = this.ballot;
     this.reports = new Map();
     this.partial = new PartialPromises();
@@ -64,6 +68,7 @@ export abstract class Candidate extends Learner {
     // After a crash this node can stand in the same ballot, but know fewer slots. A late promise would omit them.
     if (slot > this.applied + 1) return;
     if (base > this.applied) {
+      sometimes(true, 'a candidate lacks compacted slots');
       // This acceptor has compacted slots that the candidate lacks. The candidate must learn them before it
       // can lead.
       this.follow(null);
@@ -77,6 +82,9 @@ export abstract class Candidate extends Learner {
       this.send(from, { type: 'prepare', ballot, from: this.applied + 1, ...this.partial.wanted(from) });
       return;
     }
+    sometimes(piece.after !== undefined, 'a promise arrives in pieces');
+    always(ballot === this.ballot && piece.until === undefined, 'only whole promises of this ballot count');
+    always(Math.max(slot - 1, base) <= this.applied, 'a promise covers every open slot');
     this.reports.set(from, reports);
     this.promiseMyselfIfDue();
   }
@@ -95,11 +103,33 @@ export abstract class Candidate extends Learner {
   }
 
   private lead(): void {
+    always(this.isMajority(this.reports.size), 'a leader has the promises of a majority');
+    always(this.ballot === this.promised, 'a node leads only in the ballot that it has promised');
     this.role = 'leader';
     this.leader = this.context.id;
     this.context.log.info('became-leader', { term: this.ballot, ballot: this.ballots.text(this.ballot) });
     this.context.failPoint('became-leader');
-    this.leadershipGained(this.openSlots(this.reports));
+    const open = this.openSlots(this.reports);
+    this.assertAdopted(open);
+    this.leadershipGained(open);
+  }
+
+  private assertAdopted(open: ReadonlyMap<number, Command | null>): void {
+    const reports = [...this.reports.values(), this.acceptedFromSlot(this.applied + 1)].flat();
+    const highest = new Map(reports.sort((a, b) => a[1] - b[1]).map(([slot, , command]) => [slot, command]));
+    for (const [slot, command] of highest) {
+      const isAdopted = slot <= this.applied || equal(open.get(slot), command);
+      always(isAdopted, 'a new leader proposes the command of the highest reported ballot', { slot });
+    }
+    const slots = [...open.keys()];
+    always(
+      slots.every((slot, offset) => slot === this.applied + 1 + offset),
+      'a new leader leaves no gap',
+    );
+    sometimes(
+      slots.some((slot) => !highest.has(slot)),
+      'a new leader fills a gap',
+    );
   }
 
   /**

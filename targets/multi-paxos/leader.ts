@@ -6,6 +6,7 @@
  * round. When a majority has answered a round in the leader's ballot, no later ballot had a majority when
  * that round began.
  */
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
 import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
@@ -22,6 +23,8 @@ import type { AcceptReply } from './messages.ts';
  * another node.
  */
 const QUORUM_SILENCE = 3;
+/** A leader takes the rare paths that end its ballot only after this time, so that the cluster still makes progress. */
+const SETTLED_MS = 1000;
 
 export interface Client extends Waiting {
   /** When the command reached this node, on the monotonic clock. */
@@ -65,6 +68,8 @@ export abstract class Leader extends Candidate {
   private gathering = false;
   /** When the last batch was proposed, on the monotonic clock. */
   private proposedAt = 0;
+  /** When this node began to lead, on the monotonic clock. */
+  private ledSince = 0;
   /** The last slot that may have been chosen before this node led. */
   protected inherited = 0;
   /**
@@ -91,6 +96,7 @@ export abstract class Leader extends Candidate {
   protected override leadershipGained(open: ReadonlyMap<number, Command | null>): void {
     const now = this.context.clock.monotonic();
     this.peers = new Map(this.context.peers.map((peer) => [peer, { round: 0, heardAt: now }]));
+    this.ledSince = now;
     this.lost = new Set();
     this.batches = new Map();
     this.nextSlot = this.applied + 1;
@@ -155,6 +161,18 @@ export abstract class Leader extends Candidate {
    */
   private propose(commands: readonly (Command | null)[], delays: number): void {
     const { ballot, nextSlot: from } = this;
+    always(
+      this.role === 'leader' && ballot === this.promised,
+      'only the leader of the promised ballot proposes',
+    );
+    always(
+      from > this.applied && this.log.at(from)?.ballot !== ballot,
+      'a leader proposes once in each open slot',
+    );
+    sometimes(
+      this.batches.size > 0 && commands.length > 1,
+      'a batch of several commands follows an open one',
+    );
     this.nextSlot += commands.length;
     this.proposedAt = this.context.clock.monotonic();
     const acceptedBy = new Set<NodeId>();
@@ -183,7 +201,7 @@ export abstract class Leader extends Candidate {
   private sendBatch(from: number, batch: Batch): void {
     if (!this.repeats.allows(`accept ${from} in ${this.ballot}`, batch.commands)) return;
     for (const peer of this.context.peers)
-      if (!batch.acceptedBy.has(peer)) this.sendAccept(peer, from, batch);
+      if (!batch.acceptedBy.has(peer) && !rarely('leave an acceptor out')) this.sendAccept(peer, from, batch);
   }
 
   private sendAccept(
@@ -198,6 +216,11 @@ export abstract class Leader extends Candidate {
   protected onAcceptReply(from: NodeId, { ballot, from: slot, count, round, delays }: AcceptReply): void {
     const peer = this.peers.get(from);
     if (this.role !== 'leader' || ballot !== this.ballot || peer === undefined) return;
+    always(ballot === this.promised && round <= this.round, 'an answer belongs to a round of this ballot');
+    always(
+      count === 0 || (this.batches.get(slot)?.commands.length ?? count) === count,
+      'an answer covers a whole batch',
+    );
     peer.round = Math.max(peer.round, round);
     peer.heardAt = this.context.clock.monotonic();
     if (count > 0) this.accepted(from, slot, delays);
@@ -211,11 +234,14 @@ export abstract class Leader extends Candidate {
   private accepted(by: NodeId, from: number, delays: number): void {
     const batch = this.batches.get(from);
     if (batch !== undefined) {
+      if (by === this.context.id) this.assertStored(this.ballot, from, batch.commands.length);
       batch.acceptedBy.add(by);
       batch.acceptedAfter = Math.max(batch.acceptedAfter, delays);
     }
     for (const [first, { commands, acceptedBy, acceptedAfter }] of this.batches) {
       if (!this.configuration.hasQuorum(acceptedBy) || !this.mayApply(first)) continue;
+      always(this.isMajority(acceptedBy.size), 'a chosen batch is accepted by a majority');
+      always(first === this.applied + 1, 'batches are applied in the order of their slots');
       this.batches.delete(first);
       for (const command of commands) {
         this.slotChosen(this.applied + 1, acceptedAfter);
@@ -247,6 +273,11 @@ export abstract class Leader extends Candidate {
     );
   }
 
+  /** For assertions: whether a majority has answered a round after this one. */
+  protected isConfirmedAfter(round: number): boolean {
+    return this.isMajority(1 + [...this.peers.values()].filter((peer) => peer.round > round).length);
+  }
+
   private armHeartbeat(ballot: number): void {
     this.context.timers.after(this.options.heartbeatMs, () => {
       if (this.role !== 'leader' || this.ballot !== ballot) return;
@@ -257,12 +288,13 @@ export abstract class Leader extends Candidate {
 
   private tick(): void {
     const now = this.context.clock.monotonic();
-    if (!this.hearsQuorum(now)) {
+    const isSettled = now - this.ledSince > SETTLED_MS;
+    if (!this.hearsQuorum(now) || (isSettled && rarely('step down'))) {
       this.context.log.warn('quorum-lost', { ballot: this.ballots.text(this.ballot) });
       this.follow(null);
       return;
     }
-    if (this.lost.size > 0) {
+    if (this.lost.size > 0 || (isSettled && rarely('begin a new ballot'))) {
       // Some acceptors promised a candidate that did not win. They accept from this node again in a higher ballot.
       this.stand();
       return;
@@ -292,6 +324,7 @@ export abstract class Leader extends Candidate {
 
   /** Continues without the acceptors that promised a higher ballot. Steps down if the rest are not a majority. */
   protected override deposedBy(acceptor: NodeId): void {
+    sometimes(this.batches.size > 0, 'a leader is outbid while it has open batches');
     this.lost.add(acceptor);
     const others = this.configuration.voters.filter((voter) => !this.lost.has(voter));
     if (!this.configuration.hasQuorum(new Set(others))) this.follow(null);

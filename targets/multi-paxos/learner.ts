@@ -6,6 +6,7 @@
  * requests everything else that it lacks from a peer: from the peer's log, or, if the slots are compacted,
  * chunk by chunk from its snapshot (PML 5.5, PMMC 4.2).
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
 import {
@@ -21,11 +22,14 @@ export abstract class Learner extends Acceptor {
   private readonly incoming = new IncomingSnapshot();
 
   protected override acceptedFrom(leader: NodeId, { ballot, chosen, commands }: Accept): void {
+    const before = this.applied;
     while (this.applied < chosen) {
       const next = this.log.at(this.applied + 1);
       if (next?.ballot !== ballot) break;
+      always(next.ballot === this.promised, 'a follower applies only the proposals of its leader');
       this.apply(next.command);
     }
+    always(this.applied <= Math.max(before, chosen), 'a follower applies only what its leader calls chosen');
     // Missing commands may still be on their way, so the node asks for them only after a heartbeat.
     if (this.applied < chosen && commands.length === 0) this.askFor(leader);
   }
@@ -42,6 +46,10 @@ export abstract class Learner extends Acceptor {
     if (slot > this.log.base || snapshot === null) {
       const last = Math.min(this.applied, slot + this.options.maxBatch - 1);
       const { entries } = batchOf(this.log.run(slot, last));
+      always(
+        entries.length > 0 && slot + entries.length - 1 <= this.applied,
+        'a peer is told only chosen commands',
+      );
       if (this.repeats.allows(`chosen ${slot} for ${from}`, entries))
         this.send(from, { type: 'chosen', from: slot, entries, chosen: this.applied });
       return;
@@ -54,8 +62,10 @@ export abstract class Learner extends Acceptor {
     if (this.role === 'leader') return;
     const missing = entries.slice(Math.max(0, this.applied + 1 - slot));
     if (slot > this.applied + 1 || missing.length === 0) return;
+    sometimes(missing.length < entries.length, 'fetched commands overlap the applied ones');
     this.storage.saveEntries(this.applied + 1, missing);
     for (const { command } of missing) this.apply(command);
+    always(this.applied === slot + entries.length - 1, 'fetched commands keep their slots');
     if (this.applied < chosen) this.askFor(from);
   }
 
@@ -64,6 +74,7 @@ export abstract class Learner extends Acceptor {
     const whole = this.incoming.add(from, chunk);
     // Asking again after a duplicate would request every later chunk twice.
     if (whole === 'misplaced') return;
+    sometimes(whole !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
     if (whole === 'unfinished') this.askFor(from);
     else this.install(whole);
   }
@@ -71,6 +82,7 @@ export abstract class Learner extends Acceptor {
   private install(snapshot: Snapshot): void {
     // Drops every slot that the snapshot covers, because this node may hold commands there that were not chosen.
     this.storage.saveSnapshot(snapshot, snapshot.index);
+    always(this.log.base === snapshot.index, 'an installed snapshot replaces all slots that it covers');
     this.context.failPoint('snapshot-saved');
     this.restoreSnapshot();
     this.context.log.info('snapshot-installed', { index: snapshot.index });

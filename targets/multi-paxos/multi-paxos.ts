@@ -2,7 +2,8 @@
  * The complete Multi-Paxos node: requests from clients, and the dispatch of incoming messages.
  */
 import type { Json } from '../../harness/base/json.ts';
-import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
+import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
 import { DecisionLog } from '../lib/replicated-log/decisions.ts';
 import { Backlog } from '../lib/backlog.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
@@ -53,12 +54,15 @@ export class PaxosNode extends Leader {
         this.onPrepare(from, message);
         break;
       case 'promise':
+        this.witness.note(from, 'epoch', message.ballot);
         this.onPromise(from, message);
         break;
       case 'accept':
         this.onAccept(from, message);
         break;
       case 'accept-reply':
+        this.witness.note(from, 'epoch', message.ballot);
+        if (message.count > 0) this.witness.note(from, 'lastIndex', message.from + message.count - 1);
         this.onAcceptReply(from, message);
         break;
       case 'nack':
@@ -94,13 +98,27 @@ export class PaxosNode extends Leader {
   protected read(query: Query): Promise<Outcome> {
     this.requireLeadership();
     if (this.options.readLeases && this.holdsLease() && this.applied >= this.inherited) {
+      sometimes(true, 'a lease answers a read');
+      this.assertReadable(this.applied);
       return Promise.resolve(this.machine.read(query));
     }
     return new Promise((resolve, reject) => {
       const index = Math.max(this.applied, this.inherited);
-      this.reads.add({ query, index, round: this.round + 1, resolve, reject });
+      const { applied, round } = this;
+      sometimes(index > applied, 'a read waits for the slots of an earlier leader');
+      const answer = (outcome: Outcome): void => {
+        always(this.isConfirmedAfter(round), 'a majority confirms the leader after a read has arrived');
+        this.assertReadable(applied);
+        resolve(outcome);
+      };
+      this.reads.add({ query, index, round: this.round + 1, resolve: answer, reject });
       this.leaderAdvanced();
     });
+  }
+
+  private assertReadable(appliedAtArrival: number): void {
+    const isCurrent = this.applied >= Math.max(appliedAtArrival, this.inherited);
+    always(this.role === 'leader' && isCurrent, 'a leader reads only after all earlier commands are applied');
   }
 
   /** PML 5.2: no other node can lead while this one holds a lease. The clock must be read for each read. */
@@ -131,6 +149,7 @@ export class PaxosNode extends Leader {
   }
 
   protected override proposed(slot: number, client: Client): void {
+    always(!this.proposals.has(slot), 'a slot has one client');
     this.proposals.set(slot, client);
   }
 
@@ -145,6 +164,7 @@ export class PaxosNode extends Leader {
   }
 
   protected override slotApplied(slot: number, outcome: Outcome): void {
+    always(this.role === 'leader' || this.proposals.size === 0, 'only a leader answers commands');
     this.proposals.get(slot)?.resolve(outcome);
     this.proposals.delete(slot);
   }
@@ -158,6 +178,10 @@ export class PaxosNode extends Leader {
     }
     this.proposals.clear();
     this.reads.rejectAll(this.notLeader());
+  }
+
+  override status(): NodeStatus & { readonly [field: string]: Json } {
+    return { ...super.status(), leased: this.options.readLeases && this.holdsLease() };
   }
 }
 

@@ -11,7 +11,8 @@
  * PMS); van Renesse and Altinbuken, "Paxos Made Moderately Complex" (2015, PMMC); Chandra, Griesemer and
  * Redstone, "Paxos Made Live" (2007, PML).
  */
-import type { Json } from '../../harness/base/json.ts';
+import { equal, type Json } from '../../harness/base/json.ts';
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
 import { Ballots, type Ballot } from '../lib/replicated-log/ballots.ts';
@@ -20,6 +21,7 @@ import { Repeats } from '../lib/replicated-log/flow.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
 import { compactionDue } from '../lib/replicated-log/snapshots.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
+import { Witness } from '../lib/witness.ts';
 import type { SlotLog } from './log.ts';
 import type { Message } from './messages.ts';
 import { paxosOptions, type PaxosOptions } from './options.ts';
@@ -36,6 +38,7 @@ export abstract class Replica {
   protected readonly configuration: Configuration;
   protected readonly machine: AuditedMachine;
   protected readonly repeats: Repeats;
+  protected readonly witness = new Witness();
 
   /** This node accepts nothing in lower ballots; durable. */
   protected promised: Ballot;
@@ -70,7 +73,24 @@ export abstract class Replica {
 
   /** Sends immediately. Use it only for messages that do not depend on an unfinished write. */
   protected send(to: NodeId, message: Message): void {
+    if (message.type === 'promise' || message.type === 'accept' || message.type === 'accept-reply')
+      always(message.ballot <= this.storage.durablePromise, 'a ballot is promised on disk before it is used');
+    if (message.type === 'accept-reply') this.assertStored(message.ballot, message.from, message.count);
     this.context.network.send(to, message);
+  }
+
+  /** An acceptance counts only if the command, or one of a later ballot, is on disk or known to be chosen. */
+  protected assertStored(ballot: Ballot, from: number, count: number): void {
+    for (let slot = Math.max(from, this.applied + 1); slot < from + count; slot++) {
+      const own = this.log.at(slot);
+      const isStored = own?.ballot === ballot ? this.storage.isDurable(own) : (own?.ballot ?? 0) > ballot;
+      always(isStored, 'a command is on disk before it counts as accepted', { slot, ballot });
+    }
+  }
+
+  /** For assertions, which must not rely on the quorums that they check. */
+  protected isMajority(count: number): boolean {
+    return 2 * count > this.context.peers.length + 1;
   }
 
   protected broadcast(message: Message): void {
@@ -84,6 +104,7 @@ export abstract class Replica {
 
   /** From now on, accepts nothing in lower ballots (PMS 2.2, P1a). */
   protected promise(ballot: Ballot): void {
+    always(ballot > this.promised, 'promises only rise');
     this.promised = ballot;
     this.machine.report();
     this.persistPromise();
@@ -108,6 +129,7 @@ export abstract class Replica {
   /** Applies the command of the next slot. Slots are applied in order and without gaps (PMS 3). */
   protected apply(command: Command | null): void {
     this.applied += 1;
+    always(equal(this.log.at(this.applied)?.command, command), 'the applied command is the one in its slot');
     this.slotApplied(this.applied, this.machine.apply(this.applied, command));
     this.takeSnapshotIfDue();
   }
@@ -130,6 +152,7 @@ export abstract class Replica {
   protected restoreSnapshot(): void {
     if (this.storage.snapshot === null) return;
     this.machine.restore(this.storage.snapshot.state);
+    always(this.storage.snapshot.index > this.applied, 'a snapshot takes no applied command back');
     this.applied = this.storage.snapshot.index;
   }
 
@@ -144,6 +167,7 @@ export abstract class Replica {
       applied: this.applied,
       lastIndex: this.log.last,
       snapshotIndex: this.storage.snapshot?.index ?? 0,
+      ...this.witness.status(),
     };
   }
 }

@@ -6,7 +6,8 @@
  * (lib/storage/journal.ts). A journal record is one of three: a promise; a base, up to which the snapshot
  * covers all slots; or accepted commands with the first of their slots.
  */
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
@@ -34,12 +35,16 @@ export class Storage {
   readonly #journal: Journal;
   #promised: Ballot;
   #snapshot: Snapshot | null;
+  /** What has reached the disk and what has not, for assertions. */
+  #durablePromise: Ballot;
+  readonly #unsynced = new Set<Accepted>();
 
   private constructor(disk: NodeDisk, recovered: Recovered) {
-    this.#journal = new Journal(disk, FILES, () => this.#image());
+    this.#journal = new Journal(disk, FILES, () => this.#checkedImage());
     this.log = recovered.log;
     this.tornBytes = recovered.tornBytes;
     this.#promised = recovered.promised;
+    this.#durablePromise = recovered.promised;
     this.#snapshot = recovered.snapshot;
   }
 
@@ -54,6 +59,14 @@ export class Storage {
     return this.#promised;
   }
 
+  get durablePromise(): Ballot {
+    return this.#durablePromise;
+  }
+
+  isDurable(accepted: Accepted): boolean {
+    return !this.#unsynced.has(accepted);
+  }
+
   get snapshot(): Snapshot | null {
     return this.#snapshot;
   }
@@ -61,24 +74,38 @@ export class Storage {
   savePromise(ballot: Ballot): void {
     this.#promised = ballot;
     this.#journal.record(promiseRecord(ballot));
+    this.whenDurable(() => (this.#durablePromise = ballot));
   }
 
   /** Stores commands that are accepted, or known to be chosen, in successive slots. */
   saveEntries(from: number, entries: readonly Accepted[]): void {
     this.log.write(from, entries);
     this.#journal.record(entriesRecord(from, entries));
+    for (const accepted of entries) this.#unsynced.add(accepted);
+    this.whenDurable(() => entries.forEach((accepted) => this.#unsynced.delete(accepted)));
   }
 
   /** Replaces the latest snapshot, and drops the slots up to `base`, which it covers. */
   saveSnapshot(snapshot: Snapshot, base: number): void {
+    always(snapshot.index > (this.#snapshot?.index ?? 0), 'a snapshot is newer than the one before');
     this.#snapshot = snapshot;
     this.log.compact(base);
+    always(this.log.base <= snapshot.index, 'the snapshot covers every compacted slot');
     this.#journal.compact(snapshot);
   }
 
   /** Calls `run` once everything recorded so far is durable: immediately if it is already. */
   whenDurable(run: () => void): void {
     this.#journal.whenDurable(run);
+  }
+
+  #checkedImage(): Json[] {
+    const records = [...this.#image()];
+    const { log, promised } = recover({ records, snapshot: this.#snapshot, tornBytes: 0 });
+    const first = (this.#snapshot?.index ?? 0) + 1;
+    const isSame = promised === this.#promised && equal([...log.from(first)], [...this.log.from(first)]);
+    always(isSame, 'a new journal restores the promise and the accepted commands');
+    return records;
   }
 
   /** The records of a new journal with the current state: one for each run of slots without a gap. */
@@ -113,6 +140,7 @@ function recover({ records, snapshot: saved, tornBytes }: JournalContents): Reco
       `no snapshot reaches slot ${log.base}, after which the log begins`,
     );
   }
+  sometimes(tornBytes > 0, 'recovery drops a torn write');
   // After a crash between writing the snapshot and the log, the covered slots may hold commands that were not chosen.
   log.compact(snapshot?.index ?? 0);
   return { log, promised, snapshot, tornBytes };

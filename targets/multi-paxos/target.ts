@@ -6,6 +6,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { logClient } from '../lib/replicated-log/client.ts';
+import { noneForgets } from '../lib/witness.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { DEFAULTS } from './options.ts';
 
@@ -20,6 +21,33 @@ export default defineTarget({
   // Small enough that a test of half a minute compacts logs and sends snapshots.
   options: { snapshotThreshold: 500, snapshotTrailing: 100 },
   upOptions: { ...DEFAULTS },
+  searchOptions: {
+    readLeases: { oneOf: [true] },
+    electionTimeoutMs: {
+      oneOf: [
+        [150, 300],
+        [300, 350],
+      ],
+    },
+    heartbeatMs: { oneOf: [50, 120] },
+    snapshotThreshold: { least: 4, most: 200 },
+    snapshotTrailing: { least: 0, most: 50 },
+    snapshotChunk: { least: 256, most: 16_384 },
+    maxBatch: { least: 1, most: 16 },
+    maxInflight: { least: 1, most: 16 },
+    gatherMs: { least: 1, most: 50 },
+    maxSessions: { oneOf: [8, 16, 32] },
+  },
+  invariants: {
+    'no acceptor forgets a promise or an accepted slot': noneForgets,
+    'no later ballot has a leader while a lease holds': (statuses) => {
+      const all = Object.values(statuses);
+      const latest = Math.max(...all.map(({ role, epoch = 0 }) => (role === 'leader' ? epoch : 0)));
+      return all.every(
+        ({ leased, role, epoch }) => leased !== true || (role === 'leader' && epoch === latest),
+      );
+    },
+  },
   client: logClient,
   workloads: storeWorkloads,
   checkers: [electionSafety, agreement, progress],

@@ -7,6 +7,8 @@
  * and clients). A broken variant overrides one method of any layer. A cluster runs many independent instances
  * of Paxos, one for each key.
  */
+import { equal } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { Configuration } from '../lib/replicated-log/configuration.ts';
@@ -30,8 +32,22 @@ export abstract class Acceptor {
 
   /** Sends immediately. A message to this node itself arrives in a later microtask. */
   protected send(to: NodeId, message: Message): void {
+    this.#assertDurable(message);
     if (to === this.context.id) queueMicrotask(() => this.dispatch(to, message));
     else this.context.network.send(to, message);
+  }
+
+  #assertDurable(message: Message): void {
+    if (message.type === 'reject' || message.type === 'chosen') return;
+    const { promised, accepted } = this.storage.durableAt(message.instance);
+    always(message.ballot <= promised, 'a ballot is promised on disk before it is used', {
+      type: message.type,
+    });
+    const told = message.type === 'promise' ? message.accepted : message.type === 'accepted' ? message : null;
+    always(
+      (told?.ballot ?? 0) <= (accepted?.ballot ?? 0),
+      'a proposal is on disk before it counts as accepted',
+    );
   }
 
   /** Sends once everything recorded so far is durable. */
@@ -51,6 +67,8 @@ export abstract class Acceptor {
       return;
     }
     if (ballot > promised) this.promise(instance, ballot);
+    always(ballot === acceptance.promised, 'an acceptor reports only to the ballot that it has promised');
+    always(accepted === acceptance.accepted, 'a promise reports the accepted proposal');
     this.reply(from, { type: 'promise', instance, ballot, accepted });
   }
 
@@ -76,11 +94,21 @@ export abstract class Acceptor {
       this.reply(from, { type: 'reject', instance, ballot, promised });
       return;
     }
+    sometimes(
+      accepted !== null && !equal(accepted.value, value),
+      'a later ballot replaces an accepted value',
+    );
+    sometimes(ballot > promised, 'an acceptor accepts a ballot whose phase 1 it missed');
     if (ballot !== accepted?.ballot) {
       acceptance.promised = ballot;
       acceptance.accepted = { ballot, value };
       this.storage.save(instance);
     }
+    always(
+      ballot >= promised && ballot === acceptance.promised,
+      'an acceptor accepts only in the highest ballot that it knows',
+    );
+    always(equal(acceptance.accepted, { ballot, value }), 'a ballot has one value', { instance, ballot });
     this.reply(from, { type: 'accepted', instance, ballot });
   }
 }

@@ -3,13 +3,17 @@
  * class.
  */
 import type { NodeProgram } from '../../harness/node/program.ts';
+import { paxosOptions } from './options.ts';
 import { PaxosNode, type PaxosNodeClass } from './paxos.ts';
 import { Storage } from './storage.ts';
 
 export function paxosProgram(Node: PaxosNodeClass): NodeProgram {
   return {
     async start(context) {
-      const node = new Node(context, await Storage.open(context.disk));
+      const node = new Node(
+        context,
+        await Storage.open(context.disk, paxosOptions(context.options).journalBytes),
+      );
       node.start();
       return node;
     },

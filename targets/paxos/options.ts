@@ -20,6 +20,8 @@ export type PaxosOptions = {
   readonly patienceMs: number;
   /** A node takes no more proposals once its keys and values have this size. */
   readonly maxStoreBytes: number;
+  /** The journal is rewritten once it has doubled, and grown by this much. Every ballot adds a record. */
+  readonly journalBytes: number;
 };
 
 export const DEFAULTS: PaxosOptions = {
@@ -28,6 +30,7 @@ export const DEFAULTS: PaxosOptions = {
   stallMs: 1000,
   patienceMs: 10_000,
   maxStoreBytes: STORE_BYTES_DEFAULT,
+  journalBytes: 2 ** 17,
 };
 const SETTINGS = {
   resendMs: positive,
@@ -35,6 +38,7 @@ const SETTINGS = {
   stallMs: positive,
   patienceMs: positive,
   maxStoreBytes: count,
+  journalBytes: count,
 };
 
 /**

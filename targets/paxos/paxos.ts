@@ -7,6 +7,7 @@
  * chosen" must hold for every learner, whether or not a client asks. Of a large value it logs only a fingerprint.
  */
 import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
 import { Backlog } from '../lib/backlog.ts';
 import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
@@ -39,10 +40,15 @@ export class PaxosNode extends Proposer {
 
   async #decide(instance: string, value?: Json): Promise<JsonObject> {
     const known = this.#decisions.get(instance);
-    if (known !== undefined) return { value: known };
+    if (known !== undefined && !rarely('ask the acceptors again')) return { value: known };
     if (value !== undefined && this.storage.bytes >= this.options.maxStoreBytes)
       throw new Refusal('store-full: the chosen values have reached the option "maxStoreBytes"');
-    return { value: await this.#backlog.admit(value ?? null, () => this.request(instance, value)) };
+    const chosen = await this.#backlog.admit(value ?? null, () => this.request(instance, value));
+    always(
+      chosen !== null || (value === undefined && known === undefined),
+      'only a read of an open instance finds nothing',
+    );
+    return { value: chosen };
   }
 
   protected override dispatch(from: NodeId, message: Message): void {
@@ -70,6 +76,11 @@ export class PaxosNode extends Proposer {
 
   protected override learn(instance: string, { ballot, value }: Proposal): void {
     const known = this.#decisions.get(instance);
+    const { accepted } = this.storage.durableAt(instance);
+    always(known === undefined || equal(known, value), 'an instance has one chosen value', { instance });
+    const isKept = accepted === null || accepted.ballot < ballot || equal(accepted.value, value);
+    always(isKept, 'later ballots propose the chosen value', { instance });
+    sometimes(known !== undefined, 'a value is chosen in several ballots');
     // A second, different value is a safety violation, so it must be in the log.
     if (known === undefined || !equal(known, value)) {
       this.context.log.info('chosen', {

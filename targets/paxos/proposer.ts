@@ -14,6 +14,7 @@
  * client waits any more.
  */
 import { equal, type Json } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import { Ballots, NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Repeats } from '../lib/replicated-log/flow.ts';
@@ -109,6 +110,7 @@ export abstract class Proposer extends Acceptor {
     const now = this.context.clock.monotonic();
     for (const { deadline, offered, reject } of work.requests) {
       if (deadline > now) continue;
+      sometimes(offered, 'a proposer gives up on a value that it has offered');
       if (offered) reject(new Error('the value was offered to acceptors, but no majority answered in time'));
       else reject(new Refusal('no majority answered in time'));
     }
@@ -134,6 +136,9 @@ export abstract class Proposer extends Acceptor {
       value: undefined,
       rejectedBy: new Set(),
     };
+    always(attempt.ballot > this.storage.at(instance).promised, 'a new ballot is above every promise');
+    always(this.ballots.proposerOf(attempt.ballot) === this.context.id, 'a node uses only its own ballots');
+    sometimes(work.outbid > 1, 'a proposer is outbid twice');
     work.attempt = attempt;
     this.promise(instance, attempt.ballot);
     this.storage.whenDurable(() => this.#ask(attempt));
@@ -152,7 +157,8 @@ export abstract class Proposer extends Acceptor {
       ? { type: 'prepare', instance, ballot }
       : { type: 'accept', instance, ballot, value };
     const answered = prepares ? promises : acceptedBy;
-    for (const node of this.configuration.voters) if (!answered.has(node)) this.send(node, message);
+    for (const node of this.configuration.voters)
+      if (!answered.has(node) && !rarely('leave an acceptor out')) this.send(node, message);
   }
 
   /** The current attempt at this instance, if it has this ballot. */
@@ -164,13 +170,35 @@ export abstract class Proposer extends Acceptor {
   protected onPromise(from: NodeId, { instance, ballot, accepted }: PromiseReply): void {
     const attempt = this.#attemptOf(instance, ballot);
     if (attempt === undefined || attempt.value !== undefined) return;
+    always(ballot === attempt.ballot, 'only answers to this ballot count');
     attempt.promises.set(from, accepted);
     if (attempt.promises.size < this.configuration.majority) return;
     const own = attempt.work.requests.find(({ value }) => value !== undefined)?.value;
     const reported = [...attempt.promises.values()].filter((proposal) => proposal !== null);
     const value = this.valueToPropose(reported, own);
+    this.#assertAdopted(attempt, value);
     if (value === undefined) this.#readNothing(attempt);
     else this.#propose(attempt, value);
+  }
+
+  #assertAdopted({ ballot, promises, work }: Attempt, value: Json | undefined): void {
+    always(this.#isMajority(promises.size), 'phase 1 ends with the promises of a majority');
+    const reported = [...promises.values()].filter((proposal) => proposal !== null);
+    const highest = Math.max(NO_BALLOT, ...reported.map((proposal) => proposal.ballot));
+    always(highest < ballot, 'no ballot is used twice', { instance: work.instance, ballot });
+    for (const proposal of reported) {
+      const isAdopted = value !== undefined && equal(proposal.value, value);
+      always(
+        isAdopted || proposal.ballot < highest,
+        'a proposer adopts the value of the highest reported ballot',
+      );
+      sometimes(!isAdopted, 'promises report different values');
+    }
+  }
+
+  /** For assertions, which must not rely on the quorums that they check. */
+  #isMajority(count: number): boolean {
+    return 2 * count > this.context.peers.length + 1;
   }
 
   /**
@@ -188,6 +216,7 @@ export abstract class Proposer extends Acceptor {
    * need a new ballot.
    */
   #readNothing({ work, requests }: Attempt): void {
+    sometimes(work.requests.length > requests.length, 'a read arrives during a ballot that finds nothing');
     for (const { resolve } of requests) resolve(null);
     work.requests = work.requests.filter((request) => !requests.includes(request));
     this.#begin(work);
@@ -198,6 +227,7 @@ export abstract class Proposer extends Acceptor {
     for (const request of attempt.work.requests) {
       if (request.value !== undefined && equal(request.value, value)) request.offered = true;
     }
+    always(attempt.value === undefined, 'a ballot proposes once');
     attempt.value = value;
     this.#send(attempt);
   }
@@ -205,10 +235,13 @@ export abstract class Proposer extends Acceptor {
   protected onAccepted(from: NodeId, { instance, ballot }: Accepted): void {
     const attempt = this.#attemptOf(instance, ballot);
     if (attempt?.value === undefined) return;
+    always(ballot === attempt.ballot, 'only answers to this ballot count');
     attempt.acceptedBy.add(from);
     if (attempt.acceptedBy.size < this.configuration.majority) return;
     const { value } = attempt;
-    for (const peer of this.context.peers) this.send(peer, { type: 'chosen', instance, ballot, value });
+    always(this.#isMajority(attempt.acceptedBy.size), 'a chosen value is accepted by a majority');
+    for (const peer of this.context.peers)
+      if (!rarely('leave a learner out')) this.send(peer, { type: 'chosen', instance, ballot, value });
     this.learn(instance, { ballot, value });
   }
 

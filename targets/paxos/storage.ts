@@ -6,7 +6,8 @@
  * Changes take effect in memory at once, and the journal writes them in the background
  * (lib/storage/journal.ts).
  */
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
@@ -18,8 +19,6 @@ import { isProposal, type Proposal } from './messages.ts';
 export const JOURNAL_FILE = 'paxos.log';
 /** There is no snapshot. At each start, and when it is long, the journal is rewritten with one record per instance. */
 const FILES = { log: JOURNAL_FILE, snapshot: 'paxos.snapshot' };
-/** Every ballot adds a record, also that of a read which finds nothing chosen. */
-const BYTES_MORE = 2 ** 17;
 
 /** The state of an acceptor for one instance. */
 export interface Acceptance {
@@ -33,19 +32,24 @@ export class Storage {
   readonly tornBytes: number;
   readonly #acceptances = new Map<string, Acceptance>();
   readonly #journal: Journal;
+  readonly #journalBytes: number;
+  /** The state that a restart would find, for assertions. */
+  readonly #durable = new Map<string, Readonly<Acceptance>>();
   /** The size of each instance as it was last saved, and the sum. */
   readonly #sizes = new Map<string, number>();
   #bytes = 0;
 
-  private constructor(disk: NodeDisk, { records, tornBytes }: JournalContents) {
+  private constructor(disk: NodeDisk, { records, tornBytes }: JournalContents, journalBytes: number) {
+    this.#journalBytes = journalBytes;
     this.tornBytes = tornBytes;
-    this.#journal = new Journal(disk, FILES, () => this.#image());
+    this.#journal = new Journal(disk, FILES, () => this.#checkedImage(disk));
     for (const record of records) this.#replay(record);
   }
 
   /** Reads the disk. Throws a CorruptFileError for damage that a crash cannot cause. */
-  static async open(disk: NodeDisk): Promise<Storage> {
-    const storage = new Storage(disk, await readJournal(disk, FILES));
+  static async open(disk: NodeDisk, journalBytes: number): Promise<Storage> {
+    const storage = new Storage(disk, await readJournal(disk, FILES), journalBytes);
+    sometimes(storage.tornBytes > 0, 'recovery drops a torn write');
     await storage.#journal.rewrite();
     return storage;
   }
@@ -70,10 +74,26 @@ export class Storage {
     return acceptance;
   }
 
+  durableAt(instance: string): Readonly<Acceptance> {
+    return this.#durable.get(instance) ?? { promised: NO_BALLOT, accepted: null };
+  }
+
   save(instance: string): void {
     this.#measure(instance);
-    this.#journal.record(recordOf(instance, this.at(instance)));
-    if (this.#journal.hasGrownBy(BYTES_MORE)) this.#journal.shorten();
+    const record = recordOf(instance, this.at(instance));
+    this.#journal.record(record);
+    this.whenDurable(() => this.#noteDurable(...acceptanceIn(record)));
+    if (this.#journal.hasGrownBy(this.#journalBytes)) this.#journal.shorten();
+  }
+
+  #noteDurable(instance: string, acceptance: Acceptance): void {
+    const before = this.durableAt(instance);
+    const ballotOf = ({ accepted }: Acceptance): Ballot => accepted?.ballot ?? NO_BALLOT;
+    always(acceptance.promised >= Math.max(before.promised, ballotOf(acceptance)), 'promises only rise', {
+      instance,
+    });
+    always(ballotOf(acceptance) >= ballotOf(before), 'accepted ballots only rise', { instance });
+    this.#durable.set(instance, { ...acceptance });
   }
 
   /** Calls `run` once everything saved so far is durable: immediately if it is already. */
@@ -87,21 +107,35 @@ export class Storage {
     this.#sizes.set(instance, bytes);
   }
 
+  #checkedImage(disk: NodeDisk): Json[] {
+    const records = [...this.#image()];
+    const restored = new Storage(disk, { records, snapshot: null, tornBytes: 0 }, this.#journalBytes);
+    const isSame = [...this.#acceptances].every(([instance, own]) =>
+      equal({ ...own }, { ...restored.at(instance) }),
+    );
+    always(isSame, 'a new journal restores every promise and accepted proposal');
+    return records;
+  }
+
   *#image(): Iterable<Json> {
     for (const [instance, acceptance] of this.#acceptances) yield recordOf(instance, acceptance);
   }
 
   #replay(record: Json): void {
-    if (isJsonObject(record) && typeof record.instance === 'string' && natural(record.promised)) {
-      const { instance, promised, accepted } = record;
-      if (accepted === null || isProposal(accepted)) {
-        this.#acceptances.set(instance, { promised: Number(promised), accepted });
-        this.#measure(instance);
-        return;
-      }
-    }
-    throw new CorruptFileError(JOURNAL_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+    const [instance, acceptance] = acceptanceIn(record);
+    this.#acceptances.set(instance, acceptance);
+    this.#measure(instance);
+    this.#noteDurable(instance, acceptance);
   }
+}
+
+function acceptanceIn(record: Json): [instance: string, Acceptance] {
+  if (isJsonObject(record) && typeof record.instance === 'string' && natural(record.promised)) {
+    const { instance, promised, accepted } = record;
+    if (accepted === null || isProposal(accepted))
+      return [instance, { promised: Number(promised), accepted }];
+  }
+  throw new CorruptFileError(JOURNAL_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
 }
 
 function recordOf(instance: string, { promised, accepted }: Acceptance): JsonObject {

@@ -19,6 +19,18 @@ export default defineTarget({
   nodes: 5,
   nodesMin: 1,
   upOptions: DEFAULTS,
+  searchOptions: {
+    resendMs: { oneOf: [20, 100] },
+    backOffMs: {
+      oneOf: [
+        [1, 100],
+        [100, 400],
+      ],
+    },
+    stallMs: { oneOf: [50, 300] },
+    patienceMs: { oneOf: [100, 600] },
+    journalBytes: { least: 1, most: 8192 },
+  },
   client: consensusClient,
   workloads: [consensus, largeProposals],
   checkers: [progress],

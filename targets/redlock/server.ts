@@ -5,18 +5,22 @@
  * (service.ts). That register is not part of Redlock.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { RequestHandler } from '../../harness/node/program.ts';
 import { LockServer } from '../lib/guarded-resource/lock-server.ts';
 import { keyOf, numberOf } from '../lib/requests.ts';
 
 export class RedlockServer extends LockServer {
   protected override handlers(): Readonly<Record<string, RequestHandler>> {
-    return { ...super.handlers(), 'raise-fence': (body) => this.#raise(body) };
+    return { ...super.handlers(), 'raise-fence': (body) => this.state.checked(this.#raise(body)) };
   }
 
   async #raise(body: JsonObject): Promise<Json> {
-    this.raiseFence(keyOf(body), numberOf(body, 'fence'));
+    const [key, fence] = [keyOf(body), numberOf(body, 'fence')];
+    sometimes(fence < this.fence(key), 'a token arrives after a greater one');
+    this.raiseFence(key, fence);
     await this.durable();
+    always(this.fence(key) >= fence, 'a server keeps the token that it acknowledges', { key });
     return {};
   }
 }

@@ -7,7 +7,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
-import { LOCK_DEFAULTS } from '../lib/guarded-resource/lock-server.ts';
+import { LOCK_DEFAULTS, LOCK_RANGES } from '../lib/guarded-resource/options.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
 import { lock } from '../workloads/index.ts';
 import { client as halfQuorum } from './broken/half-quorum.ts';
@@ -24,6 +24,7 @@ export default defineTarget({
   nodesMin: 4,
   mayMiss: minorityOfServers,
   upOptions: LOCK_DEFAULTS,
+  searchOptions: LOCK_RANGES,
   client,
   workloads: [lock],
   checkers: [progress],

@@ -8,11 +8,13 @@
  * - Leases end by the monotonic clock, because the wall clock can jump.
  * - A grant is durable before the client learns of it. No monotonic clock survives a restart, so a restarted
  *   server does not know how much of a lease has passed. It gives each stored lease its full length again: a
- *   lock may be held for longer than requested, but never for less. So a renewal need not be durable.
+ *   lock may be held for longer than requested, but never for less. So a renewal need not be durable,
+ *   but its grant must be.
  * - The server remembers the last token of the `maxFences` locks that were granted most recently. For all others it
  *   keeps one number, the greatest of their tokens. So a lock's tokens can jump, but never begin again.
  */
-import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -21,22 +23,22 @@ import {
   type RunningNode,
 } from '../../../harness/node/program.ts';
 import { CorruptFileError } from '../storage/record.ts';
-import { DurableState } from '../storage/durable-state.ts';
-import { count, optionsOf } from '../options.ts';
+import { CountedState } from '../counted-state.ts';
 import { keyOf, numberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
+import { lockOptions } from './options.ts';
 
 const FILE = 'locks.journal';
 /** Stands for all locks whose own last token is forgotten. No real key is empty, because keys are JSON. */
 const FORGOTTEN = '';
-
-export const LOCK_DEFAULTS = { maxFences: 10_000 };
 
 export interface Lease {
   readonly owner: string;
   readonly ttlMs: number;
   /** When the lease ends, on the clock that the server's `now()` reads. */
   readonly expires: number;
+  /** The number of the record that granted it; 0 if that was before the restart. */
+  readonly record: number;
 }
 
 export interface AcquireRequest {
@@ -54,7 +56,7 @@ export type LockChange =
 
 export class LockServer implements RunningNode {
   protected readonly context: NodeContext;
-  readonly #state: DurableState;
+  protected readonly state: CountedState;
   readonly #leases = new Map<string, Lease>();
   /** The greatest fencing token of each lock, the least recently raised first. */
   readonly #fences = new Map<string, number>();
@@ -63,17 +65,14 @@ export class LockServer implements RunningNode {
 
   constructor(context: NodeContext) {
     this.context = context;
-    this.#maxFences = optionsOf(
-      'a lock server',
-      LOCK_DEFAULTS,
-      { maxFences: count },
-      context.options,
-    ).maxFences;
-    this.#state = new DurableState(context.disk, FILE, () => this.#image());
+    const { maxFences, journalBytes } = lockOptions(context.options);
+    this.#maxFences = maxFences;
+    this.state = new CountedState(context.disk, FILE, () => this.#checkedImage(), journalBytes);
   }
 
   async start(): Promise<void> {
-    await this.#state.recover((record) => this.recovered(changeOf(record)));
+    await this.state.recover((record) => this.recovered(changeOf(record)));
+    sometimes(this.#leases.size > 0, 'a lease survives a restart');
     this.context.clients.serve(withinLimits(this.handlers()));
   }
 
@@ -86,7 +85,7 @@ export class LockServer implements RunningNode {
     return {
       acquire: (body) => this.acquire(body),
       renew: (body) => this.#renew(body),
-      release: (body) => this.#release(body),
+      release: (body) => this.state.checked(this.#release(body)),
     };
   }
 
@@ -95,7 +94,9 @@ export class LockServer implements RunningNode {
     const request = acquireRequest(body);
     if (this.holder(request.key) !== undefined) throw new Refusal('held');
     this.grant(request);
+    const { recorded } = this.state;
     await this.durable();
+    this.state.assertSynced(recorded);
     return { fence: this.fence(request.key) };
   }
 
@@ -110,7 +111,11 @@ export class LockServer implements RunningNode {
   }
 
   protected grant({ key, owner, ttlMs }: AcquireRequest): void {
+    const [before, now] = [this.#leases.get(key), this.now()];
+    always(before === undefined || before.expires <= now, 'a lock is granted only when it is free', { key });
+    sometimes(before !== undefined, 'a lock is granted after a lease has run out');
     this.#record({ type: 'grant', key, owner, ttlMs });
+    this.#assertLease(key, owner, now + ttlMs);
     this.context.failPoint('lock-granted');
   }
 
@@ -124,11 +129,17 @@ export class LockServer implements RunningNode {
 
   /** From now on, every new token of this lock is greater than `fence`. */
   protected raiseFence(key: string, fence: number): void {
-    if (fence > this.fence(key)) this.#record({ type: 'fence', key, fence });
+    const oldest = this.#fences.entries().next().value;
+    const before = this.fence(key);
+    sometimes(!this.#fences.has(key) && before > 0, 'a lock goes on from a forgotten token');
+    if (fence > before) this.#record({ type: 'fence', key, fence });
+    always(this.fence(key) >= Math.max(before, fence), 'the token of a lock never falls', { key });
+    always(oldest === undefined || this.fence(oldest[0]) >= oldest[1], 'a forgotten token never falls');
+    always(this.#fences.size <= this.#maxFences, 'a server remembers at most maxFences tokens');
   }
 
   protected durable(): Promise<void> {
-    return this.#state.durable();
+    return this.state.durable();
   }
 
   protected freed(_key: string): void {
@@ -140,19 +151,35 @@ export class LockServer implements RunningNode {
     this.#apply(change);
   }
 
-  #renew(body: JsonObject): Json {
+  async #renew(body: JsonObject): Promise<Json> {
     const key = keyOf(body);
     const lease = this.holder(key);
     if (lease?.owner !== textOf(body, 'owner')) throw new Refusal('not-held');
+    const now = this.now();
     this.#leases.set(key, { ...lease, expires: this.now() + lease.ttlMs });
+    this.#assertLease(key, textOf(body, 'owner'), now + lease.ttlMs);
+    // A client of several servers can renew at one whose grant it has not waited for.
+    if (!this.state.hasSynced(lease.record)) await this.durable();
+    this.state.assertSynced(lease.record);
     return { ttlMs: lease.ttlMs };
+  }
+
+  #assertLease(key: string, owner: string, leastEnd: number): void {
+    const lease = this.#leases.get(key);
+    always(
+      lease?.owner === owner && lease.expires >= leastEnd,
+      'a lease lasts as long as its owner is told',
+      { key },
+    );
   }
 
   async #release(body: JsonObject): Promise<Json> {
     const key = keyOf(body);
     const lease = this.holder(key);
     if (lease === undefined || !this.mayRelease(textOf(body, 'owner'), lease)) throw new Refusal('not-held');
+    always(lease.owner === body['owner'], 'only its owner releases a lock', { key });
     this.#record({ type: 'release', key });
+    always(this.holder(key) === undefined, 'a released lock is free', { key });
     this.context.failPoint('lock-released');
     this.freed(key);
     await this.durable();
@@ -160,8 +187,8 @@ export class LockServer implements RunningNode {
   }
 
   #record(change: LockChange): void {
+    this.state.record(change);
     this.#apply(change);
-    this.#state.record(change);
   }
 
   #apply(change: LockChange): void {
@@ -170,7 +197,7 @@ export class LockServer implements RunningNode {
     else if (type === 'fence') this.#keepFence(key, change.fence);
     else {
       const { owner, ttlMs } = change;
-      this.#leases.set(key, { owner, ttlMs, expires: this.now() + ttlMs });
+      this.#leases.set(key, { owner, ttlMs, expires: this.now() + ttlMs, record: this.state.recorded });
     }
   }
 
@@ -182,6 +209,19 @@ export class LockServer implements RunningNode {
     const [[oldest, last]] = this.#fences;
     this.#fences.delete(oldest);
     this.#keepFence(FORGOTTEN, last);
+  }
+
+  #checkedImage(): LockChange[] {
+    const records = [...this.#image()];
+    const restored = new LockServer(this.context);
+    for (const record of records) restored.#apply(changeOf(record));
+    const stateOf = (server: LockServer): Json => {
+      const leases = [...server.#leases].map(([key, { owner, ttlMs }]) => [key, owner, ttlMs]);
+      return [server.#forgotten, [...server.#fences], leases];
+    };
+    always(equal(stateOf(restored), stateOf(this)), 'a new journal restores every lease and token');
+    sometimes(this.state.recorded > 0, 'a running server shortens its journal');
+    return records;
   }
 
   /** Also drops the leases that have ended without a release. */

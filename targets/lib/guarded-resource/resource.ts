@@ -16,7 +16,8 @@
  * A client without a token can use optimistic concurrency: its write names the version that it expects to
  * overwrite.
  */
-import { type Json, type JsonObject, isJsonObject } from '../../../harness/base/json.ts';
+import { equal, type Json, type JsonObject, isJsonObject } from '../../../harness/base/json.ts';
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 import {
   Refusal,
   type NodeContext,
@@ -24,13 +25,12 @@ import {
   type RunningNode,
 } from '../../../harness/node/program.ts';
 import { CorruptFileError } from '../storage/record.ts';
-import { DurableState } from '../storage/durable-state.ts';
+import { CountedState } from '../counted-state.ts';
 import { keyOf, numberOf, optionalNumberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
+import { LOCK_DEFAULTS, type LockOptions } from './options.ts';
 
 const FILE = 'resource.journal';
-/** Each key remembers this many of its latest writes. Workloads write less often to one key. */
-const EFFECTS_KEPT = 256;
 
 type Effect = {
   /** The writer's name for this write. */
@@ -65,18 +65,25 @@ type Change =
 
 export class GuardedResource implements RunningNode {
   readonly #context: NodeContext;
-  readonly #state: DurableState;
+  readonly #state: CountedState;
+  readonly #maxEffects: number;
   readonly #cells = new Map<string, Cell>();
 
   constructor(context: NodeContext) {
     this.#context = context;
-    this.#state = new DurableState(context.disk, FILE, () => this.#image());
+    // The lock servers check the options, which can also be those of another service.
+    const { maxEffects, journalBytes }: LockOptions = { ...LOCK_DEFAULTS, ...context.options };
+    this.#maxEffects = maxEffects;
+    this.#state = new CountedState(context.disk, FILE, () => this.#checkedImage(), journalBytes);
   }
 
   async start(): Promise<void> {
     await this.#state.recover((record) => this.#apply(changeOf(record)));
     this.#context.clients.serve(
-      withinLimits({ read: (body) => this.#read(body), write: (body) => this.#write(body) }),
+      withinLimits({
+        read: (body) => this.#state.checked(this.#read(body)),
+        write: (body) => this.#state.checked(this.#write(body)),
+      }),
     );
   }
 
@@ -103,6 +110,7 @@ export class GuardedResource implements RunningNode {
       this.#requireFresh(token, shared ? cell.exclusiveMark : cell.mark);
       if (token > (shared ? cell.mark : cell.exclusiveMark))
         this.#record({ type: 'mark', key, token, shared });
+      this.#assertLatest(key, token, shared);
     }
     const found = { value: cell.value, version: versionOf(cell) };
     const answer = token === undefined ? { ...found, effects: [...cell.effects] } : found;
@@ -130,12 +138,29 @@ export class GuardedResource implements RunningNode {
       version: version + 1,
     };
     this.#record({ type: 'write', key, value: body.value ?? null, effect });
+    if (token !== undefined) this.#assertLatest(key, token, false);
+    const { effects } = this.#cell(key);
+    const isListed = effects.length <= this.#maxEffects && effects.at(-1) === effect;
+    always(
+      isListed && (effects.at(-2)?.version ?? version) === version,
+      'a key lists its latest writes in order',
+      { key },
+    );
     this.#context.failPoint('resource-wrote');
     await this.#state.durable();
     return { version: effect.version };
   }
 
+  #assertLatest(key: string, token: number, shared: boolean): void {
+    const { mark, exclusiveMark } = this.#cell(key);
+    const isLatest = shared
+      ? exclusiveMark <= token && token <= mark
+      : exclusiveMark === token && mark === token;
+    always(isLatest, 'the resource serves only the greatest token, and remembers it', { key, token, mark });
+  }
+
   #requireFresh(token: number, mark: number): void {
+    sometimes(token < mark, 'an old holder comes to the resource');
     if (this.isStale(token, mark)) throw new Refusal('stale-token', { token, seen: mark });
   }
 
@@ -153,12 +178,22 @@ export class GuardedResource implements RunningNode {
     this.#cells.set(change.key, cell);
     if (change.type === 'write') {
       cell.value = change.value;
-      if (cell.effects.push(...(change.earlier ?? []), change.effect) > EFFECTS_KEPT) cell.effects.shift();
+      if (cell.effects.push(...(change.earlier ?? []), change.effect) > this.#maxEffects)
+        cell.effects.shift();
     }
     const token = (change.type === 'write' ? change.effect.token : change.token) ?? 0;
     const shared = change.type === 'mark' && change.shared;
     cell.mark = Math.max(cell.mark, token);
     if (!shared) cell.exclusiveMark = Math.max(cell.exclusiveMark, token);
+  }
+
+  #checkedImage(): Change[] {
+    const records = [...this.#image()];
+    const restored = new GuardedResource(this.#context);
+    for (const record of records) restored.#apply(changeOf(record));
+    const isSame = [...this.#cells].every(([key, cell]) => equal({ ...cell }, { ...restored.#cell(key) }));
+    always(isSame, 'a new journal restores every value, write and token');
+    return records;
   }
 
   /** The whole state as records: each key's last write, which lists those before it, and the two greatest tokens. */

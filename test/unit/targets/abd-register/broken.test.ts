@@ -5,6 +5,7 @@ import { node as racyCompare } from '../../../../targets/abd-register/broken/rac
 import { node as correct } from '../../../../targets/abd-register/node.ts';
 import { HashRing } from '../../../../targets/lib/rings/ring.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 
 const key = 'x';
 const [a, b, c] = new HashRing(['n1', 'n2', 'n3', 'n4', 'n5']).ownersOf(JSON.stringify(key), 3);
@@ -57,7 +58,7 @@ describe('broken variants of the registers', () => {
   });
 
   it('should return different values after all writes are over: racy-compare', async () => {
-    assert.deepEqual(await readAfterTwoWrites(racyCompare), [0, 1]);
+    assert.deepEqual(await pastAssertions(() => readAfterTwoWrites(racyCompare)), [0, 1]);
     assert.deepEqual(await readAfterTwoWrites(correct), [1, 1]);
   });
 });

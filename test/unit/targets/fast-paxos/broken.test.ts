@@ -9,6 +9,7 @@ import { node as anyReportedValue } from '../../../../targets/fast-paxos/broken/
 import { node as majorityFastQuorum } from '../../../../targets/fast-paxos/broken/majority-fast-quorum.ts';
 import { node as correct } from '../../../../targets/fast-paxos/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 
 /** Returns true if the cluster behaved correctly. */
 type Scenario = (program: NodeProgram) => Promise<boolean>;
@@ -59,7 +60,7 @@ const STORIES: readonly (readonly [string, NodeProgram, Scenario])[] = [
 describe('broken variants of fast-paxos', () => {
   for (const [name, program, scenario] of STORIES) {
     it(`should break: ${name}`, async () => {
-      assert.equal(await scenario(program), false);
+      assert.equal(await pastAssertions(() => scenario(program)), false);
     });
 
     it(`should pass the scenario of ${name}: the correct fast-paxos`, async () => {

@@ -46,6 +46,24 @@ function reader(answerOf: (node: string) => Reply): () => Promise<string[]> {
 const answering = (hint: JsonObject): Reply => ({ kind: 'answer', body: { ok: true, value: 1, ...hint } });
 
 describe('fast-paxos client', () => {
+  it('should not call a command failed whose session has expired, because another copy may be applied', async () => {
+    const outcomeOf = async (error: string): Promise<string> => {
+      const client = fastClient({
+        process: 0,
+        session: '0.0',
+        node: 'n1',
+        nodes: NODES,
+        random: createRandom('client'),
+        now: () => 0,
+        sleep: () => Promise.resolve(),
+        call: (_node, path) =>
+          Promise.resolve(answering(path === 'open-session' ? {} : { ok: false, error })),
+      });
+      return (await client.invoke({ f: 'cas', key: 'x', value: [1, 2] }, 1000)).type;
+    };
+    assert.deepEqual([await outcomeOf('session-expired'), await outcomeOf('cas-mismatch')], ['info', 'fail']);
+  });
+
   it('should ask the coordinator alone while the round is classic, and all nodes in a fast round', async () => {
     let hint: JsonObject = {};
     const read = reader(() => answering(hint));

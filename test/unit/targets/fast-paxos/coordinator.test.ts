@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import type { NodeId } from '../../../../harness/node/program.ts';
+import { NO_OP } from '../../../../targets/fast-paxos/entry.ts';
 import { node as program } from '../../../../targets/fast-paxos/node.ts';
 import type { Vote } from '../../../../targets/fast-paxos/votes.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
@@ -30,6 +31,26 @@ async function replace(fabric: Fabric, first: NodeId): Promise<NodeId> {
 }
 
 describe('fast-paxos coordinator', () => {
+  it('should call its proposal chosen only if no other entry has won the slot', async () => {
+    const announced = async (winnerOf: (proposed: Vote['entry']) => Vote['entry']): Promise<boolean> => {
+      const { fabric, first, append } = await up();
+      const sent: JsonObject[] = [];
+      fabric.intercept = (from, _to, message) => from !== first || sent.push(message) < 0;
+      append('proposed').catch(() => undefined);
+      await fabric.run(20);
+      const [{ slot, entry }] = sent.find(({ type }) => type === 'accept')?.proposals as unknown as Vote[];
+      fabric.deliver(fabric.others(first)[0], first, {
+        type: 'decided',
+        from: slot,
+        entries: [winnerOf(entry)],
+      });
+      await fabric.run(10);
+      return sent.some(({ type }) => type === 'chosen');
+    };
+    assert.equal(await announced((proposed) => proposed), true);
+    assert.equal(await announced(() => NO_OP), false);
+  });
+
   it('should repeat a proposal until its slot is chosen, but not afterwards', async () => {
     const { fabric, first, append } = await up();
     const gap = Number(fabric.status(first).applied) + 1;

@@ -24,6 +24,19 @@ describe('lease-lock', () => {
     assert.deepEqual(await world.broken(), []);
   });
 
+  it('should pass on a short lease at its end, although a long one was released before it', async () => {
+    const ask = (path, owner, more = {}) =>
+      world.cluster.call('n1', path, { key: 'x', owner, ...more }, 5000);
+    await ask('acquire', 'long', { ttlMs: 60_000, waitMs: 0 });
+    const waiting = ['short', 'last'].map((owner) => ask('acquire', owner, { ttlMs: 100, waitMs: 1000 }));
+    await world.sleep(50);
+    await ask('release', 'long');
+    assert.deepEqual(
+      (await Promise.all(waiting)).map(({ kind }) => kind),
+      ['answer', 'answer'],
+    );
+  });
+
   it('should forget the tokens of old locks, and still never give a lower one', async () => {
     const plan = { nodes: ['n1', 'n2'], nodeModule: leaseLock.nodeModule, options: { maxFences: 2 } };
     await using nodes = await simulated(plan);

@@ -12,6 +12,7 @@ import { node as skippedPhaseOne } from '../../../../targets/multi-paxos/broken/
 import { node as volatilePromise } from '../../../../targets/multi-paxos/broken/volatile-promise.ts';
 import { node as correct } from '../../../../targets/multi-paxos/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 
 /** Returns true if the cluster behaved correctly. */
 type Scenario = (program: NodeProgram) => Promise<boolean>;
@@ -126,7 +127,7 @@ const STORIES: readonly (readonly [string, NodeProgram, Scenario])[] = [
 describe('broken variants of multi-paxos', () => {
   for (const [name, program, scenario] of STORIES) {
     it(`should break: ${name}`, async () => {
-      assert.equal(await scenario(program), false);
+      assert.equal(await pastAssertions(() => scenario(program)), false);
     });
 
     it(`should pass the scenario of ${name}: the correct multi-paxos`, async () => {

@@ -105,6 +105,35 @@ describe('multi-paxos reads', () => {
     assert.deepEqual(await cutOffReader(false), { soon: [], late: [] });
   });
 
+  it('should stay safe when a prepare message arrives late from before the restart of the leader', async () => {
+    const fabric = await Fabric.up({
+      nodes: 3,
+      program: new Observer().program,
+      options: { readLeases: true },
+    });
+    const leader = await fabric.leader();
+    await fabric.run(200);
+    const [acceptor = '', rival = ''] = fabric.others(leader);
+    let promises = 0;
+    fabric.intercept = (from, to, { type }) => {
+      if (from === acceptor && to === rival && type === 'promise') promises += 1;
+      return false;
+    };
+    const prepare = async (from: string, round: number): Promise<number> => {
+      fabric.deliver(from, acceptor, {
+        type: 'prepare',
+        ballot: 3 * round + fabric.ids.indexOf(from),
+        from: 1,
+      });
+      await fabric.run(20);
+      return promises;
+    };
+    await prepare(leader, 50);
+    assert.equal(await prepare(rival, 60), 0);
+    await fabric.run(300);
+    assert.equal(await prepare(rival, 70), 1);
+  });
+
   it('should be answered by it while it has a lease, and no longer', async () => {
     assert.deepEqual(await cutOffReader(true), { soon: ['old'], late: [] });
   });

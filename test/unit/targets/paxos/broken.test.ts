@@ -10,6 +10,7 @@ import { node as ownValue } from '../../../../targets/paxos/broken/own-value.ts'
 import { node as volatilePromise } from '../../../../targets/paxos/broken/volatile-promise.ts';
 import { node as correct } from '../../../../targets/paxos/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 
 /** Returns true if the cluster behaved correctly. */
 type Scenario = (program: NodeProgram) => Promise<boolean>;
@@ -88,7 +89,7 @@ const STORIES: readonly (readonly [string, NodeProgram, Scenario])[] = [
 describe('broken variants of paxos', () => {
   for (const [name, program, scenario] of STORIES) {
     it(`should break: ${name}`, async () => {
-      assert.equal(await scenario(program), false);
+      assert.equal(await pastAssertions(() => scenario(program)), false);
     });
 
     it(`should pass the scenario of ${name}: the correct paxos`, async () => {

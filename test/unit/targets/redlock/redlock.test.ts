@@ -26,6 +26,15 @@ describe('redlock', () => {
     assert.deepEqual(await world.broken(), []);
   });
 
+  it('should renew a lease only when its grant is on disk', async () => {
+    const ask = (path: string, timeoutMs: number) =>
+      world.cluster.call('n1', path, { key: 'x', owner: 'me', ttlMs: 60_000 }, timeoutMs);
+    await world.cluster.disks.break('n1', { slowMs: 500 });
+    assert.equal((await ask('acquire', 50)).kind, 'lost');
+    assert.equal((await ask('renew', 50)).kind, 'lost');
+    assert.equal((await ask('renew', 5000)).kind, 'answer');
+  });
+
   it('should subtract the time of the acquire from the lease', async () => {
     const quick = valueOf(await world.actor()('acquire'));
     assert.ok(Number(quick['untilMs']) <= 1000 - 12);

@@ -1,0 +1,26 @@
+/** The options of lock servers and of the resource. */
+import type { JsonObject } from '../../../harness/base/json.ts';
+import type { OptionRange } from '../../../harness/run/search-options.ts';
+import { JOURNAL_BYTES } from '../counted-state.ts';
+import { count, optionsOf } from '../options.ts';
+
+export const LOCK_DEFAULTS = {
+  /** A server remembers the last token of this many locks. */
+  maxFences: 10_000,
+  /** The resource remembers this many of the latest writes to each key. Workloads write less often to one key. */
+  maxEffects: 256,
+  journalBytes: JOURNAL_BYTES,
+};
+
+export type LockOptions = typeof LOCK_DEFAULTS;
+
+export const LOCK_RANGES: Readonly<Record<keyof LockOptions, OptionRange>> = {
+  maxFences: { least: 1, most: 3 },
+  maxEffects: { least: 1, most: 32 },
+  journalBytes: { least: 1, most: 2048 },
+};
+
+export function lockOptions(given: JsonObject): LockOptions {
+  const settings = { maxFences: count, maxEffects: count, journalBytes: count };
+  return optionsOf('a lock server', LOCK_DEFAULTS, settings, given);
+}
