@@ -118,7 +118,7 @@ export abstract class Candidate extends Learner {
     const reports = [...this.reports.values(), this.acceptedFromSlot(this.applied + 1)].flat();
     const highest = new Map(reports.sort((a, b) => a[1] - b[1]).map(([slot, , command]) => [slot, command]));
     for (const [slot, command] of highest) {
-      const isAdopted = slot <= this.applied || equal(open.get(slot), command);
+      const isAdopted = slot <= this.applied || (open.has(slot) && equal(open.get(slot) ?? null, command));
       always(isAdopted, 'a new leader proposes the command of the highest reported ballot', { slot });
     }
     const slots = [...open.keys()];

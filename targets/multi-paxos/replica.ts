@@ -129,7 +129,8 @@ export abstract class Replica {
   /** Applies the command of the next slot. Slots are applied in order and without gaps (PMS 3). */
   protected apply(command: Command | null): void {
     this.applied += 1;
-    always(equal(this.log.at(this.applied)?.command, command), 'the applied command is the one in its slot');
+    const own = this.log.at(this.applied);
+    always(own !== undefined && equal(own.command, command), 'the applied command is the one in its slot');
     this.slotApplied(this.applied, this.machine.apply(this.applied, command));
     this.takeSnapshotIfDue();
   }
