@@ -8,7 +8,7 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
-import { Refusal, type NodeStatus } from '../../harness/node/program.ts';
+import { Refusal, type NodeStatus, type RequestHandler } from '../../harness/node/program.ts';
 import { acquireRequest, LockServer, type AcquireRequest } from '../lib/guarded-resource/lock-server.ts';
 import { numberOf } from '../lib/requests.ts';
 
@@ -33,11 +33,15 @@ export class LeaseLockServer extends LockServer {
     return { ...super.status(), role: 'primary' };
   }
 
+  protected override handlers(): Readonly<Record<string, RequestHandler>> {
+    return { acquire: (body) => this.#acquire(body), ...super.handlers() };
+  }
+
   /**
    * Grants the lock within `waitMs`, or refuses. The client uses `waitedMs` to compute the earliest start of
    * its lease.
    */
-  protected override async acquire(body: JsonObject): Promise<Json> {
+  async #acquire(body: JsonObject): Promise<Json> {
     const grant = await this.#wait(acquireRequest(body), numberOf(body, 'waitMs'));
     const { recorded } = this.state;
     await this.durable();

@@ -6,13 +6,26 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
-import type { RequestHandler } from '../../harness/node/program.ts';
-import { LockServer } from '../lib/guarded-resource/lock-server.ts';
+import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
+import { acquireRequest, LockServer } from '../lib/guarded-resource/lock-server.ts';
 import { keyOf, numberOf } from '../lib/requests.ts';
 
 export class RedlockServer extends LockServer {
   protected override handlers(): Readonly<Record<string, RequestHandler>> {
-    return { ...super.handlers(), 'raise-fence': (body) => this.state.checked(this.#raise(body)) };
+    return {
+      acquire: (body) => this.state.checked(this.#acquire(body)),
+      ...super.handlers(),
+      'raise-fence': (body) => this.state.checked(this.#raise(body)),
+    };
+  }
+
+  /** Grants the lock if it is free, otherwise refuses. */
+  async #acquire(body: JsonObject): Promise<Json> {
+    const request = acquireRequest(body);
+    if (this.holder(request.key) !== undefined) throw new Refusal('held');
+    this.grant(request);
+    await this.durable();
+    return { fence: this.fence(request.key) };
   }
 
   async #raise(body: JsonObject): Promise<Json> {

@@ -81,23 +81,12 @@ export class LockServer implements RunningNode {
     return { role: 'lock-server', held: held.length };
   }
 
+  /** Each kind of server adds its own `acquire`. */
   protected handlers(): Readonly<Record<string, RequestHandler>> {
     return {
-      acquire: (body) => this.acquire(body),
       renew: (body) => this.#renew(body),
       release: (body) => this.state.checked(this.#release(body)),
     };
-  }
-
-  /** Grants the lock if it is free, otherwise refuses. */
-  protected async acquire(body: JsonObject): Promise<Json> {
-    const request = acquireRequest(body);
-    if (this.holder(request.key) !== undefined) throw new Refusal('held');
-    this.grant(request);
-    const { recorded } = this.state;
-    await this.durable();
-    this.state.assertSynced(recorded);
-    return { fence: this.fence(request.key) };
   }
 
   /** The clock that ends leases. */
