@@ -4,6 +4,7 @@
  * (task/io.ts), and the attempt reads or writes for it.
  */
 import { formatDuration } from '../../harness/base/time.ts';
+import { rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { FunctionOutcome, NodeContext, NodeFunctions } from '../../harness/node/program.ts';
 import type { DataFile } from '../lib/batch-jobs/api.ts';
 import { pausedName } from './functions.ts';
@@ -81,6 +82,7 @@ export class Attempt {
       if ('steps' in step) {
         [this.#pause, given, replay] = [step, [], undefined];
         this.#pauses++;
+        if (this.#pauses === 1 && rarely('lose a paused task')) this.#forget();
         if (this.#worker.hasEnded()) throw new Lost('the job has ended');
         if ('read' in step) given.push(await this.#inputs.read(step.read));
         else await this.#write(step.write, blocks);
@@ -166,6 +168,7 @@ export class Attempt {
       this.#shuffleFiles++;
       return outputs.write(attempt, blocks);
     }
+    sometimes(this.#written.length > 0, 'a task writes a second file');
     const further = this.#written.length === 0 ? '' : `.${padded(this.#written.length)}`;
     const path = `${SCRATCH}/${job}/part-${padded(task)}-${attempt}${further}`;
     await files.write(path, blocks[0]).catch(throwAsLost);
@@ -184,11 +187,15 @@ export class Attempt {
 
   #cleanUp(): void {
     if (this.#pause === undefined) return;
-    const { outputs, functions, log } = this.#worker;
+    const { outputs, log } = this.#worker;
     const { job, attempt } = this.#assignment;
     if (this.#spills > 0) log.info('spilled', { serial: job, attempt, files: this.#spills });
     outputs.remove([spillsOf(this.#assignment)]);
-    void functions.run('forget', { value: [pausedName(this.#assignment)] }, Infinity);
+    this.#forget();
+  }
+
+  #forget(): void {
+    void this.#worker.functions.run('forget', { value: [pausedName(this.#assignment)] }, Infinity);
   }
 }
 

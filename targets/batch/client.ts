@@ -10,7 +10,9 @@ import type { JsonObject } from '../../harness/base/json.ts';
 import { callWhenUp } from '../lib/call-when-up.ts';
 import { client as filesClient } from '../dfs/client.ts';
 import { RemoteFiles } from '../dfs/remote.ts';
+import { encode } from '../dfs/requests.ts';
 import { inOrder } from '../lib/node-order.ts';
+import type { Layout } from '../workloads/batch.ts';
 import type { JobStatus } from './protocol.ts';
 
 /** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one advances. */
@@ -20,10 +22,13 @@ const OWN = ['submit', 'result', 'drain', 'cancel', 'events'];
 
 type Call = (path: string, body: JsonObject) => Promise<Reply>;
 
+type Page = { cursor: string; events: { event: string; job: string; state: string }[] };
+
 export const client: ClientFactory = (context) => {
   const [master] = context.nodes.toSorted(inOrder);
   const files = filesClient(context);
   let inputs = 0;
+  let cursor: string | null = null;
   const drain = drainer(() => context.now());
   return {
     async invoke(invocation, timeoutMs): Promise<Completion> {
@@ -36,18 +41,27 @@ export const client: ClientFactory = (context) => {
         if (f === 'drain') return { type: 'ok', value: await drain(call, timeoutMs / 2), node: master };
         if (f === 'result')
           return { type: 'ok', value: await resultOf(call, id, timeoutMs / 2), node: master };
-        if (f === 'events') return { type: 'ok', value: await statesOf(call, id), node: master };
+        if (f === 'events') {
+          const page = (await answerOf(call, 'events', value === null ? {} : { after: cursor })) as Page;
+          ({ cursor } = page);
+          return { type: 'ok', value: statesIn(page, id), node: master };
+        }
         if (f === 'cancel') {
           await context.sleep((value as { afterMs: number }).afterMs);
           const reply = await call('cancel', { id });
           if (reply.kind !== 'answer') return completionOf(reply, master);
           return { type: 'ok', value: { state: (reply.body as JobStatus).state }, node: master };
         }
-        const { lines, ...settings } = value as JsonObject;
+        const { lines, layout, ...settings } = value as JsonObject;
         const input = `/input/${context.session}-${++inputs}`;
+        const body = { ...settings, id, input, output: outputOf(id) };
+        if (layout !== undefined) {
+          await storeInput(call, input, lines as string[], layout as Layout);
+          return completionOf(await submitTwice(call, body), master);
+        }
         const text = (lines as string[]).map((line) => `${line}\n`).join('');
         await new RemoteFiles(call).put(input, [Buffer.from(text)]);
-        return completionOf(await call('submit', { ...settings, id, input, output: outputOf(id) }), master);
+        return completionOf(await call('submit', body), master);
       } catch (error) {
         // Only `submit` and `cancel` have an effect, and `call` never throws, so the error came before them.
         return { type: 'fail', error: messageOf(error), node: master };
@@ -55,6 +69,45 @@ export const client: ClientFactory = (context) => {
     },
   };
 };
+
+async function answerOf(call: Call, path: string, body: JsonObject): Promise<JsonObject> {
+  const reply = await call(path, body);
+  if (reply.kind !== 'answer') throw new Error(reply.error);
+  return reply.body as JsonObject;
+}
+
+/** Stores the lines in a folder. Each piece of an upload is a chunk, so even a tiny file can have several. */
+async function storeInput(call: Call, folder: string, lines: string[], layout: Layout): Promise<void> {
+  const { files, chunks, start, end, isOpen } = layout;
+  const share = <T extends { length: number; slice(from: number, to: number): T }>(
+    all: T,
+    at: number,
+    of: number,
+  ): T => all.slice(Math.floor((at * all.length) / of), Math.floor(((at + 1) * all.length) / of));
+  const store = async (_: unknown, file: number): Promise<void> => {
+    const [path, own] = [`${folder}/${file}`, share(lines, file, files)];
+    // An empty last line exists only by its line end.
+    const last = own.length === 0 || (isOpen && own.at(-1) !== '') ? '' : end;
+    const bytes = new TextEncoder().encode(start + own.join(end) + last);
+    const { upload } = await answerOf(call, 'begin-upload', { path });
+    for (let chunk = 0, offset = 0; chunk < chunks; chunk++) {
+      const piece = share(bytes, chunk, chunks);
+      await answerOf(call, 'upload', { upload, offset, base64: encode(piece, 'base64') });
+      offset += piece.length;
+    }
+    await answerOf(call, 'finish-upload', { upload, path });
+  };
+  await Promise.all(Array.from({ length: files }, store));
+}
+
+/** Sends two copies at once, as a client does that repeats a request. A refusal counts only if both are refused. */
+async function submitTwice(call: Call, body: JsonObject): Promise<Reply> {
+  const { accepted: since } = await answerOf(call, '_/status', {});
+  const replies = await Promise.all([call('submit', { ...body, since }), call('submit', { ...body, since })]);
+  return (
+    replies.find(({ kind }) => kind === 'answer') ?? replies.find(({ kind }) => kind === 'lost') ?? replies[0]
+  );
+}
 
 function outputOf(id: string): string {
   return `/output/${id}`;
@@ -86,10 +139,7 @@ function drainer(now: () => number): (call: Call, waitMs: number) => Promise<Jso
   };
 }
 
-async function statesOf(call: Call, id: string): Promise<string[]> {
-  const reply = await call('events', {});
-  if (reply.kind !== 'answer') throw new Error(reply.error);
-  const { events } = reply.body as { events: { event: string; job: string; state: string }[] };
+function statesIn({ events }: Page, id: string): string[] {
   return events.filter(({ event, job }) => event === 'job' && job === id).map(({ state }) => state);
 }
 

@@ -4,6 +4,7 @@
  * and `count` make sure that each task still counts once.
  */
 import type { Json } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Count, Counters } from './protocol.ts';
 
@@ -52,10 +53,16 @@ export class Commits {
     else if ('counted' in change) this.#counts.set(change.counted.source, change.counted.counters);
     else if ('committed' in change) {
       const { by, name } = change.committed;
-      this.#stage(by.stage).byTask.set(by.task, change.committed);
-      this.#stage(by.stage).byName.set(name, change.committed);
+      const { attempts, byTask, byName } = this.#stage(by.stage);
+      always(!byTask.has(by.task) && !byName.has(name), 'a task has one committed attempt', by);
+      always(by.stageAttempt <= attempts, 'a stage attempt begins before its commits', by);
+      sometimes(by.stageAttempt < attempts, 'a task of an earlier stage attempt commits');
+      byTask.set(by.task, change.committed);
+      byName.set(name, change.committed);
     } else {
-      const { by, name } = change.revoked;
+      const { by, name, life } = change.revoked;
+      always(life !== undefined, "only output on a worker's disk is revoked", by);
+      always(this.#stage(by.stage).byName.has(name), 'only a committed attempt is revoked', by);
       this.#stage(by.stage).byTask.delete(by.task);
       this.#stage(by.stage).byName.delete(name);
     }

@@ -31,6 +31,7 @@ export interface Task {
   readonly memory: Map<string, unknown>;
   readonly io: TaskIo;
   readonly groupBytes: number;
+  readonly cacheBytes: number;
   /** Defers a change of `memory` until the task succeeds, so that a rerun of a failed task takes the same steps. */
   onSuccess(run: () => void): void;
 }

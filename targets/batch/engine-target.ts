@@ -2,12 +2,13 @@
 import { progress } from '../../checkers/index.ts';
 import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
 import type { Need, Target, Workload } from '../../harness/run/target.ts';
+import { SEARCHED } from '../dfs/settings.ts';
 import { logged, noNodeFails, progressOf, safe, succeeded } from '../lib/claims.ts';
 import { batch, JOBS_KEPT } from '../workloads/batch.ts';
 import { files } from '../workloads/files.ts';
 import { records } from '../workloads/records.ts';
 import { client } from './client.ts';
-import { KEPT } from './submission.ts';
+import { LIMITS } from './protocol.ts';
 
 const taskRepeated: Need = {
   unmet: 'no task had a second attempt',
@@ -34,18 +35,34 @@ const jobCancelled: Need = {
   isMet: (run) => succeeded(run, 'cancel').some(({ value }) => equal(value, { state: 'cancelled' })),
 };
 
-/** @param spilling the engine's workload with spills and cancellations */
-export function engineTarget(spilling: Workload): Omit<Target, 'name' | 'summary' | 'nodeModule'> {
+const jobFailed: Need = {
+  unmet: 'no job failed',
+  remedy: 'run longer',
+  isMet: (run) =>
+    succeeded(run, 'result').some(({ value }) => isJsonObject(value) && value.state === 'failed'),
+};
+
+/** @param own the engine's workloads with spills and cancellations */
+export function engineTarget(...own: Workload[]): Omit<Target, 'name' | 'summary' | 'nodeModule'> {
   return {
     nodes: 5,
     nodesMin: 2,
     // No other node can take the master's place.
     mayMiss: () => 0,
     options: { jobsKept: JOBS_KEPT, eventsKept: 500 },
-    upOptions: KEPT,
+    upOptions: LIMITS,
+    // The checker must know `jobsKept`, so it is not drawn.
+    searchOptions: {
+      ...SEARCHED,
+      eventsKept: { least: 1, most: 200 },
+      slots: { least: 1, most: 4 },
+      pieceBytes: { oneOf: [32, 100, 300] },
+      fetchesAtOnce: { least: 1, most: 4 },
+      beyondBytes: { least: 1, most: 64 },
+    },
     client,
     // The nodes also serve the requests of the file system.
-    workloads: [batch, spilling, records, files],
+    workloads: [batch, ...own, records, files],
     checkers: [progress],
     claims: [
       safe(
@@ -55,7 +72,8 @@ export function engineTarget(spilling: Workload): Omit<Target, 'name' | 'summary
         taskSpilled,
       ),
       safe('a result equals that of a sequential run', 'batch-result'),
-      safe('a cancelled or failed job has no output', 'batch-ends', jobCancelled),
+      safe('a cancelled job has no output', 'batch-ends', jobCancelled),
+      safe('a failed job has no output', 'batch-ends', jobFailed),
       safe('all answers agree on how a job ended', 'batch-ends'),
       safe('a read has only whole records that were appended', 'record-integrity'),
       safe('an acknowledged record is readable, whole and at its offset', 'record-append'),

@@ -3,6 +3,7 @@
  * memory for clients that follow a job, so both show the same.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { pageOf } from '../lib/sizes.ts';
 
@@ -11,6 +12,8 @@ export class Events {
   readonly #latest: JsonObject[] = [];
   readonly #kept: number;
   #dropped = 0;
+  /** Only an assertion uses this count. */
+  #added = 0;
 
   /** @param kept at least this many events are kept, and fewer than twice as many */
   constructor(context: NodeContext, kept: number) {
@@ -21,6 +24,7 @@ export class Events {
   add(event: string, fields: JsonObject): void {
     const { log, clock } = this.#context;
     log.info(event, fields);
+    this.#added++;
     this.#latest.push({ time: clock.wall(), level: 'info', event, ...fields });
     if (this.#latest.length === 2 * this.#kept) this.#dropped += this.#latest.splice(0, this.#kept).length;
   }
@@ -32,6 +36,12 @@ export class Events {
   after(cursor: Json | undefined, epoch: number): JsonObject {
     const [, from, count] = (typeof cursor === 'string' ? /^(\d+)\/(\d+)$/.exec(cursor) : null) ?? [];
     const rest = this.#latest.slice(Number(from) === epoch ? Math.max(0, Number(count) - this.#dropped) : 0);
+    if (Number(from) === epoch && Number(count) <= this.#added) {
+      const unseen = this.#added - Number(count);
+      const isRight =
+        unseen <= this.#kept ? rest.length === unseen : rest.length >= this.#kept && rest.length <= unseen;
+      always(isRight, 'a cursor skips and repeats no event that is kept');
+    }
     const events = pageOf(rest);
     return {
       events,

@@ -6,6 +6,7 @@
 import type { FunctionData, FunctionScope, NodeFunction } from '../../harness/node/program.ts';
 import { Driver, type Engine, type OpenedTask, type Task } from './driver.ts';
 import { JobError, MIB, RESULTS_BYTES_MAX, type Replay, type TaskCall, type TaskStep } from './protocol.ts';
+import { CACHE_BYTES } from './submission.ts';
 import { TaskIo, type Given, type Work } from './task/io.ts';
 import { UserCode, WrongRecord } from './user-code.ts';
 
@@ -86,6 +87,7 @@ function begin(driver: Driver, call: TaskCall, given: readonly Given[], scope: F
     memory: scope.memory,
     io: new TaskIo(given, driver.job.spillBytes),
     groupBytes: driver.job.groupBytes,
+    cacheBytes: driver.job.cacheBytes ?? CACHE_BYTES.usual,
     onSuccess: (run) => void afterwards.push(run),
   };
   const { compute, output } = driver.open(call.stage, task);

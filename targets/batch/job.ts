@@ -7,6 +7,7 @@
  * even from before a crash, so the job succeeds. A cancelled job therefore never has output.
  */
 import { textBytes, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeFunctions, type NodeId } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { FileSystem } from '../dfs/file-system.ts';
@@ -101,6 +102,7 @@ export class Job {
   }
 
   cancel(): void {
+    sometimes(this.#results.length > 0, 'a job is cancelled after an action');
     this.#isCancelled = true;
     this.#stages.abort();
   }
@@ -164,7 +166,7 @@ export class Job {
     for (;;) {
       const status = await this.#rename(files).catch(() => undefined);
       failPoint('after-rename');
-      if (status !== undefined) return status;
+      if (status !== undefined && !rarely('repeat a rename')) return status;
       await pause(timers, RENAME_AGAIN_MS);
     }
   }
@@ -173,12 +175,17 @@ export class Job {
   async #rename(files: readonly DataFile[]): Promise<JobStatus> {
     const { output } = this.spec;
     const moves = files.map(({ path }) => [path, output + path.slice(path.lastIndexOf('/'))] as const);
+    always(
+      new Set(moves.map(([, to]) => to)).size === moves.length,
+      'each file of an output has its own name',
+    );
     if (textBytes(moves) > RENAME_BYTES_MAX)
       return { state: 'failed', error: `the output has ${files.length} files: choose a shorter path for it` };
     try {
       await this.#host.files.rename(moves);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      sometimes(true, 'a rename is refused');
       // An earlier try may have succeeded, even before a restart. It has moved all files or none, so one file tells.
       if (!(await this.#exists(moves[0][1])))
         return { state: 'failed', error: `the output cannot be committed: ${error.message}` };

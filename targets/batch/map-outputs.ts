@@ -4,14 +4,14 @@
  * than keeping it safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as
  * lost too. The spills of an attempt are kept in the same way.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
 import { WithBytes, type Calls } from '../lib/calls.ts';
 import { crc32 } from '../lib/storage/checksum.ts';
-import { MIB, type Piece, type WorkerRequest } from './protocol.ts';
+import type { Piece, WorkerRequest } from './protocol.ts';
 
 /** The file that counts the output files, with one byte for each. It is needed because a disk cannot list files. */
 const NUMBERS = 'map-outputs';
-const PIECE_BYTES = MIB;
 
 type Block = { readonly start: number; readonly length: number; readonly checksum: number };
 
@@ -22,9 +22,12 @@ export class MapOutputs {
   readonly #disk: NodeDisk;
   readonly #outputs = new Map<string, { readonly file: number; readonly blocks: readonly Block[] }[]>();
   readonly #free: number[] = [];
+  readonly #used = new Set<number>();
+  readonly #pieceBytes: number;
   #numbers = 0;
 
-  constructor(disk: NodeDisk) {
+  constructor(disk: NodeDisk, pieceBytes: number) {
+    this.#pieceBytes = pieceBytes;
     this.#disk = disk;
   }
 
@@ -37,6 +40,8 @@ export class MapOutputs {
   /** Adds a file to the attempt's output. */
   async write(attempt: string, partitions: readonly Uint8Array[]): Promise<void> {
     const file = this.#free.pop() ?? (await this.#newNumber());
+    always(!this.#used.has(file), 'a file holds the output of one attempt', { file });
+    this.#used.add(file);
     const bytes = new Uint8Array(partitions.reduce((sum, { length }) => sum + length, 0));
     let end = 0;
     const blocks = partitions.map((partition): Block => {
@@ -60,7 +65,8 @@ export class MapOutputs {
     const block = output?.blocks[partition];
     if (output === undefined || block === undefined) return undefined;
     if (block.length === 0) return new WithBytes(block);
-    const range = { offset: block.start + offset, length: Math.min(PIECE_BYTES, block.length - offset) };
+    sometimes(offset > 0, 'a block is read in pieces');
+    const range = { offset: block.start + offset, length: Math.min(this.#pieceBytes, block.length - offset) };
     const bytes = await this.#disk.read(fileName(output.file), range).catch(() => undefined);
     return bytes?.length === range.length ? new WithBytes(block, bytes) : undefined;
   }
@@ -75,6 +81,7 @@ export class MapOutputs {
   async #release(files: readonly number[]): Promise<void> {
     for (const file of files) {
       await this.#disk.remove(fileName(file));
+      this.#used.delete(file);
       this.#free.push(file);
     }
   }
@@ -93,9 +100,10 @@ export async function fetchPiece(
   worker: NodeId,
   piece: Piece,
   timeoutMs: number,
+  pieceBytes: number,
 ): Promise<WithBytes | undefined> {
   const request: WorkerRequest = { kind: 'fetch', ...piece };
-  const answerBytes = piece.offset === 0 ? 0 : PIECE_BYTES;
+  const answerBytes = piece.offset === 0 ? 0 : pieceBytes;
   const answer = await calls.transfer(worker, request, { timeoutMs, answerBytes });
   return answer === undefined || 'lost' in answer.body ? undefined : answer;
 }
@@ -105,11 +113,12 @@ export async function wholeBlock(
   pieceAt: (offset: number) => WithBytes | undefined | Promise<WithBytes | undefined>,
 ): Promise<Uint8Array | undefined> {
   let bytes: Uint8Array | undefined;
-  for (let offset = 0; ; offset += PIECE_BYTES) {
+  for (let offset = 0; ;) {
     const piece = await pieceAt(offset);
     if (piece === undefined) return undefined;
     const { length, checksum } = piece.body as Block;
     (bytes ??= new Uint8Array(length)).set(piece.bytes, offset);
-    if (offset + PIECE_BYTES >= length) return crc32(bytes) === checksum ? bytes : undefined;
+    offset += piece.bytes.length;
+    if (offset >= length) return crc32(bytes) === checksum ? bytes : undefined;
   }
 }

@@ -5,16 +5,17 @@
  * It remembers the last `jobsKept` jobs that ended. Everything else of a job is removed when it ends.
  */
 import { textBytes, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeStatus } from '../../harness/node/program.ts';
-import { JOURNAL_SLACK_BYTES } from '../dfs/settings.ts';
+import { settingsOf } from '../dfs/settings.ts';
 import { Calls, pause } from '../lib/calls.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import { Events } from './events.ts';
 import { Job, type JobChange, type JobHost } from './job.ts';
-import { MIB, SCRATCH, type JobSpec, type JobStatus } from './protocol.ts';
+import { limitsOf, MIB, SCRATCH, type JobSpec, type JobStatus } from './protocol.ts';
 import type { Slot } from './stages.ts';
-import { idIn, KEPT, overlap, requireRecent, specOf, type Capabilities } from './submission.ts';
+import { idIn, overlap, requireRecent, specOf, type Capabilities } from './submission.ts';
 import { Workers, type Work } from './workers.ts';
 
 const WAIT_MS_MAX = 60_000;
@@ -58,10 +59,13 @@ export class Master {
   constructor(context: NodeContext, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    this.#journal = new DurableState(context.disk, 'jobs', () => this.#image(), JOURNAL_SLACK_BYTES);
-    const [jobsKept, eventsKept] = Object.entries(KEPT).map(([name, usual]) =>
-      Math.max(1, Math.ceil(Number(context.options[name] ?? usual))),
+    this.#journal = new DurableState(
+      context.disk,
+      'jobs',
+      () => this.#image(),
+      settingsOf(context).journalSlackBytes,
     );
+    const { jobsKept, eventsKept } = limitsOf(context.options);
     this.#jobsKept = jobsKept;
     this.#events = new Events(context, eventsKept);
   }
@@ -71,6 +75,10 @@ export class Master {
     this.#journal.record({ epoch: ++this.#epoch });
     await this.#journal.durable();
     this.#newestDurable = this.#newest;
+    sometimes(
+      [...this.#running.values()].some(({ changes }) => changes.length > 0),
+      'a new master goes on with a job',
+    );
     this.#workers = new Workers({
       context: this.#context,
       calls: new Calls(this.#context, (_, { job, action }) => this.#replay(Number(job), Number(action))),
@@ -120,6 +128,7 @@ export class Master {
     this.#running.delete(id);
     for (const [oldest, { serial }] of this.#ended) {
       if (this.#ended.size <= this.#jobsKept || this.#running.has(oldest)) break;
+      sometimes(true, 'the master forgets a job');
       this.#ended.delete(oldest);
       this.#newestForgotten = Math.max(this.#newestForgotten, serial);
     }
@@ -165,6 +174,15 @@ export class Master {
     const bytes = running.reduce((sum, { specBytes }) => sum + specBytes, textBytes(accepted));
     if (this.#running.size >= RUNNING_MAX.jobs || bytes > RUNNING_MAX.bytes)
       throw new Refusal(`busy: ${this.#running.size} jobs are running; wait for some to end, or cancel them`);
+    const known = [
+      ...running.map(({ spec }) => spec),
+      ...this.#ended.values(),
+      { serial: this.#newestForgotten },
+    ];
+    always(
+      known.every(({ serial }) => serial < accepted.serial),
+      'each job has a new serial number',
+    );
     this.#journal.record({ accepted });
     void this.#run(this.#add(accepted));
   }
@@ -190,6 +208,7 @@ export class Master {
     const { id, name, serial } = job.spec;
     this.#announce('job', { job: id, name, state: 'running' });
     const ended = await job.run();
+    always(!this.#ended.has(id), 'a job ends once', { id });
     this.#ended.set(id, { serial, ended });
     this.#journal.record({ id, serial, ended });
     this.#announce('job', { job: id, name, ...ended });
@@ -258,7 +277,7 @@ export class Master {
   async #sweepForEver(): Promise<never> {
     const { files } = this.#parts;
     for (;;) {
-      await pause(this.#context.timers, SWEEP_MS);
+      await pause(this.#context.timers, rarely('sweep early') ? SWEEP_MS / 20 : SWEEP_MS);
       // The file system refuses to list too many files. The folders of the jobs that ended can be removed anyway.
       const left = await files
         .list(SCRATCH)

@@ -11,6 +11,7 @@ import type { Engine } from './driver.ts';
 import { functionsOf } from './functions.ts';
 import { MapOutputs } from './map-outputs.ts';
 import { Master } from './master.ts';
+import { limitsOf } from './protocol.ts';
 import { isJobFor } from './submission.ts';
 import { Worker } from './worker.ts';
 
@@ -45,9 +46,10 @@ export function batchNode(
       let role: Master | Worker;
       if (id === master) role = await new Master(context, { ...parts, jobs }).start();
       else {
-        const outputs = new parts.MapOutputs(context.disk);
+        const limits = limitsOf(context.options);
+        const outputs = new parts.MapOutputs(context.disk, limits.pieceBytes);
         await outputs.recover();
-        role = new Worker(context, master, { ...parts, outputs });
+        role = new Worker(context, master, { ...parts, outputs, limits });
         referTo(master, context);
       }
       node.clients.serve({ ...services.requestsOf('dfs'), ...services.requestsOf('batch') });

@@ -6,6 +6,7 @@ import { messageOf } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import type { DataFile } from '../lib/batch-jobs/api.ts';
+import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 
 /** The lines of a file that begin in this range of bytes. */
 export type Split = {
@@ -40,7 +41,35 @@ export type JobSpec = {
   readonly spillBytes: number;
   /** The most values of one key, as JSON, that a task gathers in an array after a spill. */
   readonly groupBytes: number;
+  /** The estimated memory of a worker's cache, up to which this job adds to it. Absent: the engine's default. */
+  readonly cacheBytes?: number;
 };
+
+/** The options of a node. */
+export const LIMITS = {
+  /** How many ended jobs and how many events the master remembers. */
+  jobsKept: 1000,
+  eventsKept: 5000,
+  /** Attempts per worker. With two, one computes while the other reads or writes. */
+  slots: 2,
+  /** The most bytes of map output in one message. */
+  pieceBytes: 2 ** 20,
+  /** How many blocks of map output a task asks for at a time. */
+  fetchesAtOnce: 8,
+  /** How far the reader of a split looks beyond it at first, to find the end of its last line. */
+  beyondBytes: 4096,
+};
+
+export type Limits = Readonly<typeof LIMITS>;
+
+export function limitsOf(options: JsonObject): Limits {
+  const all = Object.entries(LIMITS).map(([name, usual]) => [
+    name,
+    Math.max(1, Math.ceil(Number(options[name] ?? usual))),
+  ]);
+  const limits = Object.fromEntries(all) as Limits;
+  return { ...limits, pieceBytes: Math.min(limits.pieceBytes, PIECE_BYTES_MAX) };
+}
 
 /** Sums of accumulators by name. */
 export type Counters = Readonly<Record<string, number>>;

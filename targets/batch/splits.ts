@@ -2,13 +2,13 @@
  * Cuts text files into splits of equal size, without reading them. A line belongs to the split in which it begins. So
  * the reader of a split skips the rest of an earlier line, and reads beyond the end until its last line is complete.
  */
+import { sometimes } from '../../harness/node/assertions.ts';
 import type { FileSystem } from '../dfs/file-system.ts';
 import type { DataFile } from '../lib/batch-jobs/api.ts';
 import { JobError, MIB, type Split } from './protocol.ts';
 
 const NEWLINE = 0x0a;
-/** How far the reader reads beyond the split to find the end of its last line: the first try, and the limit. */
-const BEYOND_BYTES = [4096, 4 * MIB];
+const LINE_BYTES_MAX = 4 * MIB;
 
 /** An empty file has one split, so that every stage has a task. */
 export function splitsOf(files: readonly DataFile[], splitBytes: number): Split[] {
@@ -25,11 +25,17 @@ export function splitsOf(files: readonly DataFile[], splitBytes: number): Split[
   });
 }
 
-export async function readSplit(files: Pick<FileSystem, 'read'>, split: Split): Promise<Uint8Array> {
+/** @param beyondBytes how far the first try reads beyond the split */
+export async function readSplit(
+  files: Pick<FileSystem, 'read'>,
+  split: Split,
+  beyondBytes: number,
+): Promise<Uint8Array> {
   const { path, fileLength, start, end } = split;
   // The byte before the split tells whether the split starts with a new line.
   const offset = Math.max(0, start - 1);
-  for (const beyond of BEYOND_BYTES) {
+  for (const beyond of [beyondBytes, LINE_BYTES_MAX]) {
+    sometimes(beyond > beyondBytes, 'a long line needs a second read');
     const length = Math.min(fileLength, end + beyond) - offset;
     const bytes = await files.read(path, { offset, length });
     if (bytes.length < length) throw new JobError(`${path} has become shorter since the job began`);
@@ -38,7 +44,7 @@ export async function readSplit(files: Pick<FileSystem, 'read'>, split: Split): 
     if (first >= end - offset) return new Uint8Array();
     if (last < Infinity || offset + length === fileLength) return bytes.subarray(first, last);
   }
-  throw new JobError(`${path} has a line of more than ${BEYOND_BYTES[1] / MIB} MiB at byte ${end}`);
+  throw new JobError(`${path} has a line of more than ${LINE_BYTES_MAX / MIB} MiB at byte ${end}`);
 }
 
 /** The number of lines that begin before the split. It reads the file up to there, so use it only for an error. */

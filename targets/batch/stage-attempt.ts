@@ -43,6 +43,10 @@ export class StageAttempt {
     this.#lastStart = now;
   }
 
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   start(worker: NodeId, now: number): { readonly id: AttemptId; readonly isBackup: boolean } | undefined {
     const task = this.#nearest(worker, now) ?? this.#straggler(worker, now);
     if (task === undefined) return undefined;

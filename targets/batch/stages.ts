@@ -7,6 +7,7 @@
  * still commit. The next stage attempt does not wait for them, and runs the same tasks.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { AttemptId, Commit, Commits } from './commits.ts';
 import type { ActionResult, Assignment, Backups, Failure, Location, Report, StagePlan } from './protocol.ts';
@@ -71,11 +72,20 @@ export class Stages {
       const started = (this.#current.get(stage) ?? this.#begin(stage)).start(slot.worker, this.#now());
       if (started === undefined) continue;
       const { id, isBackup } = started;
+      always(!this.#commits.tasksOf(stage).has(id.task), 'a committed task does not start again', id);
       this.#running.set(id, slot);
       this.#announce('attempt', { ...id, state: 'running', ...(isBackup && { backup: true }) });
       const sources = this.#plan[stage].parents.map((parent) => [parent, this.#locations(parent)] as const);
+      const isWhole = sources.every(([parent, { length }]) => length === this.#plan[parent].tasks);
+      always(isWhole, 'a task gets one output of each task before it', id);
       return { id, sources: Object.fromEntries(sources) };
     }
+    // No client can tell a stuck job from a slow one, but the master can.
+    if (this.#settle !== undefined && this.#running.size === 0)
+      always(
+        [...this.#current.values()].some(({ isWaiting }) => isWaiting),
+        'an unfinished action has a task that runs or waits',
+      );
     return undefined;
   }
 
@@ -94,6 +104,7 @@ export class Stages {
         value: report.value,
         ...(report.isLocal && { life: slot.life }),
       };
+      sometimes(this.#commits.tasksOf(id.stage).has(id.task), 'two attempts of a task succeed');
       if (this.#commits.offer(commit, report.counts)) this.#committed(id);
       else this.#announce('attempt', { ...id, state: 'discarded' });
     }
@@ -155,7 +166,7 @@ export class Stages {
     this.#announce('attempt', { ...id, state: 'committed' });
     for (const dataset of this.#plan[stage].caches ?? []) this.#cachedAt.set(`${dataset}/${task}`, worker);
     this.#current.get(stage)?.committed(id, this.#now());
-    if (this.#isComplete(stage)) this.#current.delete(stage);
+    if (this.#isComplete(stage) || rarely('end a stage attempt early')) this.#current.delete(stage);
     this.#endIfComplete();
   }
 
@@ -177,7 +188,9 @@ export class Stages {
   /** Revokes map output that could not be fetched. Ignores a late report about output that was replaced since. */
   #fetchFailed({ stage, worker }: AttemptId, source: Location): void {
     const sources = this.#plan[stage].parents.flatMap((parent) => this.#locations(parent));
-    if (!sources.some(({ attempt }) => attempt === source.attempt)) return;
+    const isReplaced = !sources.some(({ attempt }) => attempt === source.attempt);
+    sometimes(isReplaced, 'a failed fetch names output that was replaced');
+    if (isReplaced) return;
     // The worker's other output is probably unreachable too. Each later failed fetch would cost a stage attempt.
     this.#revoke(({ by }) => by.worker === source.worker, `${worker} could not fetch from ${source.worker}`);
   }
@@ -192,6 +205,7 @@ export class Stages {
     const last = this.#plan.length - 1;
     if (!this.#isComplete(last)) return;
     const values = this.#commits.outputsOf(last).map(({ value }) => value);
+    always(values.length === this.#plan[last].tasks, 'an action has one value for each task');
     this.#end({ values, counters: this.#commits.counters() });
   }
 

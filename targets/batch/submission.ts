@@ -18,20 +18,19 @@ const FIELDS = [
   'backups',
   'spillBytes',
   'groupBytes',
+  'cacheBytes',
   'since',
 ];
 const SPLIT_BYTES = { usual: 2 * MIB, most: 16 * MIB };
 const DEADLINE_MS = { usual: 10_000, most: 3_600_000 };
 const FETCH_MS = { usual: 1500, most: 600_000 };
-/** Both defaults suit a heap of 80 MiB, which two tasks and the cache share. */
+/** These defaults suit a heap of 80 MiB, which two tasks and the cache share. */
 const SPILL_BYTES = { usual: 12 * MIB, most: 256 * MIB };
 const GROUP_BYTES = { usual: 40 * MIB, most: 1024 * MIB };
+export const CACHE_BYTES = { usual: 32 * MIB, most: 1024 * MIB };
 const PARTITIONS_MAX = 10_000;
 /** By default, a shuffle has a partition for this much of the input, and at least one for each worker. */
 const PARTITION_BYTES = 4 * MIB;
-
-/** How many ended jobs and how many events the master remembers, unless its options say otherwise. */
-export const KEPT = { jobsKept: 1000, eventsKept: 5000 };
 
 export interface Capabilities {
   /** The jobs by name. If a job lists its `parameters`, any other parameter is refused. */
@@ -99,6 +98,7 @@ export async function specOf(
     backups,
     spillBytes: countIn(body, 'spillBytes', SPILL_BYTES),
     groupBytes: countIn(body, 'groupBytes', GROUP_BYTES),
+    ...('cacheBytes' in body && { cacheBytes: countIn(body, 'cacheBytes', CACHE_BYTES) }),
   };
 }
 

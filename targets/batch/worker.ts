@@ -2,16 +2,19 @@
  * A worker runs the attempts that the master sends, each at most once, and serves its map output to other workers. It
  * keeps nothing across a restart. Its answers to pings name its incarnation, so the master notices a restart.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
+import { equal, type JsonObject } from '../../harness/base/json.ts';
+import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
-import { Calls, type WithBytes } from '../lib/calls.ts';
+import { Calls, pause, type WithBytes } from '../lib/calls.ts';
 import { Attempt, type WorkerParts } from './attempt.ts';
 import type { Assignment, Replay, Report, WorkerRequest } from './protocol.ts';
 
 const REPLAY_MS = 3000;
+/** The longest delay of a report, when a search makes an attempt straggle. */
+const STRAGGLE_MS = 400;
 
 interface LocalJob {
-  readonly reports: Map<string, Promise<Report>>;
+  readonly reports: Map<string, { readonly assignment: Assignment; readonly report: Promise<Report> }>;
   readonly interrupted: Set<string>;
   running: number;
   hasEnded?: boolean;
@@ -19,7 +22,7 @@ interface LocalJob {
   replay?: { readonly action: number; readonly answer: Promise<JsonObject | undefined> };
 }
 
-type Parts = Pick<WorkerParts, 'functions' | 'files' | 'outputs'>;
+type Parts = Pick<WorkerParts, 'functions' | 'files' | 'outputs' | 'limits'>;
 
 export class Worker {
   readonly #context: NodeContext;
@@ -62,9 +65,16 @@ export class Worker {
       running: 0,
     };
     this.#jobs.set(assignment.job, job);
-    const report = job.reports.get(assignment.attempt) ?? this.#run(job, assignment);
-    job.reports.set(assignment.attempt, report);
-    return report;
+    const { attempt } = assignment;
+    for (const { reports } of this.#jobs.values()) {
+      const earlier = reports.get(attempt)?.assignment;
+      always(earlier === undefined || equal(earlier, assignment), 'each attempt has its own name', {
+        attempt,
+      });
+    }
+    const known = job.reports.get(attempt) ?? { assignment, report: this.#run(job, assignment) };
+    job.reports.set(attempt, known);
+    return known.report;
   }
 
   async #run(job: LocalJob, assignment: Assignment): Promise<Report> {
@@ -77,6 +87,7 @@ export class Worker {
       interrupted: job.interrupted,
       hasEnded: () => job.hasEnded === true,
     }).run();
+    if (rarely('delay a report')) await pause(this.#context.timers, this.#context.random.int(STRAGGLE_MS));
     this.#context.failPoint('before-report');
     job.running--;
     return report;

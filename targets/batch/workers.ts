@@ -2,13 +2,12 @@
  * The workers as the master sees them. The master pings each one, and keeps its slots filled. A worker that is wrongly
  * taken for dead costs only time, because its attempts have no effect without a commit.
  */
+import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { pause, type Calls } from '../lib/calls.ts';
-import type { Assignment, Report, WorkerRequest } from './protocol.ts';
+import { limitsOf, type Assignment, type Report, type WorkerRequest } from './protocol.ts';
 import type { Slot } from './stages.ts';
 
-/** Attempts per worker. With two, one computes while the other reads or writes. */
-const SLOTS = 2;
 const PING = { everyMs: 200, timeoutMs: 800 };
 /** Timeout of one poll for an attempt's report. The master polls again as long as the worker answers pings. */
 const REPORT_MS = 2000;
@@ -41,10 +40,12 @@ export class Workers {
   readonly #plan: WorkersPlan;
   /** The worker that has waited longest for an attempt comes first. */
   readonly #live = new Map<NodeId, Contact>();
+  readonly #slots: number;
   #attempts = 0;
 
   constructor(plan: WorkersPlan) {
     this.#plan = plan;
+    this.#slots = limitsOf(plan.context.options).slots;
     for (const worker of plan.context.peers) void this.#watch(worker);
   }
 
@@ -54,7 +55,7 @@ export class Workers {
 
   /** Gives every worker one attempt before any gets a second. */
   dispatch(): void {
-    for (let busy = 0; busy < SLOTS; busy++) {
+    for (let busy = 0; busy < this.#slots; busy++) {
       for (const [worker, contact] of [...this.#live]) {
         if (contact.busy > busy) continue;
         const name = `${this.#plan.epoch}-${this.#attempts + 1}`;
@@ -69,6 +70,7 @@ export class Workers {
     const request: WorkerRequest = { kind: 'run', assignment: work.assignment };
     this.#attempts++;
     contact.busy++;
+    always(contact.busy >= 1 && contact.busy <= this.#slots, 'a worker has no more attempts than slots');
     this.#live.delete(worker);
     this.#live.set(worker, contact);
     let report: Report | undefined;

@@ -3,11 +3,10 @@
  * a partition of their own dataset: a scan would otherwise evict each partition just before it is needed. A
  * partition that is not here is computed again from its lineage.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { Task } from '../batch/driver.ts';
-import { MIB, type Count } from '../batch/protocol.ts';
+import type { Count } from '../batch/protocol.ts';
 import { sizeOf } from '../batch/records.ts';
-
-export const CAPACITY_BYTES = 32 * MIB;
 
 class CachedPartition {
   readonly records: readonly unknown[];
@@ -36,7 +35,7 @@ export function findPartition(
 }
 
 export function keepPartition(
-  { job, partition, memory }: Place,
+  { job, partition, memory, cacheBytes }: Place & Pick<Task, 'cacheBytes'>,
   dataset: number,
   { records, counts }: Omit<CachedPartition, 'bytes'>,
 ): void {
@@ -45,7 +44,7 @@ export function keepPartition(
   const held = [...memory].flatMap(([name, entry]) =>
     entry instanceof CachedPartition ? { name, bytes: entry.bytes } : [],
   );
-  let excess = held.reduce((sum, { bytes }) => sum + bytes, kept.bytes - CAPACITY_BYTES);
+  let excess = held.reduce((sum, { bytes }) => sum + bytes, kept.bytes - cacheBytes);
   const evicted: string[] = [];
   for (const { name, bytes } of held) {
     if (excess <= 0 || name.startsWith(prefix)) continue;
@@ -55,4 +54,11 @@ export function keepPartition(
   if (excess > 0) return;
   for (const name of evicted) memory.delete(name);
   memory.set(`${prefix}${partition}`, kept);
+  sometimes(evicted.length > 0, 'the cache evicts a partition');
+  const left = [...memory.values()].filter((entry) => entry instanceof CachedPartition);
+  // The sizes are estimates with fractions, so their sum depends on its order.
+  always(
+    left.reduce((sum, { bytes }) => sum + bytes, 0) < cacheBytes + 1,
+    'the cache is within its capacity',
+  );
 }

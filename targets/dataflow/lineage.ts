@@ -3,6 +3,7 @@
  * Datasets", NSDI 2012). With a narrow dependency, a partition needs one partition of its parent, and
  * records flow through both in one task. With a wide dependency it needs all of them, so the stage is cut there.
  */
+import { sometimes } from '../../harness/node/assertions.ts';
 import type { Driver, Task } from '../batch/driver.ts';
 import type { Split, StagePlan } from '../batch/protocol.ts';
 import { hashPartition } from '../lib/batch-jobs/keys.ts';
@@ -13,7 +14,7 @@ import type { Combiner, KeyOrder } from '../batch/task/groups.ts';
 import type { Work } from '../batch/task/io.ts';
 import { shuffleReader, shuffleWriter, type Consumer } from '../batch/task/shuffle.ts';
 import type { Sink, UserFunction } from '../batch/user-code.ts';
-import { CAPACITY_BYTES, findPartition, keepPartition } from './cache.ts';
+import { findPartition, keepPartition } from './cache.ts';
 
 /** A stage's name lists at most this many of its operations. */
 const NAMED_MAX = 5;
@@ -111,6 +112,7 @@ export function cached(parent: Lineage, dataset: number): Lineage {
     cachedAs: dataset,
     open(task, sink) {
       const found = findPartition(task, dataset);
+      sometimes(found !== undefined, 'a task finds its partition in the cache');
       if (found !== undefined) {
         task.user.counts.push(...found.counts);
         return () => task.io.feed(found.records, sink);
@@ -120,14 +122,14 @@ export function cached(parent: Lineage, dataset: number): Lineage {
       const before = task.user.counts.length;
       const compute = parent.open(task, (record) => {
         // A partition that is larger than the cache must not fill the memory on its way.
-        if (bytes <= CAPACITY_BYTES) bytes += sizeOf(record);
-        if (bytes <= CAPACITY_BYTES) records.push(record);
+        if (bytes <= task.cacheBytes) bytes += sizeOf(record);
+        if (bytes <= task.cacheBytes) records.push(record);
         else records.length = 0;
         sink(record);
       });
       const counts = [...new Set(task.user.counts.slice(before))];
       task.onSuccess(() => {
-        if (bytes <= CAPACITY_BYTES) keepPartition(task, dataset, { records, counts });
+        if (bytes <= task.cacheBytes) keepPartition(task, dataset, { records, counts });
       });
       return compute;
     },

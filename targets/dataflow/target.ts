@@ -3,12 +3,12 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { engineTarget } from '../batch/engine-target.ts';
 import { variantsBeside } from '../lib/claims.ts';
-import { lineages } from '../workloads/batch.ts';
+import { lineages, oddLineages } from '../workloads/batch.ts';
 
 const variant = variantsBeside(import.meta.url);
 
 export default defineTarget({
-  ...engineTarget(lineages),
+  ...engineTarget(lineages, oddLineages),
   name: 'dataflow',
   summary: "Spark's core: lazy datasets with lineage, stages, caching, broadcast variables and accumulators.",
   nodeModule: moduleBeside(import.meta.url, './node'),

@@ -2,6 +2,7 @@
  * A chunk server. It serves its replicas, is the primary of some, and reports to the master in heartbeats. Most
  * heartbeats carry only changes, so their cost does not grow with the number of replicas.
  */
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeStatus } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { MasterLink } from './master-link.ts';
@@ -9,7 +10,7 @@ import type { Chunk, ChunkId, Handlers, Heartbeat, Receipt, ServerProtocol } fro
 import type { Peers } from './peers.ts';
 import { Primary } from './primary.ts';
 import type { Replica, Replicas } from './replicas.ts';
-import { HEARTBEAT_MS, takeReport } from './settings.ts';
+import { HEARTBEAT_MS, settingsOf, takeReport } from './settings.ts';
 
 /** The scrubber checks one replica in this time. */
 const SCRUB_MS = 1000;
@@ -38,6 +39,9 @@ export class ChunkServer {
     },
     advance: async (chunk) => {
       const length = await this.#replicas.advance(chunk);
+      const primary = this.#primaries.get(chunk.id);
+      if (length !== null && primary?.chunk.version === chunk.version)
+        always(length >= primary.committed, 'a lease ends with all that its primary has acknowledged');
       return length === null ? null : { length, life: this.#incarnation };
     },
     append: ({ chunk, record }, _from, bytes) => {
@@ -86,6 +90,7 @@ export class ChunkServer {
     const known = this.#primaries.get(chunk.id);
     if (known?.chunk.version === chunk.version) return known;
     if (chunk.lease?.life !== this.#incarnation || !this.#isCurrent(chunk)) return undefined;
+    always(chunk.lease.primary === this.#context.id, 'only the holder of a lease acts as primary');
     const primary = new Primary(this.#context, this.#peers, chunk);
     this.#primaries.set(chunk.id, primary);
     return primary;
@@ -97,18 +102,20 @@ export class ChunkServer {
 
   async #report(): Promise<never> {
     const { index, damaged } = this.#replicas;
+    const { reportMax } = settingsOf(this.#context);
     const unreported = new Set<ChunkId>();
     let wantsAll = false;
     for (let beat = 0; ; beat++) {
-      const isComplete = wantsAll || beat % COMPLETE_EVERY === 0;
+      const isComplete = wantsAll || beat % COMPLETE_EVERY === 0 || rarely('report all replicas');
       if (isComplete) for (const id of index.keys()) unreported.add(id);
-      const lost = takeReport(new Set(damaged));
-      const seen = new Map([...takeReport(unreported), ...lost].map((id) => [id, index.get(id)]));
+      const lost = takeReport(new Set(damaged), reportMax);
+      const seen = new Map([...takeReport(unreported, reportMax), ...lost].map((id) => [id, index.get(id)]));
+      sometimes(unreported.size > 0, 'a report needs several heartbeats');
       const heartbeat: Heartbeat = {
         held: [...seen.keys()],
         isComplete,
         damaged: lost,
-        used: takeReport(this.#used),
+        used: takeReport(this.#used, reportMax),
       };
       const answer = await this.#master.ask('heartbeat', heartbeat, Infinity);
       wantsAll = answer?.wantsAll === true;
@@ -131,7 +138,10 @@ export class ChunkServer {
       await pause(timers, SCRUB_MS);
       if (round.length === 0) round = random.shuffle([...this.#replicas.index.keys()]);
       const id = round.pop();
-      if (id !== undefined) await this.#replicas.scrub(id);
+      if (id === undefined) continue;
+      await this.#replicas.scrub(id);
+      // A false alarm only costs a copy.
+      if (rarely('take a replica for damaged')) this.#replicas.damaged.add(id);
     }
   }
 }

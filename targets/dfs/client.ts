@@ -64,7 +64,12 @@ async function onRecords(call: Call, f: string, path: string, record: Json): Pro
 async function onFiles(call: Call, f: string, root: string, argument: JsonObject): Promise<Reply> {
   const { path = '', text = '', moves = [] } = argument as { path?: string; text?: string; moves?: Moves };
   const body = { path: root + path, text, moves: moves.map(([from, to]) => [root + from, root + to]) };
-  const reply = await (f === 'upload' ? upload(call, body.path, text) : call(f, body));
+  const { pieceBytes, repeats = false } = argument as { pieceBytes?: number; repeats?: boolean };
+  const send = (): Promise<Reply> => {
+    if (f === 'upload') return upload(call, body.path, text, repeats);
+    return pieceBytes === undefined ? call(f, body) : readInPieces(call, body.path, pieceBytes);
+  };
+  const reply = await send();
   const refused = reply.kind === 'refused' ? ANSWERS.exec(reply.error)?.[0] : undefined;
   if (refused !== undefined) return answer({ refused });
   if (reply.kind !== 'answer') return reply;
@@ -75,8 +80,22 @@ async function onFiles(call: Call, f: string, root: string, argument: JsonObject
   );
 }
 
+/** A file of this workload never changes, so its pieces add up to one read, unless another file takes the path. */
+async function readInPieces(call: Call, path: string, length: number): Promise<Reply> {
+  const files = new Set<Json>();
+  for (let offset = 0, text = ''; ; offset += length) {
+    const reply = await call('read', { path, offset, length });
+    if (reply.kind !== 'answer') return reply;
+    const piece = reply.body as { text: string; file: Json };
+    if (files.add(piece.file).size > 1)
+      return { kind: 'refused', error: `${path} was replaced`, details: {} };
+    text += piece.text;
+    if (piece.text.length < length) return answer({ text });
+  }
+}
+
 /** Sends the text in two pieces. Only the last request can make the file appear, so any earlier failure is certain. */
-async function upload(call: Call, path: string, text: string): Promise<Reply> {
+async function upload(call: Call, path: string, text: string, repeats: boolean): Promise<Reply> {
   const certain = (reply: Reply): Reply =>
     reply.kind === 'lost' ? { kind: 'refused', error: reply.error, details: {} } : reply;
   const begun = await call('begin-upload', { path });
@@ -85,9 +104,12 @@ async function upload(call: Call, path: string, text: string): Promise<Reply> {
   const half = Math.ceil(text.length / 2);
   const chunks: Json[] = [];
   for (const offset of [0, half]) {
-    const sent = await call('upload', { upload, offset, text: text.slice(offset, offset + half) });
+    const piece = text.slice(offset, offset + half);
+    const sent = await call('upload', { upload, offset, text: piece });
     if (sent.kind !== 'answer') return certain(sent);
     chunks.push(...(sent.body as { chunks: Json[] }).chunks);
+    // The node must refuse the copy. If it does not, a later read shows that.
+    if (repeats) await call('upload', { upload, offset, base64: Buffer.from(piece).toString('base64') });
   }
   const finished = await call('finish-upload', { upload, path });
   return finished.kind === 'answer' ? answer({ chunks }) : finished;

@@ -5,6 +5,8 @@
  * A write stores its chunks first and then enters them into the namespace in one step. No other client can see these
  * chunks before, so they need no lease.
  */
+import { equal } from '../../harness/base/json.ts';
+import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type ByteRange, type NodeContext } from '../../harness/node/program.ts';
 import { pause } from '../lib/calls.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
@@ -43,7 +45,7 @@ export class Files implements FileSystem {
   readonly #peers: Peers;
   readonly #master: MasterLink;
   readonly #settings: Settings;
-  readonly #transfers = new Transfers();
+  readonly #transfers: Transfers;
   /** The serial numbers of the changes that wait for an answer, the oldest first. */
   readonly #open = new Set<number>();
   #session: number | undefined;
@@ -55,6 +57,7 @@ export class Files implements FileSystem {
     this.#peers = peers;
     this.#master = master;
     this.#settings = settingsOf(context);
+    this.#transfers = new Transfers(this.#settings.transferBytes);
   }
 
   list(path: string): Promise<readonly FileInfo[]> {
@@ -83,7 +86,10 @@ export class Files implements FileSystem {
       const found = await this.#askMaster('locate', { path: filePath(path), range });
       if (found === 'missing') throw new Refusal(missing(path));
       const parts = await inWindows(found.chunks, (located) => this.#readChunk(path, located, range));
-      return { file: found.first, bytes: parts.length === 1 ? parts[0] : Buffer.concat(parts) };
+      const bytes = parts.length === 1 ? parts[0] : Buffer.concat(parts);
+      always(bytes.length <= range.length, 'a read stays within its range');
+      sometimes(offset > 0 && parts.length > 1, 'a read begins within a file and spans chunks');
+      return { file: found.first, bytes };
     });
   }
 
@@ -126,6 +132,7 @@ export class Files implements FileSystem {
       const at = await this.#transfers.run(bytes.length, () =>
         this.#askPrimary(chunk, 'append', { chunk, record }, bytes),
       );
+      always(at >= chunk.length, 'a record comes after those of earlier leases');
       return {
         offset: start + at,
         chunk: { id: chunk.id, version: chunk.version, length: at + bytes.length },
@@ -170,6 +177,7 @@ export class Files implements FileSystem {
     const bytes = await this.#transfers.run(length, () =>
       this.#peers.read(servers, { id, version, range: { offset, length } }),
     );
+    always(bytes === undefined || bytes.length === length, 'a server sends all bytes of a range');
     if (bytes !== undefined) return bytes;
     throw new Unavailable(
       `the replicas of ${path} at byte ${start} are damaged or out of reach (${servers.join(' ')})`,
@@ -228,9 +236,18 @@ export class Files implements FileSystem {
     const session = await this.#join();
     const serial = ++this.#changes;
     const [oldest] = this.#open.add(serial);
-    const asked = this.#askMaster('change', { ticket: { session, serial, oldest }, change });
+    const ask = (): Promise<Answer<'change'>> =>
+      this.#askMaster('change', { ticket: { session, serial, oldest }, change });
+    // The first answer can be lost, so the second must be the same.
+    const again = async (first: Answer<'change'>): Promise<Answer<'change'>> => {
+      const second = await ask();
+      always(equal(first, second), 'a repeated change has the same outcome', { first, second });
+      return second;
+    };
+    const asked = rarely('repeat a change') ? ask().then(again) : ask();
     const { refused, details, expired } = await asked.finally(() => this.#open.delete(serial));
     if (refused !== undefined) throw new Refusal(refused, details);
+    sometimes(expired === true, 'a write must store its chunks again');
     if (expired) throw new Unavailable('the master has changed during the write, or the write took too long');
   }
 

@@ -17,7 +17,7 @@ import { Namespace } from './master/namespace.ts';
 import { Peers } from './peers.ts';
 import { Replicas } from './replicas.ts';
 import { requestsFor } from './requests.ts';
-import { JOURNAL_SLACK_BYTES, settingsOf } from './settings.ts';
+import { settingsOf } from './settings.ts';
 
 const CORRECT = { Namespace, Replicas };
 
@@ -27,7 +27,8 @@ export async function startFileSystem(
   replaced: Partial<typeof CORRECT> = {},
 ): Promise<{ files: FileSystem; status(): NodeStatus }> {
   const parts = { ...CORRECT, ...replaced };
-  const { masters, servers } = settingsOf(context);
+  const settings = settingsOf(context);
+  const { masters, servers } = settings;
   const services = new Services(context);
   const peers = new Peers(services.contextOf('files'));
   const link = new MasterLink(context, peers);
@@ -35,7 +36,7 @@ export async function startFileSystem(
     ? await startMaster(context, services, peers, parts.Namespace)
     : undefined;
   const server = servers.includes(context.id)
-    ? new ChunkServer(context, peers, link, new parts.Replicas(context))
+    ? new ChunkServer(context, peers, link, new parts.Replicas(context, settings))
     : undefined;
   await server?.start();
   peers.serve({ ...server?.handlers, ...(master && { master: (call, from) => master.handle(call, from) }) });
@@ -51,10 +52,10 @@ async function startMaster(
   peers: Peers,
   NamespaceClass: typeof Namespace,
 ): Promise<Master | MasterReplica> {
-  const { masters, others } = settingsOf(context);
+  const { masters, others, journalSlackBytes } = settingsOf(context);
   if (masters.length === 1) {
     const namespace = new NamespaceClass(
-      (image) => new DurableState(context.disk, 'namespace', image, JOURNAL_SLACK_BYTES),
+      (image) => new DurableState(context.disk, 'namespace', image, journalSlackBytes),
     );
     const master = new Master(context, peers, namespace);
     await master.start();

@@ -6,6 +6,7 @@
  * server then costs one wait, and a busy one loses no work.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Calls, WithBytes, type Transfer } from '../lib/calls.ts';
 import type { Answer, Handlers, Request, RequestName } from './messages.ts';
@@ -77,7 +78,7 @@ export class Peers {
       const askOne = async (server: NodeId): Promise<void> => {
         open.add(server);
         timely.add(server);
-        const cancel = this.#context.timers.after(lateMs, () => {
+        const cancel = this.#context.timers.after(rarely('take an answer for late') ? 0 : lateMs, () => {
           timely.delete(server);
           void this.#suspect(server);
           proceed();

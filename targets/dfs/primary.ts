@@ -5,6 +5,7 @@
  * After a mutation has failed, the replicas may differ. The primary then takes no further record, and its clients ask
  * the master for a new lease.
  */
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import type { Chunk } from './messages.ts';
 import type { Peers } from './peers.ts';
@@ -41,6 +42,7 @@ export class Primary {
 
   /** The offset of the record. Null if the chunk is full, or if a replica has failed. */
   async append(record: string, bytes: Uint8Array): Promise<number | null> {
+    sometimes(this.#offsets.has(record), 'a primary gets a record twice');
     if (!this.#offsets.has(record) && this.#end < this.#fullBytes) {
       this.#offsets.set(record, this.#end);
       this.#end += bytes.length;
@@ -55,7 +57,9 @@ export class Primary {
 
   async #mutate(): Promise<boolean> {
     const { id, version, servers } = this.chunk;
+    sometimes(this.#waiting.length > 1, 'records share a mutation');
     const bytes = Buffer.concat(this.#waiting.splice(0));
+    always(this.#committed + bytes.length === this.#end, 'a mutation puts each record at its offset');
     const mutation = { id, version, offset: this.#committed };
     const answers = await Promise.all(
       servers.map((server) => this.#peers.ask(server, 'mutate', mutation, { bytes, timeoutMs: MUTATION_MS })),

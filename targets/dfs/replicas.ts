@@ -6,14 +6,15 @@
  * enters the index before its file is made and leaves it after its file is gone, so a crash leaves no unknown file.
  * Operations on one replica run one at a time. A disk error ends the node, as in lib/storage/journal.ts.
  */
+import { equal } from '../../harness/base/json.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { ByteRange, NodeContext } from '../../harness/node/program.ts';
 import { crc32 } from '../lib/storage/checksum.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
 import type { Chunk, ChunkId, Request } from './messages.ts';
-import { JOURNAL_SLACK_BYTES } from './settings.ts';
+import type { Settings } from './settings.ts';
 
-const BLOCK_BYTES = 64 * 1024;
-const TOMBSTONES_MAX = 32;
+type Limits = Pick<Settings, 'blockBytes' | 'tombstonesKept' | 'journalSlackBytes'>;
 
 /** A replica's entry in the index. Each change makes a new object, so `remove` can detect changes. */
 export type Replica = Readonly<{
@@ -28,11 +29,11 @@ const fileOf = (id: ChunkId): string => `chunk-${id}`;
 const empty = (id: ChunkId, version: number): Replica => ({ id, version, length: 0, checksums: [] });
 
 /** Extends the last block's checksum without reading the block, so that damage in it can still be found. */
-function extended(replica: Replica, bytes: Uint8Array): Replica {
+function extended(replica: Replica, bytes: Uint8Array, { blockBytes }: Limits): Replica {
   const checksums = [...replica.checksums];
   for (let at = 0; at < bytes.length;) {
-    const block = Math.floor((replica.length + at) / BLOCK_BYTES);
-    const end = (block + 1) * BLOCK_BYTES - replica.length;
+    const block = Math.floor((replica.length + at) / blockBytes);
+    const end = (block + 1) * blockBytes - replica.length;
     checksums[block] = crc32(bytes.subarray(at, end), checksums.at(block));
     at = end;
   }
@@ -43,6 +44,7 @@ export class Replicas {
   /** The replicas that have failed a check, or that should be here and are not. */
   readonly damaged = new Set<ChunkId>();
   readonly #context: NodeContext;
+  readonly #limits: Limits;
   readonly #state: DurableState;
   readonly #index = new Map<ChunkId, Replica>();
   /** The versions of removed replicas. Without them, a late message could revive a lease that has ended. */
@@ -51,14 +53,15 @@ export class Replicas {
   #forgotten = 0;
   readonly #queues = new Map<ChunkId, Promise<unknown>>();
 
-  constructor(context: NodeContext) {
+  constructor(context: NodeContext, limits: Limits) {
+    this.#limits = limits;
     this.#context = context;
     const image = (): Entry[] => [
       { forgotten: this.#forgotten },
       ...Array.from(this.#tombstones, ([id, removed]) => ({ id, removed })),
       ...this.#index.values(),
     ];
-    this.#state = new DurableState(context.disk, 'replicas', image, JOURNAL_SLACK_BYTES);
+    this.#state = new DurableState(context.disk, 'replicas', image, limits.journalSlackBytes);
   }
 
   get index(): ReadonlyMap<ChunkId, Replica> {
@@ -88,7 +91,10 @@ export class Replicas {
   store(id: ChunkId, version: number, bytes: Uint8Array): Promise<true | null> {
     return this.#serially(id, async (old = empty(id, version)) => {
       if (old.version > version && old.length !== bytes.length) return null;
-      await this.#log(extended(empty(id, Math.max(version, old.version)), bytes));
+      const stored = extended(empty(id, Math.max(version, old.version)), bytes, this.#limits);
+      if (old.version >= version && old.length === bytes.length)
+        always(equal(old.checksums, stored.checksums), 'the bytes of a chunk never change', { id, version });
+      await this.#log(stored);
       this.#context.failPoint('before-chunk-stored');
       await this.#context.disk.replace(fileOf(id), bytes);
       this.damaged.delete(id);
@@ -106,11 +112,13 @@ export class Replicas {
       if (replica.version === version + 1 && replica.length === kept) return kept;
       if (replica.version !== version || (this.#tombstones.get(id) ?? 0) > version) return null;
       if (lease === undefined && id <= this.#forgotten) return null;
+      always(replica.length >= length, 'a current replica has all committed bytes', { id, version });
+      sometimes(replica.length > kept, 'a new lease cuts a replica');
       const bytes = await this.#checked(replica, { offset: 0, length: kept });
       if (bytes === null) return null;
       // The lease is ending. Replacing the file closes the descriptor that the appends have kept open.
       if (lease !== undefined) await this.#context.disk.replace(fileOf(id), bytes);
-      await this.#log(extended(empty(id, version + 1), bytes));
+      await this.#log(extended(empty(id, version + 1), bytes, this.#limits));
       return kept;
     });
   }
@@ -119,14 +127,21 @@ export class Replicas {
   mutate({ id, version, offset }: Request<'mutate'>, bytes: Uint8Array): Promise<true | null> {
     const { disk, failPoint } = this.#context;
     return this.#serially(id, async (replica) => {
-      if (replica?.version !== version || offset > replica.length) return null;
+      if (replica?.version !== version) return null;
+      const isNextOrOld = offset === replica.length || offset + bytes.length <= replica.length;
+      always(isNextOrOld, 'a replica has all earlier mutations of its lease', { id, version, offset });
+      if (offset > replica.length) return null;
       // A primary uses each offset once, so this is a duplicate of an earlier request.
       if (offset < replica.length) return true;
       if (!(await this.#trim(replica))) return null;
       disk.append(fileOf(id), bytes);
       await disk.sync(fileOf(id));
       failPoint('before-mutation-logged');
-      await this.#log(extended(replica, bytes));
+      sometimes(
+        offset % this.#limits.blockBytes > 0 && offset > this.#limits.blockBytes,
+        'an append extends a later block',
+      );
+      await this.#log(extended(replica, bytes, this.#limits));
       return true;
     });
   }
@@ -148,15 +163,16 @@ export class Replicas {
 
   async #checked(replica: Replica, { offset, length }: ByteRange): Promise<Uint8Array | null> {
     const { id, checksums } = replica;
+    const { blockBytes } = this.#limits;
     if (offset + length > replica.length) return null;
     if (length === 0) return new Uint8Array();
-    const start = offset - (offset % BLOCK_BYTES);
-    const end = Math.min(replica.length, Math.ceil((offset + length) / BLOCK_BYTES) * BLOCK_BYTES);
+    const start = offset - (offset % blockBytes);
+    const end = Math.min(replica.length, Math.ceil((offset + length) / blockBytes) * blockBytes);
     const bytes = await this.#context.disk.read(fileOf(id), { offset: start, length: end - start });
     if (bytes?.length !== end - start) return this.#foundDamage(id, start, 'length');
-    for (let at = start; at < end; at += BLOCK_BYTES) {
-      const block = bytes.subarray(at - start, at - start + BLOCK_BYTES);
-      if (!this.isIntact(block, checksums[at / BLOCK_BYTES])) return this.#foundDamage(id, at, 'checksum');
+    for (let at = start; at < end; at += blockBytes) {
+      const block = bytes.subarray(at - start, at - start + blockBytes);
+      if (!this.isIntact(block, checksums[at / blockBytes])) return this.#foundDamage(id, at, 'checksum');
     }
     if (bytes.length === replica.length) this.damaged.delete(id);
     return bytes.subarray(offset - start, offset - start + length);
@@ -179,6 +195,11 @@ export class Replicas {
   }
 
   #log(entry: Entry): Promise<void> {
+    if ('version' in entry) {
+      const { id, version, length, checksums } = entry;
+      always(version >= (this.#index.get(id)?.version ?? 0), 'the version of a replica never falls', { id });
+      always(checksums.length === Math.ceil(length / this.#limits.blockBytes), 'each block has a checksum');
+    }
     this.#apply(entry);
     this.#state.record(entry);
     return this.#state.durable();
@@ -193,8 +214,9 @@ export class Replicas {
   #bury(id: ChunkId, version: number): void {
     this.#index.delete(id);
     if (version > 0) this.#tombstones.set(id, version);
-    if (this.#tombstones.size <= TOMBSTONES_MAX) return;
+    if (this.#tombstones.size <= this.#limits.tombstonesKept) return;
     const lowest = Math.min(...this.#tombstones.keys());
+    sometimes(true, 'a tombstone is dropped');
     this.#tombstones.delete(lowest);
     this.#forgotten = Math.max(this.#forgotten, lowest);
   }

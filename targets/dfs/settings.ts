@@ -1,21 +1,18 @@
 /** The roles and sizes on which all nodes agree. Each node derives them from the names of the nodes and the options. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
+import type { OptionRange } from '../../harness/run/search-options.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { count, optionsOf, positive, type Setting } from '../lib/options.ts';
+import { count, natural, optionsOf, positive, type Setting } from '../lib/options.ts';
 import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 
 export const MIB = 1024 * 1024;
 export const RECORD_BYTES_MAX = MIB / 4;
 export const HEARTBEAT_MS = 500;
-/** A journal that has doubled is compacted after so few bytes, because short-lived files fill it with dead entries. */
-export const JOURNAL_SLACK_BYTES = 16 * 1024;
-/** The most chunks in one list of a heartbeat or of its answer. The others follow with the next. */
-const REPORT_MAX = 50_000;
 
 /** Removes and returns as many of the chunks as one heartbeat can name. */
-export function takeReport(waiting: Set<number>): number[] {
-  const taken = [...waiting].slice(0, REPORT_MAX);
+export function takeReport(waiting: Set<number>, reportMax: number): number[] {
+  const taken = [...waiting].slice(0, reportMax);
   for (const id of taken) waiting.delete(id);
   return taken;
 }
@@ -31,6 +28,18 @@ type Options = Readonly<{
   fullBytes: number;
   /** After this time, the master gives up a new chunk that is in no file, and an upload that has not grown. */
   abandonedMs: number;
+  /** A replica has a checksum for each block of this size. It must not change while the disks hold data. */
+  blockBytes: number;
+  /** A lease ends when its primary has not used it for this time. */
+  leaseMs: number;
+  /** Number of removed replicas whose versions a chunk server remembers. */
+  tombstonesKept: number;
+  /** The most chunks in one list of a heartbeat or of its answer. The others follow with the next. */
+  reportMax: number;
+  /** A transfer waits while all operations of its node together have this many bytes under way. */
+  transferBytes: number;
+  /** A journal that has doubled is compacted after this many bytes. Short-lived files fill it with dead entries. */
+  journalSlackBytes: number;
 }>;
 
 /** These suit a service that builds on the file system and has a single master itself. */
@@ -40,6 +49,29 @@ export const DEFAULTS: Options = {
   chunkBytes: MIB,
   fullBytes: MIB,
   abandonedMs: 5 * 60_000,
+  blockBytes: 64 * 1024,
+  leaseMs: 5000,
+  tombstonesKept: 32,
+  reportMax: 50_000,
+  transferBytes: 8 * MIB,
+  journalSlackBytes: 16 * 1024,
+};
+
+/**
+ * The values that a search draws, also for the services on top. Tiny chunks are left out, because a run would spend its
+ * time on a few large files.
+ */
+export const SEARCHED: Readonly<Record<string, OptionRange>> = {
+  replicas: { oneOf: [2, 3, 4] },
+  chunkBytes: { oneOf: [4000, 10_000, 20_000] },
+  fullBytes: { least: 1024, most: 16_384 },
+  abandonedMs: { oneOf: [1000, 2000, 5000] },
+  blockBytes: { oneOf: [100, 256, 1000, 4096] },
+  leaseMs: { oneOf: [300, 1000, 2000] },
+  tombstonesKept: { least: 0, most: 8 },
+  reportMax: { least: 1, most: 32 },
+  transferBytes: { oneOf: [2000, 10_000, 30_000] },
+  journalSlackBytes: { least: 1, most: 4096 },
 };
 
 /** A chunk travels in one message. The lower bound keeps the list of a write's chunks short. */
@@ -53,6 +85,12 @@ const RULES = {
   chunkBytes: size,
   fullBytes: size,
   abandonedMs: positive,
+  blockBytes: count,
+  leaseMs: positive,
+  tombstonesKept: natural,
+  reportMax: count,
+  transferBytes: count,
+  journalSlackBytes: count,
 };
 
 export interface Settings extends Options {

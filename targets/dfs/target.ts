@@ -5,10 +5,10 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { checked, logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
-import { files } from '../workloads/files.ts';
+import { files, pieces } from '../workloads/files.ts';
 import { archive, records } from '../workloads/records.ts';
 import { client } from './client.ts';
-import { DEFAULTS } from './settings.ts';
+import { DEFAULTS, SEARCHED } from './settings.ts';
 
 const MASTER_REPLICAS = 3;
 
@@ -41,6 +41,14 @@ export default defineTarget({
     snapshotThreshold: 32,
     snapshotTrailing: 8,
   },
+  searchOptions: {
+    ...SEARCHED,
+    snapshotThreshold: { least: 4, most: 64 },
+    snapshotTrailing: { least: 0, most: 8 },
+    snapshotChunk: { oneOf: [500, 2000, 8000] },
+    maxBatch: { least: 2, most: 32 },
+    maxInflight: { least: 1, most: 4 },
+  },
   upOptions: {
     ...DEFAULTS,
     masterReplicas: MASTER_REPLICAS,
@@ -50,7 +58,7 @@ export default defineTarget({
   // Most flipped bits land in chunks that are not read during the test, so bits are flipped on all nodes.
   nemesis: 'partition,kill,pause,bit-flip:running@all',
   client,
-  workloads: [records, files, archive],
+  workloads: [records, files, archive, pieces],
   checkers: [chunkReplication, progress],
   claims: [
     // Integrity comes first: a failure is named after the first broken claim, and a corrupt record is also lost.

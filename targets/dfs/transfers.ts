@@ -2,19 +2,24 @@
  * Limits the chunks that a node's client library has under way. A link drops messages when its queue is full, and
  * sending them again would only fill it further.
  */
-import { MIB } from './settings.ts';
+import { sometimes } from '../../harness/node/assertions.ts';
 
 /** Number of chunks that one operation transfers at a time. */
 const WINDOW = 4;
-/** A transfer waits while all operations together have this many bytes under way. */
-const BYTES_MAX = 8 * MIB;
 
 export class Transfers {
+  readonly #bytesMax: number;
   #bytes = 0;
   readonly #waiting: (() => void)[] = [];
 
+  /** @param bytesMax a transfer waits while all operations together have this many bytes under way */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
   async run<Result>(bytes: number, transfer: () => Promise<Result>): Promise<Result> {
-    while (this.#bytes >= BYTES_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    sometimes(this.#bytes >= this.#bytesMax, 'a transfer waits for others');
+    while (this.#bytes >= this.#bytesMax) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     this.#bytes += bytes;
     try {
       return await transfer();

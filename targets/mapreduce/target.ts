@@ -3,12 +3,12 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { engineTarget } from '../batch/engine-target.ts';
 import { variantsBeside } from '../lib/claims.ts';
-import { spills } from '../workloads/batch.ts';
+import { oddSpills, spills } from '../workloads/batch.ts';
 
 const variant = variantsBeside(import.meta.url);
 
 export default defineTarget({
-  ...engineTarget(spills),
+  ...engineTarget(spills, oddSpills),
   name: 'mapreduce',
   summary: 'MapReduce on the distributed file system, with re-execution, backup tasks and atomic output.',
   nodeModule: moduleBeside(import.meta.url, './node'),

@@ -25,7 +25,7 @@ import { readEveryKey } from './keys.ts';
 import { examples } from '../lib/batch-jobs/index.ts';
 
 const CLASSICS = ['word-count', 'inverted-index', 'sort', 'page-rank', 'join', 'k-means'];
-const MOST = { lines: 12, splits: 4, partitions: 6, parameter: 3 };
+const MOST = { lines: 12, splits: 4, oddSplits: 6, partitions: 6, parameter: 3 };
 const FETCH_MS = [25, 100, 1500];
 /** Time between two operations, over all clients. A job costs as much as hundreds of reads and writes. */
 const GAP_MS = 80;
@@ -34,8 +34,10 @@ const GAP_MS = 80;
 export const JOBS_KEPT = 32;
 /** With so little memory, a task spills after a few records, and merges its spills in several passes. */
 const SPILL_BYTES = [150, 400, 1000];
-/** The share of jobs with a wrong line, and the shares of those that are cancelled or followed. */
-const SHARE = { wrong: 0.1, cancelled: 0.3, followed: 0.6 };
+/** With these, a cache holds no partition, a few, or all. */
+const CACHE_BYTES = [300, 1000, 3000, 100_000];
+/** The shares of jobs with a wrong line or with no line, of those that are cancelled or followed, and of odd lines. */
+const SHARE = { wrong: 0.1, empty: 0.05, cancelled: 0.3, followed: 0.6, odd: 0.25 };
 /** A cancellation comes up to this long after the submission, and so sometimes too late. */
 const CANCEL_MS = 250;
 /** The mean time between two jobs that spill, over all clients. */
@@ -90,20 +92,74 @@ export const batch: Workload = {
   checkers: [batchResult(examples, JOBS_KEPT)],
 };
 
+type Draw = (names: readonly string[], random: Random) => JsonObject;
+
 function spillingJob(names: readonly string[], random: Random): JsonObject {
   const usual = submission(random, random.pick(names));
   const wrong = random.chance(SHARE.wrong) ? ['left,1,from a spreadsheet'] : [];
   return { ...usual, lines: [...(usual.lines as string[]), ...wrong], spillBytes: random.pick(SPILL_BYTES) };
 }
 
+/** How the lines of a job lie in files. */
+export type Layout = {
+  /** The lines are shared out among this many files, so some may be empty. */
+  readonly files: number;
+  /** The number of chunks of each file. */
+  readonly chunks: number;
+  /** The beginning of each file, and the end of each line. */
+  readonly start: string;
+  readonly end: string;
+  /** Whether the last line of a file lacks its end. */
+  readonly isOpen: boolean;
+};
+
+/** Changes of a line that leave it fit for each job. A job that takes only numbers fails by the last, as it should. */
+const ODD_LINES: readonly ((line: string) => string[])[] = [
+  (line) => ['', line],
+  (line) => [line, ''],
+  (line) => [line, line, line],
+  (line) => [line.replace(' ', ' '.repeat(200))],
+  (line) => [`${line} ü€😀`],
+];
+
+function oddJob(names: readonly string[], random: Random): JsonObject {
+  const { lines: usual, partitions, spillBytes, ...rest } = spillingJob(names, random);
+  const lines = (random.chance(SHARE.empty) ? [] : (usual as string[])).flatMap((line) =>
+    random.chance(SHARE.odd) ? random.pick(ODD_LINES)(line) : line,
+  );
+  const layout: Layout = {
+    files: random.pick([1, 1, 2, 3]),
+    chunks: random.pick([1, 2, 3]),
+    start: random.pick(['', '', '\uFEFF']),
+    end: random.pick(['\n', '\r\n']),
+    isOpen: random.chance(0.5),
+  };
+  return {
+    ...rest,
+    lines,
+    layout,
+    // A split of a few bytes can begin or end within a character, a line end or the byte-order mark.
+    splitBytes: Math.ceil((1 + lines.join('\n').length) / (1 + random.int(MOST.oddSplits))),
+    backups: random.pick(['none', 'stragglers', 'all']),
+    cacheBytes: random.pick(CACHE_BYTES),
+    ...(random.chance(0.8) && { partitions }),
+    ...(random.chance(0.5) && { spillBytes }),
+  };
+}
+
 /** Each client paces itself, so that a cancellation follows its submission at once. */
-function spilling(name: string, summary: string, names: readonly string[]): Workload {
+function spilling(
+  name: string,
+  summary: string,
+  names: readonly string[],
+  draw: Draw = spillingJob,
+): Workload {
   const steps = (random: Random, concurrency: number): Generator =>
     sequence(
-      op('submit', spillingJob(names, random)),
+      op('submit', draw(names, random)),
       ...(random.chance(SHARE.cancelled) ? [op('cancel', { afterMs: random.int(CANCEL_MS) })] : []),
       untilOk(delay(GAP_MS, RESULTS)),
-      ...(random.chance(SHARE.followed) ? [op('events')] : []),
+      ...(random.chance(SHARE.followed) ? [op('events', draw === oddJob ? 'new' : null)] : []),
       sleep(random.int(2 * SPILLING_GAP_MS * concurrency)),
     );
   return {
@@ -113,7 +169,8 @@ function spilling(name: string, summary: string, names: readonly string[]): Work
     operations: {
       ...batch.operations,
       cancel: '{ key, value: { afterMs } } waits, and cancels the job; returns { state }',
-      events: '{ key } returns the states that the events of the job name',
+      events:
+        '{ key } returns the states that the events of the job name; with the value "new", only the unread ones',
     },
     generator: ({ concurrency }) =>
       concurrentKeys(
@@ -137,4 +194,16 @@ export const lineages = spilling(
   'lineages',
   'as spills, with a graph search that uses union, distinct, take and checkpoints',
   [...FOLDING, ...new Array<string>(4).fill('reachable')],
+);
+
+const ODD_SUMMARY = 'as spills, with empty, long and repeated lines, in several files with any line ends';
+const ODD_NAMES = [...FOLDING, 'frequent', 'frequent', 'frequent'];
+
+export const oddSpills = spilling('odd-spills', ODD_SUMMARY, ODD_NAMES, oddJob);
+
+export const oddLineages = spilling(
+  'odd-lineages',
+  `${ODD_SUMMARY}, and with small caches`,
+  [...ODD_NAMES, 'reachable', 'page-rank'],
+  oddJob,
 );

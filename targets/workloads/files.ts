@@ -74,3 +74,41 @@ export const files: Workload = {
     ),
   checkers: [linearizable(model)],
 };
+
+/** Sizes at the borders of the chunks and blocks that a test uses, and beside them. */
+const ODD_BYTES = [0, 0, 99, 100, 256, 257, 1000, 4000, 4001, 8192, 16_383, 16_384, 20_000];
+const PIECE_BYTES = [2000, 2048, 3999, 4001, 8192, 16_383];
+/** Fewer names, so that most reads find a file. */
+const ODD = {
+  paths: ['/a', '/b', '/b/x'],
+  functions: ['write', 'upload', 'rename', 'remove', 'list', 'read', 'read'],
+};
+
+function oddOperation(f: string, index: number, random: Random): { f: string; value: Json } {
+  const path = random.pick(ODD.paths);
+  if (f === 'read') return { f, value: { path, pieceBytes: random.pick(PIECE_BYTES) } };
+  if (f !== 'write' && f !== 'upload') return { f, value: argumentOf(f, index, random) };
+  const bytes = random.pick(ODD_BYTES);
+  const file = bytes === 0 ? { text: '', length: 0 } : content(index, bytes);
+  return { f, value: { path, ...file, ...(f === 'upload' && { repeats: random.chance(0.5) }) } };
+}
+
+export const pieces: Workload = {
+  ...files,
+  name: 'pieces',
+  summary: 'like files, but files are empty or end at the border of a chunk, and are read range by range',
+  operations: {
+    ...model.operations,
+    upload: 'like write, but sends the text in pieces, and with { repeats: true } each twice',
+    read: '{ path, pieceBytes } reads ranges of this size, and returns the whole text',
+  },
+  generator: (options) =>
+    onManyKeys(
+      options,
+      () => ({
+        updates: fromFunction((index, { random }) => oddOperation(random.pick(ODD.functions), index, random)),
+        reads: fromFunction((index, { random }) => oddOperation('read', index, random)),
+      }),
+      PER_KEY,
+    ),
+};

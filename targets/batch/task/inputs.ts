@@ -2,21 +2,31 @@
  * Reads the inputs of an attempt for its task (io.ts): splits, spills, and map output. Map output can be of any size,
  * so it comes in parts. The first piece of a block tells its size, and only first pieces are fetched ahead.
  */
+import { sometimes } from '../../../harness/node/assertions.ts';
 import type { FileSystem } from '../../dfs/file-system.ts';
 import type { Calls, WithBytes } from '../../lib/calls.ts';
 import { fetchPiece, wholeBlock, type MapOutputs } from '../map-outputs.ts';
-import { JobError, Lost, MIB, throwAsLost, type Assignment, type Input, type Location } from '../protocol.ts';
+import {
+  JobError,
+  Lost,
+  MIB,
+  throwAsLost,
+  type Assignment,
+  type Input,
+  type Limits,
+  type Location,
+} from '../protocol.ts';
 import { readSplit } from '../splits.ts';
 import type { Given } from './io.ts';
 
 /** A part ends with the block that reaches this size. The node's heap limit does not cover buffers. */
 const PART_BYTES = 4 * MIB;
-const FETCHES_AT_ONCE = 8;
 
 export interface InputParts {
   readonly files: FileSystem;
   readonly calls: Calls;
   readonly outputs: MapOutputs;
+  readonly limits: Limits;
 }
 
 export const spillsOf = ({ attempt }: Assignment): string => `${attempt}/spills`;
@@ -34,10 +44,10 @@ export class Inputs {
 
   async read(input: Input): Promise<Given> {
     if ('stage' in input) return this.#fetch(input);
-    const { files, outputs } = this.#parts;
+    const { files, outputs, limits } = this.#parts;
     const block =
       'split' in input
-        ? await readSplit(files, input.split).catch(throwAsLost)
+        ? await readSplit(files, input.split, limits.beyondBytes).catch(throwAsLost)
         : await wholeBlock((offset) =>
             outputs.read(spillsOf(this.#assignment), input.block, offset, input.spill),
           );
@@ -48,6 +58,7 @@ export class Inputs {
   async #fetch(input: Extract<Input, { stage: number }>): Promise<Given> {
     const { stage, partition, from } = input;
     const { sources: all, fetchMs, spillBytes } = this.#assignment;
+    const { calls, limits } = this.#parts;
     const { [stage]: locations = [] } = all;
     if (locations.length === 0)
       throw new JobError('the driver is not deterministic: it made other stages this time');
@@ -57,14 +68,16 @@ export class Inputs {
     const piece = async (at: number, offset: number): Promise<WithBytes> => {
       const { location, file } = sources[at];
       const wanted = { attempt: location.attempt, file, partition, offset };
-      return (await fetchPiece(this.#parts.calls, location.worker, wanted, fetchMs)) ?? unfetched(location);
+      return (
+        (await fetchPiece(calls, location.worker, wanted, fetchMs, limits.pieceBytes)) ?? unfetched(location)
+      );
     };
     const nameOf = (at: number): string => `${stage}/${partition}/${at}`;
     const blocks: Uint8Array[] = [];
     let at = from;
     for (let bytes = 0; at < sources.length && bytes < Math.min(PART_BYTES, spillBytes); at++) {
       if (!this.#ahead.has(nameOf(at))) {
-        const next = sources.slice(at, at + FETCHES_AT_ONCE).map((_, index) => at + index);
+        const next = sources.slice(at, at + limits.fetchesAtOnce).map((_, index) => at + index);
         await Promise.all(next.map(async (each) => this.#ahead.set(nameOf(each), await piece(each, 0))));
       }
       const first = this.#ahead.get(nameOf(at));
@@ -75,6 +88,7 @@ export class Inputs {
       blocks.push(block);
       bytes += block.length;
     }
+    sometimes(from > 0, 'map output comes in parts');
     return { input, blocks, isPart: at < sources.length };
   }
 }

@@ -5,6 +5,7 @@
  */
 import type { Json } from '../../../harness/base/json.ts';
 import { firstIndexWhere } from '../../../harness/base/searching.ts';
+import { sometimes } from '../../../harness/node/assertions.ts';
 import type { Key } from '../../lib/batch-jobs/api.ts';
 import { compareKeys } from '../../lib/batch-jobs/keys.ts';
 import type { Input } from '../protocol.ts';
@@ -79,6 +80,7 @@ export function* merge(io: TaskIo, runs: readonly Run[], take: Take): Work {
   const widest = runs.reduce((most, run) => Math.max(most, run.widest), 1);
   const atOnce = Math.max(2, Math.floor(io.spillBytes / widest));
   if (runs.length <= atOnce) return yield* mergeAtOnce(io, runs, take);
+  sometimes(true, 'a merge takes several passes');
   const longer: Run[] = [];
   for (let at = 0; at < runs.length; at += atOnce) {
     const run = new Run(io);

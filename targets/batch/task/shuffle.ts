@@ -4,8 +4,9 @@
  * of a key come in portions, in the order of the input. A fold takes any number of them, and an array only what fits.
  */
 import type { Json } from '../../../harness/base/json.ts';
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 import type { AnyRound, Key, Round } from '../../lib/batch-jobs/api.ts';
-import type { hashPartition } from '../../lib/batch-jobs/keys.ts';
+import { compareKeys, type hashPartition } from '../../lib/batch-jobs/keys.ts';
 import type { Task } from '../driver.ts';
 import { JobError } from '../protocol.ts';
 import { asJson, asPair } from '../records.ts';
@@ -52,8 +53,18 @@ export function shuffleReader(
   { io, partition }: Task,
   stage: number,
   { order, combine }: Side,
-  consume: Consumer,
+  consumer: Consumer,
 ): () => Work {
+  const audit = { values: 0, isOrdered: true, last: undefined as Portion | undefined };
+  const consume: Consumer = (portion) => {
+    const { last } = audit;
+    if (last?.isLast === false) audit.isOrdered &&= last.key === portion.key;
+    else if (last !== undefined && (order === 'sorted' || runs.length > 0))
+      audit.isOrdered &&= compareKeys(last.key, portion.key) < 0;
+    audit.last = portion;
+    audit.values -= portion.values.length;
+    consumer(portion);
+  };
   let given = io.declare({ stage, partition, from: 0 });
   const [groups, runs] = [new Groups(combine), [] as Run[]];
   function* spill(): Work {
@@ -65,6 +76,7 @@ export function shuffleReader(
   function* collect(items: readonly Json[]): Work {
     for (let at = 0; at < items.length;) {
       const key = items[at++] as Key;
+      audit.values += items[at] as number;
       for (let left = items[at++] as number; left > 0; left--) groups.add(key, items[at++]);
       if (groups.bytes >= io.spillBytes) yield* spill();
     }
@@ -78,12 +90,17 @@ export function shuffleReader(
     if (runs.length > 0) {
       yield* spill();
       const take = combine ? combined(combine, consume) : consume;
-      return yield* merge(io, runs, (portion) => (take(portion), io.isFull ? io.flush() : undefined));
+      yield* merge(io, runs, (portion) => (take(portion), io.isFull ? io.flush() : undefined));
     }
     for (const [key, values] of groups.drain(order)) {
       consume({ key, values, isLast: true, bytes: 0 });
       if (io.isFull) yield* io.flush();
     }
+    always(
+      audit.isOrdered && audit.last?.isLast !== false,
+      'each key of a shuffle comes once, whole and in order',
+    );
+    always(combine !== undefined || audit.values === 0, 'a shuffle passes on each value once');
   };
 }
 
@@ -121,6 +138,7 @@ export function gathered(
     if (all === undefined) all = values;
     else for (const value of values) all.push(value);
     allBytes += bytes;
+    sometimes(!isLast, 'the values of a key come in portions');
     if (allBytes > Math.min(groupBytes, io.spillBytes / 4)) {
       io.strain = `the values of the key ${shown(key)} do not fit into ${ARRAY_TAKERS[taker]}`;
       if (allBytes > groupBytes)

@@ -8,6 +8,7 @@
  *
  * A deposed master would take the chunks of its successor for garbage. So the answer waits until the log is `durable`.
  */
+import { always, rarely } from '../../../harness/node/assertions.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import type { MasterState } from './leases.ts';
 import type { Answer, Chunk, ChunkId, Heartbeat } from '../messages.ts';
@@ -24,15 +25,23 @@ export class Garbage {
   readonly #review: ReadonlyMap<NodeId, Set<ChunkId>>;
   /** The servers that have reported all their replicas to this master. */
   readonly #surveyed = new Set<NodeId>();
+  /** The replicas that each server was last told to remove. Only an assertion uses them. */
+  readonly #condemned = new Map<NodeId, ReadonlySet<ChunkId>>();
   readonly #abandonedMs: number;
+  readonly #reportMax: number;
 
   constructor(master: MasterState) {
     this.#master = master;
-    const { servers, abandonedMs } = settingsOf(master.context);
+    const { servers, abandonedMs, reportMax } = settingsOf(master.context);
     this.#abandonedMs = abandonedMs;
+    this.#reportMax = reportMax;
     this.#review = new Map(servers.map((server) => [server, new Set()]));
     master.namespace.observe((id, before, after) => {
       this.#reserved.delete(id);
+      if (before === undefined && after !== undefined) {
+        const isCondemned = after.servers.some((server) => this.#condemned.get(server)?.has(id) === true);
+        always(!isCondemned, 'no replica of a new chunk was called garbage', { id });
+      }
       for (const server of before?.servers ?? []) {
         if (after?.servers.includes(server) !== true) this.#review.get(server)?.add(id);
       }
@@ -62,7 +71,7 @@ export class Garbage {
     const { context, namespace } = this.#master;
     const now = context.clock.monotonic();
     for (const [id, since] of this.#reserved) {
-      if (now - since < this.#abandonedMs) break;
+      if (now - since < this.#abandonedMs && !rarely('give up a new chunk early')) break;
       this.#reserved.delete(id);
     }
     const earlier = this.#uploads;
@@ -70,7 +79,8 @@ export class Garbage {
     for (const file of namespace.under(UPLOADS)) {
       const seen = earlier.get(file);
       const since = seen?.chunks === file.chunks.length ? seen.since : now;
-      if (now - since > this.#abandonedMs) namespace.log({ change: { f: 'remove', path: file.path } });
+      if (now - since > this.#abandonedMs || rarely('give up an upload early'))
+        namespace.log({ change: { f: 'remove', path: file.path } });
       else this.#uploads.set(file, { chunks: file.chunks.length, since });
     }
   }
@@ -85,9 +95,11 @@ export class Garbage {
       const reported = new Set(held);
       for (const id of namespace.chunks.keys()) if (!reported.has(id) && isListed(id)) review.add(id);
     }
+    const garbage = held.filter((id) => !isListed(id) && !busy.has(id) && !this.isReserved(id));
+    if (garbage.length > 0) this.#condemned.set(server, new Set(garbage));
     return {
-      garbage: held.filter((id) => !isListed(id) && !busy.has(id) && !this.isReserved(id)),
-      review: takeReport(review),
+      garbage,
+      review: takeReport(review, this.#reportMax),
       wantsAll: !this.#surveyed.has(server),
     };
   }

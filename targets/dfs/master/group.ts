@@ -31,11 +31,11 @@ class MetadataMachine implements StateMachine {
   }
 
   read({ f }: Query): Outcome {
-    return f === 'image' ? { ok: true, value: [...this.#metadata.image()] } : NOTHING;
+    return f === 'image' ? { ok: true, value: this.#metadata.image() } : NOTHING;
   }
 
   save(): string {
-    return JSON.stringify([...this.#metadata.image()]);
+    return JSON.stringify(this.#metadata.image());
   }
 
   restore(text: string): void {

@@ -11,6 +11,7 @@
  * the log, so a new master goes on with them. A replica moves only from the version that the request names, so a late
  * request of an earlier master at most repeats a step that the present one would take too.
  */
+import { always, rarely, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
 import type { Answer, Chunk, ChunkId, Located } from '../messages.ts';
 import type { File } from './metadata.ts';
@@ -19,8 +20,6 @@ import type { Peers } from '../peers.ts';
 import type { Roster } from './roster.ts';
 import { settingsOf, type Settings } from '../settings.ts';
 
-/** A lease ends when its primary has not used it for this time. */
-const LEASE_MS = 5000;
 const ADVANCE_MS = 1500;
 
 export interface MasterState {
@@ -74,7 +73,7 @@ export class Leases {
   expire(): void {
     const now = this.#master.context.clock.monotonic();
     for (const { chunk, usedAt } of this.#terms.values())
-      if (now - usedAt > LEASE_MS) void this.revoke(chunk);
+      if (now - usedAt > this.#settings.leaseMs || rarely('end a lease early')) void this.revoke(chunk);
   }
 
   /** Ends the lease of this version. The lease stays if no replica answers. */
@@ -87,6 +86,7 @@ export class Leases {
       if (replicas.size === 0 || !namespace.chunks.has(id)) return;
       const length = Math.min(...Array.from(replicas.values(), (replica) => replica.length));
       const ended = { id, version: version + 1, servers: [...replicas.keys()], length };
+      sometimes(ended.servers.length < chunk.servers.length, 'a replica misses the end of a lease');
       namespace.log({ chunk: ended });
       context.log.info('lease-ended', ended);
     });
@@ -97,7 +97,8 @@ export class Leases {
     const { namespace, roster, busy } = this.#master;
     const last = namespace.locate(file, -1).at(0)?.chunk;
     if (last?.lease !== undefined) return;
-    const hasRoom = last !== undefined && last.length < this.#settings.fullBytes;
+    const hasRoom =
+      last !== undefined && last.length < this.#settings.fullBytes && !rarely('leave a chunk early');
     if (hasRoom && !busy.has(last.id) && (await this.#grant(file, last, last.servers.length))) return;
     const fresh = { id: namespace.nextId(), version: 0, servers: roster.placement(), length: 0 };
     await this.#grant(file, fresh, 0);
@@ -118,6 +119,7 @@ export class Leases {
       servers: [...replicas.keys()],
       lease: { primary, life },
     };
+    always(leased.servers.length >= this.#settings.replicasMin, 'a lease has enough replicas');
     if (namespace.chunks.has(chunk.id)) namespace.log({ chunk: leased });
     else namespace.log({ change: { f: 'add', path, offset: namespace.lengthOf(file), chunks: [leased] } });
     context.log.info('lease-granted', { path, ...leased });
@@ -128,6 +130,7 @@ export class Leases {
   async #advance(chunk: Chunk): Promise<Map<NodeId, Answer<'advance'>>> {
     const { context, namespace, peers } = this.#master;
     await namespace.durable();
+    always(namespace.isDurable(chunk), 'replicas move on only from a durable version');
     const gathering = {
       wanted: this.#settings.replicas,
       needed: this.#settings.replicasMin,

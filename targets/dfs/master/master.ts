@@ -3,6 +3,7 @@
  * it shows is in the log, so no node acts on a state that a crash or a change of leader can undo.
  */
 import { firstIndexWhere } from '../../../harness/base/searching.ts';
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../../harness/node/program.ts';
 import { fits, PIECE_BYTES_MAX } from '../../lib/sizes.ts';
 import { Garbage } from './garbage.ts';
@@ -23,10 +24,13 @@ import type { Namespace } from './namespace.ts';
 import type { Peers } from '../peers.ts';
 import { Repair } from './repair.ts';
 import { Roster } from './roster.ts';
-import { HEARTBEAT_MS, settingsOf } from '../settings.ts';
+import { HEARTBEAT_MS, settingsOf, type Settings } from '../settings.ts';
+
+const SHOW_NO_STATE: readonly MasterCall['f'][] = ['number', 'allocate', 'revoke'];
 
 export class Master {
   readonly #context: NodeContext;
+  readonly #settings: Settings;
   readonly #namespace: Namespace;
   readonly #roster: Roster;
   readonly #leases: Leases;
@@ -50,6 +54,7 @@ export class Master {
 
   constructor(context: NodeContext, peers: Peers, namespace: Namespace) {
     this.#context = context;
+    this.#settings = settingsOf(context);
     this.#namespace = namespace;
     this.#roster = new Roster(context);
     const state = { context, peers, namespace, roster: this.#roster, busy: new Set<ChunkId>() };
@@ -64,13 +69,19 @@ export class Master {
       files: this.#namespace.files.size,
       leases: this.#leases.size,
     });
+    sometimes(this.#leases.size > 0, 'a new master takes over leases');
     this.#tick();
     void this.#repair.run();
   }
 
   async handle({ f, request }: MasterCall, from: NodeId): Promise<MasterReply> {
     const handler = this.#handlers[f] as (request: unknown, from: NodeId) => unknown;
-    return { answer: await handler(request, from) };
+    const answering = handler(request, from);
+    const { entries } = this.#namespace;
+    const answer = await answering;
+    if (!SHOW_NO_STATE.includes(f))
+      always(this.#namespace.isDurable(entries), 'an answer shows only durable state', { f });
+    return { answer };
   }
 
   status(): NodeStatus {
@@ -95,14 +106,19 @@ export class Master {
   /** A deposed master's numbers are below those of its successor. Only a lone master need not make sure. */
   #number(): number | Promise<number> {
     const number = this.#namespace.nextId();
-    return settingsOf(this.#context).masters.length === 1 ? number : this.#logged(number);
+    return this.#settings.masters.length === 1 ? number : this.#logged(number);
   }
 
   async #change(node: NodeId, { ticket, change }: Request<'change'>): Promise<Outcome | null> {
     const earlier = this.#namespace.outcomeOf(node, ticket);
+    sometimes(earlier === null, 'a change arrives after its sender has given up');
     if (earlier !== undefined) return this.#logged(earlier);
     const failure = this.#failureOf(change);
     if (failure !== undefined && change.f === 'add') this.#garbage.release(change.chunks);
+    if (failure === undefined && change.f === 'add') {
+      const isSafe = change.chunks.every(({ servers }) => servers.length >= this.#settings.replicasMin);
+      always(isSafe, 'a new chunk has enough replicas');
+    }
     const answered = { node, ticket, outcome: failure ?? {} };
     this.#namespace.log(failure === undefined ? { answered, change } : { answered });
     await this.#namespace.durable();

@@ -5,9 +5,14 @@
  * The log has the outcome of a change together with its effect. So a copy of the request gets the same answer and has
  * no effect, even at a later master.
  */
+import { equal, type Json } from '../../../harness/base/json.ts';
+import { always } from '../../../harness/node/assertions.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import type { Change, Chunk, ChunkId, Located, Moves, Outcome, Ticket } from '../messages.ts';
 import { foldersOf, isFile, isFolder, missing, taken } from '../paths.ts';
+
+/** An image is checked up to this many files. The check costs more than the image, and small states show mistakes too. */
+const AUDITED_FILES_MAX = 12;
 
 export type Entry = Readonly<{
   /** Counts the masters: each start or change of leader makes a new one. */
@@ -133,18 +138,47 @@ export class Metadata {
   }
 
   apply({ epoch, change, chunk, answered }: Entry): void {
+    if (epoch !== undefined) always(epoch > this.#epoch || this.#epoch === 0, 'each master has a new epoch');
     this.#epoch = epoch ?? this.#epoch;
-    if (chunk !== undefined) this.#setChunk(chunk.id, chunk);
+    if (chunk !== undefined) this.#update(chunk);
     if (answered !== undefined) this.#remember(answered.node, answered.ticket, answered.outcome);
-    if (change?.f === 'add') this.#add(change.path, change.chunks);
+    if (change?.f === 'add') this.#add(change);
     if (change?.f === 'rename') for (const [from, to] of change.moves) this.#rename(from, to);
     if (change?.f === 'remove') for (const file of this.under(change.path)) this.#remove(file);
   }
 
-  #add(path: string, chunks: readonly Chunk[]): void {
-    const file = this.#files.get(path) ?? { path, chunks: [], starts: [] };
+  #update(chunk: Chunk): void {
+    const { id, version, length, lease } = chunk;
+    const before = this.#chunks.get(id);
+    always(before !== undefined, 'a removed chunk never returns', { id });
+    if (before !== undefined) {
+      const steps = Number((lease === undefined) !== (before.lease === undefined));
+      const states = { before, after: chunk };
+      always(version === before.version + steps, 'each end of a lease is one version', states);
+      const mayGrow = before.lease !== undefined;
+      always(
+        mayGrow ? length >= before.length : length === before.length,
+        'a chunk only grows, under a lease',
+        states,
+      );
+      always(!mayGrow || lease === undefined, 'a lease keeps its primary and its replicas', states);
+      const isKnown = chunk.servers.every((server) => before.servers.includes(server));
+      always(steps === 0 || isKnown, 'only current replicas get the next version', states);
+    }
+    this.#setChunk(id, chunk);
+  }
+
+  #add({ path, offset, chunks }: Extract<Change, { f: 'add' }>): void {
+    const known = this.#files.get(path);
+    always(offset === (known && this.lengthOf(known)), 'a file is created once, and grows at its end', {
+      path,
+    });
+    const file = known ?? { path, chunks: [], starts: [] };
     this.#link(file);
     for (const chunk of chunks) {
+      always(!this.#chunks.has(chunk.id), 'a chunk is in one file, once', { id: chunk.id });
+      const last = this.#chunks.get(file.chunks[file.chunks.length - 1]);
+      always(last?.lease === undefined, 'only the last chunk of a file has a lease', { path });
       file.starts.push(this.lengthOf(file));
       file.chunks.push(chunk.id);
       this.#setChunk(chunk.id, chunk);
@@ -165,6 +199,8 @@ export class Metadata {
   }
 
   #link(file: File): void {
+    const isFree = (this.#files.get(file.path) ?? file) === file && !this.#folders.has(file.path);
+    always(isFree, 'a path names one file or one folder', { path: file.path });
     this.#files.set(file.path, file);
     for (const folder of foldersOf(file.path)) {
       this.#folders.set(folder, (this.#folders.get(folder) ?? new Set<File>()).add(file));
@@ -183,12 +219,17 @@ export class Metadata {
   #setChunk(id: ChunkId, chunk: Chunk | undefined): void {
     const before = this.#chunks.get(id);
     if (chunk === undefined) this.#chunks.delete(id);
-    else this.#chunks.set(id, chunk);
+    else {
+      always(chunk.servers.length > 0, 'a chunk has a replica', { id });
+      this.#chunks.set(id, chunk);
+    }
     for (const observer of this.#observers) observer(id, before, chunk);
   }
 
   #remember(node: NodeId, { session, serial, oldest }: Ticket, outcome: Outcome): void {
     let known = this.#sessions.get(node);
+    const isNew = known?.session === session ? !known.outcomes.has(serial) : session > (known?.session ?? 0);
+    always(isNew, 'a change is decided once', { node, session, serial });
     if (known?.session !== session) known = { session, oldest, outcomes: new Map() };
     this.#sessions.set(node, known);
     known.outcomes.set(serial, outcome);
@@ -196,7 +237,35 @@ export class Metadata {
   }
 
   /** The entries that rebuild this state. */
-  *image(): Iterable<Entry> {
+  image(): Entry[] {
+    const entries = [...this.#entries()];
+    if (this.#files.size <= AUDITED_FILES_MAX) {
+      const rebuilt = new Metadata();
+      for (const entry of entries) rebuilt.apply(entry);
+      always(rebuilt.#isLike(this), 'an image rebuilds the whole state');
+    }
+    return entries;
+  }
+
+  #isLike(other: Metadata): boolean {
+    const [own, others] = [this, other].map((each): Json[] => [
+      each.#epoch,
+      Array.from(each.#files.values(), ({ path, chunks, starts }) => [path, chunks, starts]),
+      [each.#chunks.size, each.#folders.size],
+      Array.from(each.#sessions, ([node, { session, oldest, outcomes }]) => [
+        node,
+        session,
+        oldest,
+        [...outcomes],
+      ]),
+    ]);
+    return (
+      equal(own, others) &&
+      [...this.#chunks].every(([id, chunk]) => equal(chunk, other.#chunks.get(id) ?? null))
+    );
+  }
+
+  *#entries(): Iterable<Entry> {
     yield { epoch: this.#epoch };
     for (const file of this.#files.values()) {
       const chunks = this.locate(file).map(({ chunk }) => chunk);

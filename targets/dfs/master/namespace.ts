@@ -2,6 +2,8 @@
  * The metadata as the acting master sees it, with its operation log. An entry takes effect at once, so the master's
  * code stays synchronous. But no other node may learn of the entry before `durable` has resolved.
  */
+import { always } from '../../../harness/node/assertions.ts';
+import type { Chunk } from '../messages.ts';
 import { Metadata, type Entry } from './metadata.ts';
 
 const IDS_PER_EPOCH = 1e10;
@@ -18,6 +20,10 @@ export interface OperationLog {
 export class Namespace extends Metadata {
   readonly #log: OperationLog;
   #ids = 0;
+  /** The number of entries so far, and of those known to be durable. Only assertions use them. */
+  #entries = 0;
+  #durableEntries = 0;
+  readonly #entryOf = new WeakMap<Chunk, number>();
 
   /** @param open gets the function that describes the present state, so that the log can shorten itself */
   constructor(open: (image: () => Iterable<Entry>) => OperationLog) {
@@ -34,14 +40,30 @@ export class Namespace extends Metadata {
   log(entry: Entry): void {
     this.apply(entry);
     this.#log.record(entry);
+    this.#entries++;
+    const { chunk, change } = entry;
+    if (chunk !== undefined) this.#entryOf.set(chunk, this.#entries);
+    if (change?.f === 'add') for (const added of change.chunks) this.#entryOf.set(added, this.#entries);
   }
 
   durable(): Promise<void> {
-    return this.#log.durable();
+    const [entries, durable] = [this.#entries, this.#log.durable()];
+    void durable.then(() => (this.#durableEntries = Math.max(this.#durableEntries, entries)));
+    return durable;
+  }
+
+  get entries(): number {
+    return this.#entries;
+  }
+
+  /** Whether this state of a chunk, or this many entries, are known to be durable. */
+  isDurable(what: Chunk | number): boolean {
+    return (typeof what === 'number' ? what : (this.#entryOf.get(what) ?? 0)) <= this.#durableEntries;
   }
 
   /** A number above all earlier ones, also those of earlier masters. */
   nextId(): number {
+    always(this.epoch > 0 && this.isDurable(1), 'a master gives out numbers only in a durable epoch');
     return this.epoch * IDS_PER_EPOCH + ++this.#ids;
   }
 }

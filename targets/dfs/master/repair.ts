@@ -5,6 +5,7 @@
  * A damaged or unreachable replica is given up only when its replacement exists, because it may hold the last intact
  * copy of some block.
  */
+import { always, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import { pause } from '../../lib/calls.ts';
 import type { Leases, MasterState } from './leases.ts';
@@ -86,12 +87,18 @@ export class Repair {
   async #copy(chunk: Chunk, target: NodeId): Promise<void> {
     const { context, namespace, peers, roster } = this.#master;
     const { id } = chunk;
+    always(namespace.isDurable(chunk), 'only a durable version is copied');
     if ((await peers.ask(target, 'copy', chunk)) !== true || !namespace.chunks.has(id)) return;
     context.failPoint('before-copy-logged');
     roster.repaired(target, id);
     const servers = [...new Set([target, ...roster.healthy(chunk), ...chunk.servers])].slice(
       0,
       this.#replicas,
+    );
+    always(servers.length >= Math.min(chunk.servers.length, this.#replicas), 'a repair loses no replica');
+    sometimes(
+      chunk.servers.some((server) => !servers.includes(server)),
+      'a repair replaces a replica',
     );
     namespace.log({ chunk: { ...chunk, servers } });
     context.log.info('chunk-copied', { id, to: target, servers });

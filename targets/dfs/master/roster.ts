@@ -5,6 +5,7 @@
  * Silence is counted in the master's ticks, not on a clock. So a master that was paused or busy does not declare all
  * servers dead.
  */
+import { rarely } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
 import type { Chunk, ChunkId } from '../messages.ts';
 import { settingsOf } from '../settings.ts';
@@ -31,6 +32,7 @@ export class Roster {
 
   tick(): void {
     for (const [server, state] of this.#servers) {
+      if (rarely('take a server for dead')) state.silence = Math.max(state.silence, SILENT_TICKS.dead - 1);
       if (++state.silence === SILENT_TICKS.dead) this.#context.log.warn('server-dead', { server });
     }
   }

@@ -1,6 +1,7 @@
 /** The jobs that are built in, by name. */
 import type { Example } from './example.ts';
 import { fingerprint } from './fingerprint.ts';
+import { frequent } from './frequent.ts';
 import { invertedIndex } from './inverted-index.ts';
 import { join } from './join.ts';
 import { kMeans } from './k-means.ts';
@@ -18,4 +19,5 @@ export const examples: Readonly<Record<string, Example>> = {
   'k-means': kMeans,
   fingerprint,
   reachable,
+  frequent,
 };

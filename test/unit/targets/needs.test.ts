@@ -120,6 +120,15 @@ describe('the needs of claims', () => {
     assert.equal(inHistory(need, write, hit), false);
   });
 
+  it('should tell a failed job from a cancelled one', () => {
+    const ended = (f, state) => ({ history: [{ type: 'ok', f, value: { state } }] });
+    const [cancelled, failed] = ['a cancelled job', 'a failed job'].map((words) => needOf(mapreduce, words));
+    const met = (run) => [meets(cancelled, run), meets(failed, run)];
+    assert.deepEqual(met(ended('cancel', 'cancelled')), [true, false]);
+    assert.deepEqual(met(ended('result', 'failed')), [false, true]);
+    assert.deepEqual(met(ended('result', 'succeeded')), [false, false]);
+  });
+
   it('should see a second attempt of the same task', () => {
     const need = needOf(mapreduce, 'committed once');
     const attempt = (task, state = 'running') => ({ event: 'attempt', job: 'a', stage: 0, task, state });

@@ -26,6 +26,7 @@ async function attempt(repeated?) {
       files: { read: async () => TEXT },
       outputs: { write: async (_, blocks) => written.push(...keysIn(blocks)), remove() {} },
       replay: async () => ({ job: JOB, results: [] }),
+      limits: { beyondBytes: 10 },
       interrupted: new Set(),
       hasEnded: () => false,
     },

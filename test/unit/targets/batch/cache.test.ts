@@ -6,7 +6,7 @@ describe('cached partitions', () => {
   const records = new Array(10).fill('x'.repeat(1e6));
   let memory;
   const keep = (dataset, partition) =>
-    keepPartition({ job: 1, partition, memory }, dataset, { records, counts: [] });
+    keepPartition({ job: 1, partition, memory, cacheBytes: 32 * 2 ** 20 }, dataset, { records, counts: [] });
   const has = (dataset, partition) => findPartition({ job: 1, partition, memory }, dataset) !== undefined;
 
   beforeEach(() => {

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { linesOf, readSplit, splitsOf } from '../../../../targets/batch/splits.ts';
 
-async function linesIn(bytes, splitBytes) {
+async function linesIn(bytes, splitBytes, beyondBytes = 4096) {
   const files = { read: async (_, { offset, length }) => bytes.subarray(offset, offset + length) };
   const splits = splitsOf([{ path: '/in', length: bytes.length }], splitBytes);
   return (
-    await Promise.all(splits.map(async (split) => linesOf(await readSplit(files, split), split)))
+    await Promise.all(splits.map(async (split) => linesOf(await readSplit(files, split, beyondBytes), split)))
   ).flat();
 }
 
@@ -18,10 +18,14 @@ describe('splits', () => {
     const property = fc.asyncProperty(
       fc.array(line),
       fc.nat(20),
+      fc.nat(5),
       ...forms,
-      async (lines, size, end, mark, isOpen) => {
+      async (lines, size, beyond, end, mark, isOpen) => {
         const text = mark + lines.map((each) => each + end).join('') + (isOpen ? 'last' : '');
-        assert.deepEqual(await linesIn(Buffer.from(text), size + 1), isOpen ? [...lines, 'last'] : lines);
+        assert.deepEqual(
+          await linesIn(Buffer.from(text), size + 1, beyond + 1),
+          isOpen ? [...lines, 'last'] : lines,
+        );
       },
     );
     await fc.assert(property, { seed: 1, numRuns: 300 });

@@ -1,6 +1,7 @@
 /** A chunk server's replicas, with requests that arrive late or twice. */
 import assert from 'node:assert/strict';
 import { Replicas } from '../../../../targets/dfs/replicas.ts';
+import { DEFAULTS } from '../../../../targets/dfs/settings.ts';
 
 describe('dfs: replicas', () => {
   const id = 1;
@@ -20,7 +21,7 @@ describe('dfs: replicas', () => {
       replace: async (name, bytes) => files.set(name, Buffer.from(bytes)),
       remove: async (name) => files.delete(name),
     };
-    replicas = new Replicas({ disk, failPoint: () => undefined });
+    replicas = new Replicas({ disk, failPoint: () => undefined }, DEFAULTS);
     await grant(0, 0);
     await mutate(1, 0, 'ab');
   });

@@ -9,6 +9,7 @@ const CASES = {
   sort: [['b', 'a', 'b'], {}, ['a', 'b', 'b']],
   join: [['left 1 a', 'right 1 x', 'right 1 y', 'left 2 b'], {}, ['1 a x', '1 a y']],
   reachable: [['a b', 'x y', 'b c', 'c d'], { iterations: 2 }, ['a', 'b', 'c']],
+  frequent: [['10 a 9', 'a b 10 9'], {}, ['10 6 8', '9 6 8', 'a 6 8']],
   // The FNV-1a hashes of "a" and "b" are e40c292c and e70c2de5.
   fingerprint: [['a', 'b', 'a'], {}, ['a 2 81852580', 'b 1 e70c2de5']],
   // After the first iteration, the ranks are 1500, 5750 and 14250.
