@@ -3,7 +3,7 @@
  * is. The first node is the master of both the jobs and the file system.
  */
 import { Refusal, type NodeContext, type NodeId, type NodeProgram } from '../../harness/node/program.ts';
-import { startFileSystem } from '../dfs/node.ts';
+import { startWithLoneMaster } from '../dfs/node.ts';
 import { inOrder } from '../lib/node-order.ts';
 import { Services } from '../lib/services.ts';
 import { Commits } from './commits.ts';
@@ -40,7 +40,7 @@ export function batchNode(
       if (functions === undefined) throw new Error('this context cannot run functions');
       const [master] = [id, ...peers].sort(inOrder);
       const services = new Services(node);
-      const fileSystem = await startFileSystem(services.contextOf('dfs'));
+      const fileSystem = await startWithLoneMaster(services.contextOf('dfs'));
       const context = services.contextOf('batch');
       const parts = { functions, files: fileSystem.files, Commits, MapOutputs, ...replaced };
       let role: Master | Worker;

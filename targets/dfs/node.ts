@@ -2,6 +2,7 @@
  * The node program. A node is a replica of the master, a chunk server, or both (settings.ts). Each node also runs the
  * client library, for its client port and for other services on the node. Broken variants replace one of the parts.
  */
+import { UsageError } from '../../harness/base/errors.ts';
 import type { NodeContext, NodeProgram, NodeStatus } from '../../harness/node/program.ts';
 import { Services } from '../lib/services.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
@@ -21,11 +22,26 @@ import { settingsOf } from './settings.ts';
 
 const CORRECT = { Namespace, Replicas };
 
+type Started = Promise<{ files: FileSystem; status(): NodeStatus }>;
+type StartMaster = typeof startAnyMaster;
+
 /** Recovers from the disk and starts to serve. It does not wait for other nodes. */
-export async function startFileSystem(
+export function startFileSystem(context: NodeContext, replaced: Partial<typeof CORRECT> = {}): Started {
+  return start(context, startAnyMaster, replaced);
+}
+
+/** The same for a service that has a single master itself. Its program then has no Raft in it. */
+export function startWithLoneMaster(context: NodeContext): Started {
+  if (settingsOf(context).masters.length > 1)
+    throw new UsageError('option "masterReplicas" must be 1, because this service has a single master');
+  return start(context, startLoneMaster, {});
+}
+
+async function start(
   context: NodeContext,
-  replaced: Partial<typeof CORRECT> = {},
-): Promise<{ files: FileSystem; status(): NodeStatus }> {
+  startMaster: StartMaster,
+  replaced: Partial<typeof CORRECT>,
+): Started {
   const parts = { ...CORRECT, ...replaced };
   const settings = settingsOf(context);
   const { masters, servers } = settings;
@@ -33,7 +49,7 @@ export async function startFileSystem(
   const peers = new Peers(services.contextOf('files'));
   const link = new MasterLink(context, peers);
   const master = masters.includes(context.id)
-    ? await startMaster(context, services, peers, parts.Namespace)
+    ? await startMaster(context, peers, parts.Namespace, services)
     : undefined;
   const server = servers.includes(context.id)
     ? new ChunkServer(context, peers, link, new parts.Replicas(context, settings))
@@ -46,21 +62,28 @@ export async function startFileSystem(
 }
 
 /** A lone master has no one to agree with, so its log is a plain journal. */
-async function startMaster(
+async function startLoneMaster(
   context: NodeContext,
-  services: Services,
   peers: Peers,
   NamespaceClass: typeof Namespace,
+): Promise<Master> {
+  const { journalSlackBytes } = settingsOf(context);
+  const namespace = new NamespaceClass(
+    (image) => new DurableState(context.disk, 'namespace', image, journalSlackBytes),
+  );
+  const master = new Master(context, peers, namespace);
+  await master.start();
+  return master;
+}
+
+async function startAnyMaster(
+  context: NodeContext,
+  peers: Peers,
+  NamespaceClass: typeof Namespace,
+  services: Services,
 ): Promise<Master | MasterReplica> {
-  const { masters, others, journalSlackBytes } = settingsOf(context);
-  if (masters.length === 1) {
-    const namespace = new NamespaceClass(
-      (image) => new DurableState(context.disk, 'namespace', image, journalSlackBytes),
-    );
-    const master = new Master(context, peers, namespace);
-    await master.start();
-    return master;
-  }
+  const { masters, others } = settingsOf(context);
+  if (masters.length === 1) return startLoneMaster(context, peers, NamespaceClass);
   const group = { ...services.contextOf('master'), options: others };
   const replica = new MasterReplica(
     group,
