@@ -81,11 +81,9 @@ export class Stages {
       return { id, sources: Object.fromEntries(sources) };
     }
     // No client can tell a stuck job from a slow one, but the master can.
-    if (this.#settle !== undefined && this.#running.size === 0)
-      always(
-        [...this.#current.values()].some(({ isWaiting }) => isWaiting),
-        'an unfinished action has a task that runs or waits',
-      );
+    const isIdle = this.#settle !== undefined && this.#running.size === 0;
+    const isStuck = isIdle && ![...this.#current.values()].some(({ isWaiting }) => isWaiting);
+    always(!isStuck, 'an unfinished action has a task that runs or waits');
     return undefined;
   }
 

@@ -11,7 +11,7 @@ import type { NodeId } from '../../../harness/node/program.ts';
 import type { Change, Chunk, ChunkId, Located, Moves, Outcome, Ticket } from '../messages.ts';
 import { foldersOf, isFile, isFolder, missing, taken } from '../paths.ts';
 
-/** An image is checked up to this many files. The check costs more than the image, and small states show mistakes too. */
+/** An image is checked up to this many files. The check is costly, and small states show mistakes too. */
 const AUDITED_FILES_MAX = 12;
 
 export type Entry = Readonly<{
