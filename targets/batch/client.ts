@@ -18,6 +18,8 @@ import type { JobStatus } from './protocol.ts';
 /** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one advances. */
 const BACKLOG_MS = 5000;
 
+const UPLOAD_TRIES = 5;
+
 const OWN = ['submit', 'result', 'drain', 'cancel', 'events'];
 
 type Call = (path: string, body: JsonObject) => Promise<Reply>;
@@ -56,7 +58,7 @@ export const client: ClientFactory = (context) => {
         const input = `/input/${context.session}-${++inputs}`;
         const body = { ...settings, id, input, output: outputOf(id) };
         if (layout !== undefined) {
-          await storeInput(call, input, lines as string[], layout as Layout);
+          await storeInput(call, input, lines as string[], layout as Layout, () => context.now() < deadline);
           return completionOf(await submitTwice(call, body), master);
         }
         const text = (lines as string[]).map((line) => `${line}\n`).join('');
@@ -77,14 +79,20 @@ async function answerOf(call: Call, path: string, body: JsonObject): Promise<Jso
 }
 
 /** Stores the lines in a folder. Each piece of an upload is a chunk, so even a tiny file can have several. */
-async function storeInput(call: Call, folder: string, lines: string[], layout: Layout): Promise<void> {
+async function storeInput(
+  call: Call,
+  folder: string,
+  lines: string[],
+  layout: Layout,
+  hasTime: () => boolean,
+): Promise<void> {
   const { files, chunks, start, end, isOpen } = layout;
   const share = <T extends { length: number; slice(from: number, to: number): T }>(
     all: T,
     at: number,
     of: number,
   ): T => all.slice(Math.floor((at * all.length) / of), Math.floor(((at + 1) * all.length) / of));
-  const store = async (_: unknown, file: number): Promise<void> => {
+  const store = async (file: number): Promise<void> => {
     const [path, own] = [`${folder}/${file}`, share(lines, file, files)];
     // An empty last line exists only by its line end.
     const last = own.length === 0 || (isOpen && own.at(-1) !== '') ? '' : end;
@@ -97,7 +105,17 @@ async function storeInput(call: Call, folder: string, lines: string[], layout: L
     }
     await answerOf(call, 'finish-upload', { upload, path });
   };
-  await Promise.all(Array.from({ length: files }, store));
+  // With so many requests, one of them often fails. Only an earlier try can have taken the path.
+  const storeSurely = async (file: number, triesLeft: number): Promise<void> => {
+    try {
+      await store(file);
+    } catch (error) {
+      if (messageOf(error).startsWith('exists:')) return;
+      if (triesLeft === 1 || !hasTime()) throw error;
+      await storeSurely(file, triesLeft - 1);
+    }
+  };
+  await Promise.all(Array.from({ length: files }, (_, file) => storeSurely(file, UPLOAD_TRIES)));
 }
 
 /** Sends two copies at once, as a client does that repeats a request. A refusal counts only if both are refused. */
