@@ -97,6 +97,7 @@ async function storeInput(
     // An empty last line exists only by its line end.
     const last = own.length === 0 || (isOpen && own.at(-1) !== '') ? '' : end;
     const bytes = new TextEncoder().encode(start + own.join(end) + last);
+    if (chunks === 1) return new RemoteFiles(call).write(path, bytes);
     const { upload } = await answerOf(call, 'begin-upload', { path });
     for (let chunk = 0, offset = 0; chunk < chunks; chunk++) {
       const piece = share(bytes, chunk, chunks);

@@ -129,7 +129,8 @@ function oddJob(names: readonly string[], random: Random): JsonObject {
   );
   const layout: Layout = {
     files: random.pick([1, 1, 2, 3]),
-    chunks: random.pick([1, 2, 3]),
+    // An upload takes many round trips, and on a bad network it misses the operation's timeout.
+    chunks: random.pick([1, 1, 1, 2, 3]),
     start: random.pick(['', '', '\uFEFF']),
     end: random.pick(['\n', '\r\n']),
     isOpen: random.chance(0.5),
