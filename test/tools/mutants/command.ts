@@ -20,9 +20,13 @@ export interface Ran {
  * Waits until the command ends. Throws HarnessError if it printed no result or if `signal` interrupted it. An
  * interrupted command gets the time to clean up.
  */
-export async function splitbrain(args: readonly string[], signal: AbortSignal): Promise<Ran> {
+export async function splitbrain(
+  args: readonly string[],
+  signal: AbortSignal,
+  nodeArgs: readonly string[] = [],
+): Promise<Ran> {
   const begun = performance.now();
-  const child = spawn(process.execPath, [LAUNCHER, ...args], {
+  const child = spawn(process.execPath, [...nodeArgs, LAUNCHER, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     // Its own process group. Otherwise Ctrl-C would reach it twice, and the second time means "stop at once".
     detached: true,
@@ -31,6 +35,8 @@ export async function splitbrain(args: readonly string[], signal: AbortSignal): 
   });
   const interrupt = (): void => void child.kill('SIGINT');
   signal.addEventListener('abort', interrupt, { once: true });
+  // The signal may have come between two commands.
+  if (signal.aborted) interrupt();
   const printed = { stdout: '', stderr: '' };
   child.stdout.setEncoding('utf8').on('data', (text: string) => (printed.stdout += text));
   child.stderr.setEncoding('utf8').on('data', (text: string) => (printed.stderr += text));

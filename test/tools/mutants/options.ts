@@ -1,7 +1,8 @@
 /**
  * The command line of `npm run mutants`.
  */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
+import { UsageError } from '../../../harness/base/errors.ts';
 import type { Choice } from './row.ts';
 
 const HELP = `
@@ -15,6 +16,9 @@ tests at least.
 Each measured row replaces its predecessor in test/tools/mutants/results.json at once. The tables in
 docs/broken-variants.md are made from that file. After an interruption, continue with "--missing".
 
+With --catalogue, it searches once for each planted mistake (docs/planted-mistakes.md), and records that in
+test/tools/mutants/catalogue/results.json. --missing, --quick, --tables and --out work there too.
+
 Examples:
   npm run mutants                                              everything: takes hours
   npm run mutants -- --runtime sim                             only the simulator: some minutes for each target
@@ -22,11 +26,13 @@ Examples:
   npm run mutants -- --missing                                 only variants without a row
   npm run mutants -- --runtime sim --quick                     a quick look: one search for each variant, writes nothing
   npm run mutants -- --tables                                  write the tables again, after a variant got another text
+  npm run mutants -- --catalogue --half second                 the planted mistakes that the search has not seen
+  npm run mutants -- --catalogue raft --prove                  those in raft, with a longer search for each miss
 
 Exit codes:
   0    everything is as it should be
   1    too few searches found a variant, less than half of the variants were found in containers, or a correct target
-       failed or had no verdict in most runs
+       failed or had no verdict in most runs; with --catalogue: less than 95% were found, or a correct target failed
   254  bad usage
   255  a row could not be measured`;
 
@@ -35,11 +41,18 @@ export interface MutantsOptions extends Choice {
   readonly quick?: boolean;
   readonly tables?: boolean;
   readonly out: string;
+  /** Names of planted mistakes or their targets; empty for all. Absent if variants are measured. */
+  readonly catalogue?: readonly string[];
+  readonly half?: string;
+  readonly budget?: string;
+  readonly jobs?: string;
+  readonly seed?: string;
+  readonly prove?: boolean;
 }
 
 const names = (text: string): string[] => text.split(',');
 
-/** `argv` has no program name. Throws CommanderError for unknown arguments, and for `--help`. */
+/** `argv` has no program name. Throws CommanderError for unknown arguments, and for `--help`; or UsageError. */
 export function parseOptions(argv: readonly string[]): MutantsOptions {
   const command = new Command('npm run mutants --')
     .description('measure how often each broken variant of the targets is found')
@@ -50,15 +63,35 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .option('--quick', 'one try for each row; write nothing')
     .option('--tables', 'write the tables and measure nothing')
     .option('--out <directory>', 'the store for runs of correct targets', 'store')
+    .addOption(
+      new Option('--catalogue [names...]', 'measure planted mistakes: all, or by name or target').conflicts([
+        'target',
+        'only',
+        'runtime',
+      ]),
+    )
+    .option('--half <name>', 'with --catalogue: first or second (default: both)')
+    .option('--budget <duration>', 'with --catalogue: real time for each search (default: 60s)')
+    .option('--jobs <number>', 'with --catalogue: processes of each search (default: one for each core)')
+    .option('--seed <number>', 'with --catalogue: the first seed (default: a random one)')
+    .option('--prove', 'with --catalogue: search ten times as long for a miss that no witness search finds')
     .allowExcessArguments(false)
     .addHelpText('after', HELP)
     .exitOverride();
   command.parse(argv, { from: 'user' });
-  const { target, runtime, ...rest } = command.opts<
-    MutantsOptions & { readonly target?: string[]; readonly runtime?: string[] }
+  const { target, runtime, catalogue, ...rest } = command.opts<
+    Omit<MutantsOptions, 'catalogue'> & {
+      readonly target?: string[];
+      readonly runtime?: string[];
+      readonly catalogue?: string[] | true;
+    }
   >();
+  const stray = ['half', 'budget', 'jobs', 'seed', 'prove'].find((name) => name in rest);
+  if (catalogue === undefined && stray !== undefined)
+    throw new UsageError(`--${stray} works only with --catalogue`);
   return {
     ...rest,
+    ...(catalogue === undefined ? {} : { catalogue: catalogue === true ? [] : catalogue }),
     ...(target === undefined ? {} : { targets: target }),
     ...(runtime === undefined ? {} : { runtimes: runtime }),
   };

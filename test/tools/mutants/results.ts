@@ -38,16 +38,20 @@ const shape = z.array(
   }),
 );
 
-/** Throws a UsageError if the file does not have the format of this command. */
 export function readResults(file: URL = RESULTS): MeasuredRow[] {
-  const { success, data, error } = shape.safeParse(JSON.parse(readFileSync(file, 'utf8')));
+  return readRows(file, shape);
+}
+
+/** Throws a UsageError if the file does not have this format. */
+export function readRows<T>(file: URL, rows: z.ZodType<T[]>): T[] {
+  const { success, data, error } = rows.safeParse(JSON.parse(readFileSync(file, 'utf8')));
   if (success) return data;
   const [issue] = error.issues;
   throw new UsageError(`${file.pathname}: ${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}`);
 }
 
 /** Formats the file like `npm run format`. */
-export async function writeResults(rows: readonly MeasuredRow[], file: URL = RESULTS): Promise<void> {
+export async function writeResults(rows: readonly object[], file: URL = RESULTS): Promise<void> {
   writeFileSync(file, await format(JSON.stringify(rows), { parser: 'json', printWidth: 110 }));
 }
 

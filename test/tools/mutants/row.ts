@@ -79,7 +79,8 @@ function isAmong(only: Choice['only'], row: Row): boolean {
   return only?.includes(nameOf(row).variant) ?? true;
 }
 
-function requireNames(
+/** Throws a UsageError that lists the known names if one of `named` is unknown. */
+export function requireNames(
   option: string,
   what: string,
   named: readonly string[] | undefined,

@@ -1,6 +1,7 @@
 /**
  * `npm run mutants`: measures how often each broken variant of each target is found, and whether the correct targets
- * pass. `--help` describes it, and docs/broken-variants.md has the results.
+ * pass. `--help` describes it, and docs/broken-variants.md has the results. With `--catalogue`, it measures planted
+ * mistakes instead.
  */
 import { execFileSync } from 'node:child_process';
 import { CommanderError } from 'commander';
@@ -29,6 +30,14 @@ import { triesOf } from './tries.ts';
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 async function mutants(options: MutantsOptions): Promise<number> {
+  if (options.catalogue !== undefined) {
+    // Imported only here, because it loads the TypeScript compiler.
+    const { measureCatalogue } = await import('./catalogue/measure.ts');
+    const commit = versionWords();
+    return interruptibly(say, (signal) =>
+      measureCatalogue(options, commit, { out: options.out, signal, say }),
+    );
+  }
   const targets = await Promise.all(Object.values(registry).map(loadTarget));
   const known = chooseRows(targets, {}).map(nameOf);
   const chosen = chooseRows(targets, options);

@@ -24,4 +24,13 @@ describe('parseOptions', () => {
       out: 'store',
     });
   });
+
+  it('should read the names after --catalogue, and refuse its options without it', () => {
+    assert.deepEqual(parseOptions(['--catalogue']).catalogue, []);
+    assert.deepEqual(parseOptions(['--catalogue', 'raft', 'paxos', '--jobs', '2']).catalogue, [
+      'raft',
+      'paxos',
+    ]);
+    assert.throws(() => parseOptions(['--jobs', '2']), /--jobs works only with --catalogue/);
+  });
 });

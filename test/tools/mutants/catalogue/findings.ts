@@ -1,0 +1,139 @@
+/**
+ * `results.json` of the catalogue: one finding for each mistake, and the words and the table that are made from it.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { z } from 'zod';
+import { plural } from '../../../../harness/base/words.ts';
+import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
+import { readRows, writeResults } from '../results.ts';
+import { withTables } from '../table.ts';
+import { HALVES, type Planted } from './halves.ts';
+
+const RESULTS = new URL('./results.json', import.meta.url);
+const PAGE = new URL('../../../../docs/planted-mistakes.md', import.meta.url);
+
+const searchShape = z.strictObject({
+  /** Only `found` counts. A mistake is `unusable` if its patch does not apply or load, or fails without faults. */
+  verdict: z.enum(['found', 'missed', 'unusable', 'fails-unpatched']),
+  firstSeed: z.int().optional(),
+  /** Seed of the run that failed. */
+  seed: z.string().optional(),
+  seconds: z.number(),
+  runs: z.int(),
+  notJudged: z.int(),
+  /** The checkers that failed the run, or `crash` or `run-away`. */
+  by: z.array(z.string()),
+  /** The summary of the failure, or why the mistake is unusable. */
+  words: z.string().optional(),
+  /** For a miss: how many runs passed each patched line. */
+  passes: z.array(z.int()).optional(),
+});
+
+const findingShape = z.strictObject({
+  name: z.string(),
+  /** Version and commit. `-dirty` means with uncommitted changes. */
+  version: z.string(),
+  budget: z.string(),
+  jobs: z.int(),
+  search: searchShape,
+  /** Searches that try to show a missed mistake to be a real bug. They never count as a find. */
+  witness: searchShape.optional(),
+  longer: searchShape.optional(),
+});
+
+export type Search = z.infer<typeof searchShape>;
+export type Finding = z.infer<typeof findingShape>;
+
+export function readFindings(): Finding[] {
+  return readRows(RESULTS, z.array(findingShape));
+}
+
+/** Reads the file again, because another command may be measuring other mistakes. */
+export function keepFinding(finding: Finding): Promise<void> {
+  const all = [...readFindings().filter(({ name }) => name !== finding.name), finding];
+  return writeResults(
+    all.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    RESULTS,
+  );
+}
+
+export function findingWords({ search, witness, longer }: Finding): string {
+  return [
+    searchWords(search),
+    ...(witness === undefined ? [] : [`Witness search: ${searchWords(witness)}`]),
+    ...(longer === undefined ? [] : [`Longer search: ${searchWords(longer)}`]),
+  ].join('. ');
+}
+
+function searchWords(search: Search): string {
+  const { verdict, seconds, runs, notJudged, by, seed = '', words = '', passes = [] } = search;
+  const effort = `${seconds} s, ${plural(runs, 'run')}`;
+  switch (verdict) {
+    case 'found':
+      return `found by ${isOnlyAsserted(search) ? 'assertions only' : by.join(', ')} (${effort}, seed ${seed})`;
+    case 'missed':
+      return `missed (${effort}, ${notJudged} not judged): ${whyMissed(passes)}`;
+    case 'unusable':
+      return `not counted: ${words}`;
+    case 'fails-unpatched':
+      return `BUG OF THE CORRECT TARGET: seed ${seed} also fails without the patch: ${words}`;
+  }
+}
+
+function whyMissed(passes: readonly number[]): string {
+  if (passes.length === 0)
+    return 'no check failed; the patch is outside of functions, so its runs are not counted';
+  if (passes.every((runs) => runs === 0)) return 'the patched line never ran';
+  const ran = passes.length === 1 ? 'it' : 'its lines';
+  return `${ran} ran in ${passes.map((runs) => plural(runs, 'run')).join(' and ')}, and no check failed`;
+}
+
+/** A failed assertion does not show that a client would ever notice the mistake. */
+function isOnlyAsserted({ by }: Search): boolean {
+  return by.every((checker) => checker === ASSERTIONS);
+}
+
+/** A line for each half. Every mistake of the half counts, so an unusable or unmeasured one lowers the rate. */
+export function rates(all: readonly Planted[], findings: readonly Finding[]): string[] {
+  return HALVES.map((half) => {
+    const mistakes = all.filter((mistake) => mistake.half === half);
+    if (mistakes.length === 0) return `The ${half} half has no mistakes.`;
+    const own = findings.filter(({ name }) => mistakes.some((mistake) => mistake.name === name));
+    if (own.length === 0) return `The ${half} half: none of ${mistakes.length} measured.`;
+    const having = (verdict: Search['verdict']): Finding[] =>
+      own.filter(({ search }) => search.verdict === verdict);
+    const found = having('found');
+    const isShown = ({ witness, longer }: Finding): boolean =>
+      witness?.verdict === 'found' || longer?.verdict === 'found';
+    const details = Object.entries({
+      'found by assertions only': found.filter(({ search }) => isOnlyAsserted(search)).length,
+      'missed, but shown to be real': having('missed').filter(isShown).length,
+      'missed, and not shown to be real': having('missed').filter((one) => !isShown(one)).length,
+      unusable: having('unusable').length,
+      'with a failure of the correct target': having('fails-unpatched').length,
+      'not measured': mistakes.length - own.length,
+    }).flatMap(([what, count]) => (count === 0 ? [] : [`; ${count} ${what}`]));
+    const efforts = new Set(own.map(({ budget, jobs }) => `${budget} with ${plural(jobs, 'job')}`));
+    const share = `${found.length} of ${mistakes.length} found (${Math.floor((100 * found.length) / mistakes.length)}%)`;
+    return `The ${half} half: ${share} within ${[...efforts].join(' or ')}${details.join('')}.`;
+  });
+}
+
+export function table(all: readonly Planted[], findings: readonly Finding[]): string {
+  const lines = all.map(({ half, name, mistake, after }) => {
+    const finding = findings.find((one) => one.name === name);
+    const cells = [
+      half,
+      name,
+      after === undefined ? mistake : `${mistake} After: ${after}`,
+      finding === undefined ? 'not measured' : findingWords(finding),
+    ];
+    return `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replace(/\s+/g, ' ')).join(' | ')} |`;
+  });
+  const head = ['| half | name | mistake | search |', '|---|---|---|---|'];
+  return [...rates(all, findings).map((line) => `- ${line}`), '', ...head, ...lines].join('\n');
+}
+
+export function writeTable(all: readonly Planted[]): void {
+  writeFileSync(PAGE, withTables(readFileSync(PAGE, 'utf8'), table(all, readFindings())));
+}
