@@ -3,6 +3,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { z } from 'zod';
+import { parseDuration } from '../../../../harness/base/time.ts';
 import { plural } from '../../../../harness/base/words.ts';
 import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
 import { readRows, writeResults } from '../results.ts';
@@ -93,6 +94,11 @@ function isOnlyAsserted({ by }: Search): boolean {
   return by.every((checker) => checker === ASSERTIONS);
 }
 
+/** A search lets the runs end that it has begun. */
+function isLate({ search, budget }: Finding): boolean {
+  return 1000 * search.seconds > parseDuration(budget);
+}
+
 /** A line for each half. Every mistake of the half counts, so an unusable or unmeasured one lowers the rate. */
 export function rates(all: readonly Planted[], findings: readonly Finding[]): string[] {
   return HALVES.map((half) => {
@@ -107,6 +113,7 @@ export function rates(all: readonly Planted[], findings: readonly Finding[]): st
       witness?.verdict === 'found' || longer?.verdict === 'found';
     const details = Object.entries({
       'found by assertions only': found.filter(({ search }) => isOnlyAsserted(search)).length,
+      'found by a run that ended after the budget': found.filter(isLate).length,
       'missed, but shown to be real': having('missed').filter(isShown).length,
       'missed, and not shown to be real': having('missed').filter((one) => !isShown(one)).length,
       unusable: having('unusable').length,
@@ -114,7 +121,8 @@ export function rates(all: readonly Planted[], findings: readonly Finding[]): st
       'not measured': mistakes.length - own.length,
     }).flatMap(([what, count]) => (count === 0 ? [] : [`; ${count} ${what}`]));
     const efforts = new Set(own.map(({ budget, jobs }) => `${budget} with ${plural(jobs, 'job')}`));
-    const share = `${found.length} of ${mistakes.length} found (${Math.floor((100 * found.length) / mistakes.length)}%)`;
+    const percent = Math.floor((100 * found.length) / mistakes.length);
+    const share = `${found.length} of ${mistakes.length} found (${percent}%)`;
     return `The ${half} half: ${share} within ${[...efforts].join(' or ')}${details.join('')}.`;
   });
 }

@@ -114,7 +114,7 @@ describe('findings', () => {
   it('should count only finds of the plain search, among all mistakes of a half', () => {
     const all = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ ...mistake, name }));
     const findings = [
-      finding('a', { verdict: 'found', by: ['assertions', 'linearizable'] }),
+      finding('a', { verdict: 'found', by: ['assertions', 'linearizable'], seconds: 61 }),
       finding('b', { verdict: 'found', by: ['assertions'] }),
       { ...finding('c', {}), witness: searched({ verdict: 'found' }) },
       finding('d', { verdict: 'unusable' }),
@@ -122,6 +122,7 @@ describe('findings', () => {
     ];
     assert.deepEqual(rates(all, findings), [
       'The first half: 2 of 5 found (40%) within 60s with 2 jobs; 1 found by assertions only; ' +
+        '1 found by a run that ended after the budget; ' +
         '1 missed, but shown to be real; 1 unusable; 1 not measured.',
       'The second half has no mistakes.',
     ]);
