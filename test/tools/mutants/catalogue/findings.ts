@@ -3,7 +3,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { z } from 'zod';
-import { parseDuration } from '../../../../harness/base/time.ts';
+import { duration } from '../../../../harness/cli/common/options.ts';
 import { plural } from '../../../../harness/base/words.ts';
 import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
 import { readRows, writeResults } from '../results.ts';
@@ -96,7 +96,7 @@ function isOnlyAsserted({ by }: Search): boolean {
 
 /** A search lets the runs end that it has begun. */
 function isLate({ search, budget }: Finding): boolean {
-  return 1000 * search.seconds > parseDuration(budget);
+  return 1000 * search.seconds > duration('--budget', budget);
 }
 
 /** A line for each half. Every mistake of the half counts, so an unusable or unmeasured one lowers the rate. */
