@@ -68,7 +68,7 @@ module.exports = {
       'nemesis-sees-clusters',
       'A fault depends on the cluster contract and on nothing else.',
       '^nemesis/',
-      ['^nemesis/', '^harness/(base/|cluster/[^/]+\\.ts|node/program\\.ts)'],
+      ['^nemesis/', '^harness/(base/|cluster/[^/]+\\.ts|node/(fault-state|program)\\.ts)'],
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
@@ -84,7 +84,7 @@ module.exports = {
         '^nemesis/',
         '^harness/(history|generator)/',
         '^harness/(client/(client|connection)|cluster/(access|cluster|membership))\\.ts',
-        '^harness/(node/program|outside/client|run/target)\\.ts',
+        '^harness/(node/(assertions|program)|outside/client|run/(search-options|target))\\.ts',
         '^harness/base/(json|random|fnv|errors|module-url|time|words|searching)\\.ts',
       ],
     ),

@@ -34,6 +34,8 @@ interface Entry {
   blows: number;
   /** The latest kill or restart of this node. They run one after another. */
   last: Promise<unknown>;
+  /** Present while a fault starts this node in the background. */
+  starting?: Promise<unknown>;
 }
 
 /** The nodes of each run, shared by all families. */
@@ -64,6 +66,22 @@ export function isInOutage(node: NodeId, ledger: FaultLedger): boolean {
 /** How often outages have acted on this node. If the number grows, the node's death may be another fault's work. */
 export function blowsAt(node: NodeId, ledger: FaultLedger): number {
   return entryOf(node, ledger).blows;
+}
+
+/** Notes that a fault starts these nodes in the background, until `started` settles. */
+export function noteStarting(nodes: readonly NodeId[], started: Promise<unknown>, ledger: FaultLedger): void {
+  for (const node of nodes) {
+    const entry = entryOf(node, ledger);
+    const starting = Promise.allSettled([started]).then(() => {
+      if (entry.starting === starting) delete entry.starting;
+    });
+    entry.starting = starting;
+  }
+}
+
+/** The background starts of these nodes that are under way. A node that is paused before it is up fails to start. */
+export function startsOf(nodes: readonly NodeId[], ledger: FaultLedger): Promise<unknown>[] {
+  return nodes.flatMap((node) => entryOf(node, ledger).starting ?? []);
 }
 
 export function createOutage(ledger: FaultLedger): Outage {

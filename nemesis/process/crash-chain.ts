@@ -15,7 +15,7 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
 import { confirmHealed, eventually, isDown, maskedBecause } from '../common/confirm.ts';
 import { drawWhole, type Range } from '../common/family.ts';
-import { ALIVE, createOutage, type Outage } from '../common/outage.ts';
+import { ALIVE, createOutage, noteStarting, type Outage } from '../common/outage.ts';
 
 const RECOVERY_MS = 3000;
 /** How long `confirm` waits for the first crash. */
@@ -220,10 +220,12 @@ export class CrashChain {
 
   async #release(nodes: readonly NodeId[], restart: (node: NodeId) => Promise<void>): Promise<void> {
     const back: NodeId[] = [];
-    await this.#outage.end(nodes, async (node) => {
+    const ended = this.#outage.end(nodes, async (node) => {
       await restart(node);
       if ((await this.#ledger.cluster.state(node)) !== 'down') back.push(node);
     });
+    noteStarting(nodes, ended, this.#ledger);
+    await ended;
     for (const node of nodes) this.#down.delete(node);
     if (back.length > 0) this.#told.push(`${back.join(' ')} came back`);
   }

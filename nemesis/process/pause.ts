@@ -9,6 +9,7 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED_KINDS, drawNodes, NODES, strikeable } from '../common/aim.ts';
 import { confirmEach, confirmHealed, eventually, toEach, type Observation } from '../common/confirm.ts';
 import { defineFamily, inState, namedPlan } from '../common/family.ts';
+import { startsOf } from '../common/outage.ts';
 
 /** How long to wait for an answer from a paused node, about 100 times a normal answer. */
 const SILENCE_MS = 250;
@@ -51,7 +52,9 @@ export const pause = defineFamily({
       named: namedPlan(plan, nodes),
       inject() {
         for (const node of nodes) ledger.strike(node);
-        return toEach(nodes, ['running'], ledger, (node) => cluster.pause(node));
+        const freeze = (): Promise<void> => toEach(nodes, ['running'], ledger, (node) => cluster.pause(node));
+        const starts = startsOf(nodes, ledger);
+        return starts.length === 0 ? freeze() : Promise.all(starts).then(freeze);
       },
       confirm: () => confirmEach(nodes, 'frozen', (node) => isFrozen(node, ledger)),
       async heal() {
