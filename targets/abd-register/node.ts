@@ -1,6 +1,6 @@
 /** The node program of the registers. Broken variants replace one of its parts. */
 import type { NodeProgram } from '../../harness/node/program.ts';
-import { JOURNAL_BYTES } from '../lib/counted-state.ts';
+import { JOURNAL_BYTES } from '../lib/storage/durable-state.ts';
 import { count, optionsOf, positive } from '../lib/options.ts';
 import { HashRing } from '../lib/rings/ring.ts';
 import { OWNERS } from './owners.ts';

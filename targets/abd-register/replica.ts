@@ -2,7 +2,7 @@
 import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
-import { CountedState } from '../lib/counted-state.ts';
+import { checked, DurableState } from '../lib/storage/durable-state.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { isNewer, UNWRITTEN, versionedIn, type Versioned } from './versions.ts';
 
@@ -10,11 +10,11 @@ const FILE = 'values';
 
 export class Replica {
   protected readonly values = new Map<string, Versioned>();
-  readonly #state: CountedState;
+  readonly #state: DurableState;
   #incarnation = 0;
 
   constructor(disk: NodeDisk, journalBytes?: number) {
-    this.#state = new CountedState(disk, FILE, () => this.#checkedImage(disk), journalBytes);
+    this.#state = new DurableState(disk, FILE, () => this.#checkedImage(disk), journalBytes);
   }
 
   /** The number of this incarnation of the node. It grows with each start. */
@@ -74,7 +74,7 @@ export class Replica {
   /** Like `keep`, and asserts what an owner promises when it acknowledges a value. */
   keepChecked(key: string, versioned: Versioned): Promise<void> {
     const before = this.get(key);
-    const kept = this.#state.checked(this.keep(key, versioned));
+    const kept = checked(this.#state, this.keep(key, versioned));
     const after = this.get(key);
     const isBehind = ({ counter, write }: Versioned): boolean =>
       after.counter === counter ? after.write < write : after.counter < counter;

@@ -13,7 +13,7 @@
 import { equal, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
-import { WatchedState } from '../lib/watched-state.ts';
+import { DurableState } from '../lib/storage/durable-state.ts';
 import { AppliedWrites, type Origin } from './applied-writes.ts';
 import type { Changed, Changes, Joined, Members, Row, ServerRequest, Update } from './messages.ts';
 import { changedServers, firstMembers } from './members.ts';
@@ -39,7 +39,7 @@ const CHECKED_ROWS_MAX = 1000;
 export class Store {
   protected readonly context: NodeContext;
   protected readonly recent: RecentChanges;
-  readonly #log: WatchedState;
+  readonly #log: DurableState;
   readonly #rows = new Map<string, Row>();
   readonly #applied = new AppliedWrites();
   #members: Members;
@@ -52,7 +52,7 @@ export class Store {
     this.recent = new RecentChanges(Number(context.options.changesMax));
     this.#members = firstMembers(context);
     this.#placement = new Placement(this.#members.servers);
-    this.#log = new WatchedState(context.disk, 'store', () => this.#image());
+    this.#log = new DurableState(context.disk, 'store', () => this.#image());
   }
 
   recover(): Promise<void> {

@@ -5,7 +5,7 @@
 import { equal } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { WatchedState } from '../lib/watched-state.ts';
+import { DurableState } from '../lib/storage/durable-state.ts';
 import { eraOf } from './dots.ts';
 import { hasSpread, nameOf, piecesOf, without, type Join, type Versions } from './versions.ts';
 
@@ -25,13 +25,13 @@ type Send = (hint: Hint) => Promise<boolean>;
 export class Hints {
   readonly #context: NodeContext;
   readonly #join: Join;
-  readonly #state: WatchedState;
+  readonly #state: DurableState;
   readonly #hints = new Map<string, Hint>();
 
   constructor(context: NodeContext, join: Join) {
     this.#context = context;
     this.#join = join;
-    this.#state = new WatchedState(context.disk, FILE, () => this.#image());
+    this.#state = new DurableState(context.disk, FILE, () => this.#image());
   }
 
   recover(): Promise<void> {

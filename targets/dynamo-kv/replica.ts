@@ -7,7 +7,7 @@ import { equal, type Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { HashRing } from '../lib/rings/ring.ts';
-import { WatchedState } from '../lib/watched-state.ts';
+import { DurableState } from '../lib/storage/durable-state.ts';
 import { eraOf, has } from './dots.ts';
 import { MerkleTree } from './merkle-tree.ts';
 import type { DynamoOptions } from './options.ts';
@@ -44,7 +44,7 @@ export class Replica {
   readonly options: DynamoOptions;
   readonly #context: NodeContext;
   readonly #join: Join;
-  readonly #state: WatchedState;
+  readonly #state: DurableState;
   readonly #copies = new Map<string, Versions>();
   /** For each other node, the tree of the keys that both own. */
   readonly #trees = new Map<NodeId, MerkleTree>();
@@ -64,7 +64,7 @@ export class Replica {
     this.options = options;
     this.#join = joinOf(options);
     this.#ring = ringOf(context, FIRST_VIEW);
-    this.#state = new WatchedState(context.disk, FILE, () => this.#image());
+    this.#state = new DurableState(context.disk, FILE, () => this.#image());
   }
 
   /** Reads the journal, and begins a new incarnation. */

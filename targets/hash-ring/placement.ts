@@ -9,7 +9,7 @@ import { OWNERS } from '../abd-register/owners.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { logPlacement } from '../lib/rings/placement-log.ts';
 import { HashRing } from '../lib/rings/ring.ts';
-import { WatchedState } from '../lib/watched-state.ts';
+import { DurableState } from '../lib/storage/durable-state.ts';
 import { isSame, isView, type View } from './views.ts';
 
 const FILE = 'view';
@@ -17,7 +17,7 @@ const FILE = 'view';
 export class Placement {
   readonly #context: Pick<NodeContext, 'disk' | 'log'>;
   readonly #Ring: typeof HashRing;
-  readonly #state: WatchedState;
+  readonly #state: DurableState;
   #view: View;
   /** The rings of the members and, during a change, of the next members. */
   #rings: readonly HashRing[] = [];
@@ -25,7 +25,7 @@ export class Placement {
   constructor(context: Pick<NodeContext, 'disk' | 'log'>, first: View, Ring = HashRing) {
     this.#context = context;
     this.#Ring = Ring;
-    this.#state = new WatchedState(context.disk, FILE, () => [this.#view]);
+    this.#state = new DurableState(context.disk, FILE, () => [this.#view]);
     this.#view = first;
   }
 

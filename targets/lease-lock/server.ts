@@ -11,6 +11,7 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeStatus, type RequestHandler } from '../../harness/node/program.ts';
 import { acquireRequest, LockServer, type AcquireRequest } from '../lib/guarded-resource/lock-server.ts';
 import { numberOf } from '../lib/requests.ts';
+import { assertSynced } from '../lib/storage/durable-state.ts';
 
 interface Waiter {
   readonly request: AcquireRequest;
@@ -45,7 +46,7 @@ export class LeaseLockServer extends LockServer {
     const grant = await this.#wait(acquireRequest(body), numberOf(body, 'waitMs'));
     const { recorded } = this.state;
     await this.durable();
-    this.state.assertSynced(recorded);
+    assertSynced(this.state, recorded);
     return grant;
   }
 

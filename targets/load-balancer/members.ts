@@ -10,7 +10,7 @@ import type { Json } from '../../harness/base/json.ts';
 import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { WatchedState } from '../lib/watched-state.ts';
+import { DurableState } from '../lib/storage/durable-state.ts';
 
 /** The balancer that changes the list of members. */
 export const REGISTRAR: NodeId = 'n1';
@@ -31,12 +31,12 @@ function firstMembers({ id, peers, spares }: NodeContext): Members {
 }
 
 export class MemberList {
-  readonly #state: WatchedState;
+  readonly #state: DurableState;
   #newest: Members;
 
   constructor(context: NodeContext) {
     this.#newest = firstMembers(context);
-    this.#state = new WatchedState(context.disk, 'members', () => [this.#newest]);
+    this.#state = new DurableState(context.disk, 'members', () => [this.#newest]);
   }
 
   /** The newest list, which may not be durable yet. */

@@ -9,13 +9,14 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
 import { acquireRequest, LockServer } from '../lib/guarded-resource/lock-server.ts';
 import { keyOf, numberOf } from '../lib/requests.ts';
+import { checked } from '../lib/storage/durable-state.ts';
 
 export class RedlockServer extends LockServer {
   protected override handlers(): Readonly<Record<string, RequestHandler>> {
     return {
-      acquire: (body) => this.state.checked(this.#acquire(body)),
+      acquire: (body) => checked(this.state, this.#acquire(body)),
       ...super.handlers(),
-      'raise-fence': (body) => this.state.checked(this.#raise(body)),
+      'raise-fence': (body) => checked(this.state, this.#raise(body)),
     };
   }
 

@@ -22,8 +22,8 @@ import {
   type RequestHandler,
   type RunningNode,
 } from '../../../harness/node/program.ts';
+import { assertSynced, checked, DurableState } from '../storage/durable-state.ts';
 import { CorruptFileError } from '../storage/record.ts';
-import { CountedState } from '../counted-state.ts';
 import { keyOf, numberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
 import { lockOptions } from './options.ts';
@@ -56,7 +56,7 @@ export type LockChange =
 
 export class LockServer implements RunningNode {
   protected readonly context: NodeContext;
-  protected readonly state: CountedState;
+  protected readonly state: DurableState;
   readonly #leases = new Map<string, Lease>();
   /** The greatest fencing token of each lock, the least recently raised first. */
   readonly #fences = new Map<string, number>();
@@ -67,7 +67,7 @@ export class LockServer implements RunningNode {
     this.context = context;
     const { maxFences, journalBytes } = lockOptions(context.options);
     this.#maxFences = maxFences;
-    this.state = new CountedState(context.disk, FILE, () => this.#checkedImage(), journalBytes);
+    this.state = new DurableState(context.disk, FILE, () => this.#checkedImage(), journalBytes);
   }
 
   async start(): Promise<void> {
@@ -85,7 +85,7 @@ export class LockServer implements RunningNode {
   protected handlers(): Readonly<Record<string, RequestHandler>> {
     return {
       renew: (body) => this.#renew(body),
-      release: (body) => this.state.checked(this.#release(body)),
+      release: (body) => checked(this.state, this.#release(body)),
     };
   }
 
@@ -149,7 +149,7 @@ export class LockServer implements RunningNode {
     this.#assertLease(key, textOf(body, 'owner'), now + lease.ttlMs);
     // A client of several servers can renew at one whose grant it has not waited for.
     if (!this.state.hasSynced(lease.record)) await this.durable();
-    this.state.assertSynced(lease.record);
+    assertSynced(this.state, lease.record);
     return { ttlMs: lease.ttlMs };
   }
 

@@ -1,7 +1,7 @@
 /** The options of lock servers and of the resource. */
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { OptionRange } from '../../../harness/run/search-options.ts';
-import { JOURNAL_BYTES } from '../counted-state.ts';
+import { JOURNAL_BYTES } from '../storage/durable-state.ts';
 import { count, optionsOf } from '../options.ts';
 
 export const LOCK_DEFAULTS = {

@@ -24,8 +24,8 @@ import {
   type NodeStatus,
   type RunningNode,
 } from '../../../harness/node/program.ts';
+import { checked, DurableState } from '../storage/durable-state.ts';
 import { CorruptFileError } from '../storage/record.ts';
-import { CountedState } from '../counted-state.ts';
 import { keyOf, numberOf, optionalNumberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
 import { LOCK_DEFAULTS, type LockOptions } from './options.ts';
@@ -65,7 +65,7 @@ type Change =
 
 export class GuardedResource implements RunningNode {
   readonly #context: NodeContext;
-  readonly #state: CountedState;
+  readonly #state: DurableState;
   readonly #maxEffects: number;
   readonly #cells = new Map<string, Cell>();
 
@@ -74,15 +74,15 @@ export class GuardedResource implements RunningNode {
     // The lock servers check the options, which can also be those of another service.
     const { maxEffects, journalBytes }: LockOptions = { ...LOCK_DEFAULTS, ...context.options };
     this.#maxEffects = maxEffects;
-    this.#state = new CountedState(context.disk, FILE, () => this.#checkedImage(), journalBytes);
+    this.#state = new DurableState(context.disk, FILE, () => this.#checkedImage(), journalBytes);
   }
 
   async start(): Promise<void> {
     await this.#state.recover((record) => this.#apply(changeOf(record)));
     this.#context.clients.serve(
       withinLimits({
-        read: (body) => this.#state.checked(this.#read(body)),
-        write: (body) => this.#state.checked(this.#write(body)),
+        read: (body) => checked(this.#state, this.#read(body)),
+        write: (body) => checked(this.#state, this.#write(body)),
       }),
     );
   }

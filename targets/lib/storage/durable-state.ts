@@ -1,16 +1,19 @@
 /**
  * State that a node must not lose and that fits in its memory. Each change is a record in a journal. The node rewrites
  * the journal in its shortest form at each start, and when it has become much longer than that.
+ *
+ * The state knows which of its records are on disk. So a node can assert that an answer shows nothing that a crash
+ * could undo, without relying on the wait that is meant to ensure this.
  */
 import type { Json } from '../../../harness/base/json.ts';
-import { rarely } from '../../../harness/node/assertions.ts';
+import { always, rarely } from '../../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../../harness/node/program.ts';
 import { Journal, readJournal, type JournalFiles } from './journal.ts';
 
 /** The journal is rewritten once it has grown by its size at the last rewrite plus this many records. */
 const RECORDS_MORE = 1000;
-/** Large records fill the disk sooner. */
-const BYTES_MORE = 8 * 2 ** 20;
+/** Large records fill the disk sooner. This is also the default of the option `journalBytes`. */
+export const JOURNAL_BYTES = 8 * 2 ** 20;
 /** An early rewrite waits until the journal has grown by this share, so that a large state does not slow a search. */
 const EARLY_SHARE = 1 / 8;
 
@@ -27,7 +30,7 @@ export class DurableState {
    * @param image the records that rebuild the current state
    * @param bytesMore the journal is also rewritten once it has doubled, and grown by this many bytes
    */
-  constructor(disk: NodeDisk, file: string, image: () => Iterable<Json>, bytesMore = BYTES_MORE) {
+  constructor(disk: NodeDisk, file: string, image: () => Iterable<Json>, bytesMore = JOURNAL_BYTES) {
     this.#disk = disk;
     this.#bytesMore = bytesMore;
     this.#files = { log: file, snapshot: `${file}.snapshot` };
@@ -62,8 +65,37 @@ export class DurableState {
     return this.#journal.unsynced;
   }
 
+  /** The number of records since the node started. */
+  get recorded(): number {
+    return this.#journal.synced + this.unsynced.length;
+  }
+
+  /** Whether this many records are on disk. */
+  hasSynced(records: number): boolean {
+    return this.#journal.synced >= records;
+  }
+
+  /** Returns a function that tells whether the records made before this call are on disk. */
+  mark(): () => boolean {
+    const { recorded } = this;
+    return () => this.hasSynced(recorded);
+  }
+
   /** Resolves when all records so far are durable. If a write fails it never resolves, and the node ends. */
   durable(): Promise<void> {
     return new Promise((resolve) => this.#journal.whenDurable(resolve));
   }
+}
+
+/** As a method, this would be in every program with durable state, and searches would list it as never reached. */
+export function assertSynced(state: DurableState, records: number): void {
+  always(state.hasSynced(records), 'an answer leaves only after what it says is on disk');
+}
+
+/** Passes the answer on, and asserts that it has waited for everything recorded before this call. */
+export async function checked<Answer>(state: DurableState, answer: Promise<Answer>): Promise<Answer> {
+  const { recorded } = state;
+  const given = await answer;
+  assertSynced(state, recorded);
+  return given;
 }

@@ -57,7 +57,7 @@ export class Journal {
   readonly #image: () => Iterable<Json>;
   /** Records not yet passed to the disk. */
   readonly #unwritten = new RecordWriter();
-  /** The records that a crash could still lose, and the number of those before them. Only assertions read these. */
+  /** The records that a crash could still lose, and the number of those before them. */
   readonly #unsynced: Json[] = [];
   #synced = 0;
   #snapshot: Json = null;
@@ -113,6 +113,11 @@ export class Journal {
   /** The records that a crash could still lose. */
   get unsynced(): readonly Json[] {
     return this.#unsynced;
+  }
+
+  /** The number of records since the start that are on disk. They precede the `unsynced` ones. */
+  get synced(): number {
+    return this.#synced;
   }
 
   /** Calls `run` once all records so far are durable: immediately if they are already. */

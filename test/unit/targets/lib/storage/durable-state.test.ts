@@ -1,6 +1,6 @@
 /** State in a journal survives a crash, and the journal does not grow with the number of changes. */
 import assert from 'node:assert/strict';
-import { DurableState } from '../../../../../targets/lib/storage/durable-state.ts';
+import { checked, DurableState } from '../../../../../targets/lib/storage/durable-state.ts';
 import { CrashingDisk } from '../../../../support/targets/crashing-disk.ts';
 
 const FILE = 'state';
@@ -19,6 +19,8 @@ async function open(disk, bytesMore?: number) {
     },
     durable: () => state.durable(),
     unsynced: () => [...state.unsynced],
+    mark: () => state.mark(),
+    checked: (answer) => checked(state, answer),
   };
 }
 
@@ -51,6 +53,30 @@ describe('durable state', () => {
     assert.deepEqual(state.unsynced(), [2]);
     await state.durable();
     assert.deepEqual(state.unsynced(), []);
+  });
+
+  it('should call records durable after their own sync, and not after an earlier one', async () => {
+    const state = await open(new CrashingDisk());
+    const marks = [state.mark()];
+    const onDisk = () => marks.map((isOnDisk) => isOnDisk());
+    state.set(1);
+    marks.push(state.mark());
+    const first = state.durable();
+    await Promise.resolve();
+    state.set(2);
+    marks.push(state.mark());
+    assert.deepEqual(onDisk(), [true, false, false]);
+    await first;
+    assert.deepEqual(onDisk(), [true, true, false]);
+    await state.durable();
+    assert.deepEqual(onDisk(), [true, true, true]);
+  });
+
+  it('should pass an answer on only if it has waited for the disk', async () => {
+    const state = await open(new CrashingDisk());
+    state.set(1);
+    await assert.rejects(state.checked(Promise.resolve('early')), /only after what it says is on disk/);
+    assert.equal(await state.checked(state.durable().then(() => 'late')), 'late');
   });
 
   it('should shorten the journal early only if it is told to', async () => {
