@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { WATCH_MS } from '../../../../targets/coordination/line.ts';
 import coordination from '../../../../targets/coordination/target.ts';
 import { StoryWorld } from '../../../support/targets/story-world.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 import { cutOff, leaderOf } from './ensemble.ts';
-import { breaking } from '../raft/assertions.ts';
 
 type Story = (world: StoryWorld) => Promise<unknown>;
 
@@ -117,12 +117,10 @@ describe('broken variants of coordination', () => {
   for (const [variant, story, checker] of STORIES) {
     const caughtBy = checker ?? coordination.variants?.[variant]?.caughtBy ?? assert.fail(variant);
 
-    it(
-      `should break: ${variant}`,
-      breaking(async () => {
+    it(`should break: ${variant}`, () =>
+      pastAssertions(async () => {
         assert.equal(await verdictOf(story, caughtBy, variant), false);
-      }),
-    );
+      }));
 
     it(`should pass the story of ${variant}: the correct service`, async () => {
       assert.equal(await verdictOf(story, caughtBy), true);

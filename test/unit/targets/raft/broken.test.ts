@@ -14,7 +14,7 @@ import { node as staleVote } from '../../../../targets/raft/broken/stale-vote.ts
 import { node as volatileVote } from '../../../../targets/raft/broken/volatile-vote.ts';
 import { node as correct } from '../../../../targets/raft/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
-import { breaking } from './assertions.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 
 /** Returns true if the cluster behaved correctly. */
 type Scenario = (program: NodeProgram) => Promise<boolean>;
@@ -137,12 +137,10 @@ const STORIES: readonly (readonly [string, NodeProgram, Scenario])[] = [
 
 describe('broken variants of raft', () => {
   for (const [name, program, scenario] of STORIES) {
-    it(
-      `should break: ${name}`,
-      breaking(async () => {
+    it(`should break: ${name}`, () =>
+      pastAssertions(async () => {
         assert.equal(await scenario(program), false);
-      }),
-    );
+      }));
 
     it(`should pass the scenario of ${name}: the correct raft`, async () => {
       assert.equal(await scenario(correct), true);

@@ -8,7 +8,7 @@ import { node as earlyChange } from '../../../../targets/raft/broken/early-chang
 import { node as correct } from '../../../../targets/raft/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 import { problemsOf, startClients } from '../../../support/targets/list-workload.ts';
-import { breaking } from './assertions.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 import { Observer } from './observer.ts';
 
 const votersOf = (fabric: Fabric, node: string): Json => [...(fabric.status(node).voters as string[])].sort();
@@ -237,6 +237,6 @@ describe('raft membership before an own-term commit', () => {
       assert.equal(/not yet committed/.test(answer), refused, answer);
       assert.equal((fabric.status(leader).voters as string[]).includes(first), refused);
     };
-    it(`should ${name}`, refused ? test : breaking(test));
+    it(`should ${name}`, refused ? test : () => pastAssertions(test));
   }
 });

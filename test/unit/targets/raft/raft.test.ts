@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import type { Json } from '../../../../harness/base/json.ts';
 import { RaftNode } from '../../../../targets/raft/raft.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 import { Observer } from './observer.ts';
-import { breaking } from './assertions.ts';
 
 /** Omits step 1 of section 6.4, although the commit index of a new leader may lag. */
 class ReadsAtCommitIndex extends RaftNode {
@@ -78,12 +78,10 @@ describe('raft clients', () => {
     assert.deepEqual(await readBeforeNoop(RaftNode), { early: 'nothing', late: 1 });
   });
 
-  it(
-    'should read stale values without that rule',
-    breaking(async () => {
+  it('should read stale values without that rule', () =>
+    pastAssertions(async () => {
       assert.deepEqual(await readBeforeNoop(ReadsAtCommitIndex), { early: null, late: null });
-    }, 'a read is answered by a leader that has applied an entry of its term'),
-  );
+    }, 'a read is answered by a leader that has applied an entry of its term'));
 
   it('should drop malformed messages and continue', async () => {
     const { fabric, leader } = await up(3);

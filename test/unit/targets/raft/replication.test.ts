@@ -9,8 +9,8 @@ import { RaftNode } from '../../../../targets/raft/raft.ts';
 import { encodeRecord } from '../../../../targets/lib/storage/record.ts';
 import { LOG_FILE } from '../../../../targets/raft/storage.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 import { Observer } from './observer.ts';
-import { breaking } from './assertions.ts';
 
 const termsOf = (entries: readonly Entry[]): number[] => entries.map(({ term }) => term);
 
@@ -154,12 +154,10 @@ describe('raft commitment (figure 3.7)', () => {
     assert.deepEqual(problems, []);
   });
 
-  it(
-    'should lose a committed entry without the rule',
-    breaking(async () => {
+  it('should lose a committed entry without the rule', () =>
+    pastAssertions(async () => {
       const { commitIndex, problems } = await figure37(CountsOldTerms, false);
       assert.equal(commitIndex, 2);
       assert.ok(problems.length > 0);
-    }, 'a leader counts replicas only for entries of its own term'),
-  );
+    }, 'a leader counts replicas only for entries of its own term'));
 });

@@ -9,8 +9,8 @@ import { node as lostSessions } from '../../../../targets/sharded-kv/broken/lost
 import { node as noFreeze } from '../../../../targets/sharded-kv/broken/no-freeze.ts';
 import { node as oldEpoch } from '../../../../targets/sharded-kv/broken/old-epoch.ts';
 import target from '../../../../targets/sharded-kv/target.ts';
+import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 import { ShardedWorld } from './sharded-world.ts';
-import { breaking } from '../raft/assertions.ts';
 
 /** Returns what clients saw, and what they should have seen. */
 type Story = (world: ShardedWorld) => Promise<readonly [seen: Json, right: Json]>;
@@ -68,13 +68,11 @@ describe('broken variants of sharded-kv', () => {
   });
 
   for (const [variant, [program, story]] of Object.entries(STORIES)) {
-    it(
-      `should show its mistake: ${variant}`,
-      breaking(async () => {
+    it(`should show its mistake: ${variant}`, () =>
+      pastAssertions(async () => {
         const [seen, right] = await story(await ShardedWorld.up(program));
         assert.notDeepEqual(seen, right);
-      }),
-    );
+      }));
 
     it(`should pass the story of ${variant}: the correct store`, async () => {
       const [seen, right] = await story(await ShardedWorld.up());
