@@ -1,11 +1,12 @@
 /** Chains of crashes find mistakes in a program that marks no points, and leave its correct sibling alone. */
 import assert from 'node:assert/strict';
 import type { JsonObject } from '../../../harness/base/json.ts';
+import type { Fault } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
 import { COUNTING, countUnder, type Counted } from '../../support/counting.ts';
 import { stopSimulations } from '../../support/hooks.ts';
-import { begin, RAFT, settle, started, statesOf, whileWriting } from './simulated-nodes.ts';
+import { begin, FIRST, RAFT, settle, started, statesOf, whileWriting } from './simulated-nodes.ts';
 
 async function count(fault: string, options: JsonObject): Promise<Counted> {
   const progress = (): void => undefined;
@@ -52,6 +53,26 @@ describe('chains of crashes', () => {
     await fault.heal();
     await whileWriting(cluster, () => cluster.time.sleep(2000));
     assert.deepEqual(await statesOf(cluster), ['running', 'running', 'running']);
+  });
+
+  it('should finish the start of a node before a pause freezes it', async () => {
+    const cluster = await started();
+    const ledger = createLedger(cluster);
+    const restart = cluster.restart.bind(cluster);
+    let pausing: Promise<Fault> | undefined;
+    cluster.restart = (node) => {
+      const starting = restart(node);
+      pausing ??= begin(ledger, 'pause', 'n1');
+      return starting;
+    };
+    const chain = await begin(ledger, 'crash-point', 'then-restart', 1, FIRST);
+    await whileWriting(cluster, () => cluster.time.sleep(3000));
+    const pause = await (pausing ?? assert.fail('the chain started no node'));
+    // The pause outlasts the time that a node has for its start.
+    await cluster.time.sleep(15_000);
+    assert.equal(await cluster.state('n1'), 'paused');
+    await pause.heal();
+    assert.equal((await chain.heal()).confirmed, true);
   });
 
   it('should not take the kill of another fault for a death at a marked point', async () => {
