@@ -25,8 +25,8 @@ export const mistakes: readonly Mistake[] = [
     patch: [
       {
         file: 'targets/lib/transactions/participant.ts',
-        find: 'if (this.#lostLocks(branch))',
-        replace: "if (type === 'lock' && this.#lostLocks(branch))",
+        find: 'if (hasLostLocks)',
+        replace: "if (type === 'lock' && hasLostLocks)",
       },
     ],
     witness: '--workload interactive --nemesis kill,restart-storm',
@@ -58,8 +58,8 @@ export const mistakes: readonly Mistake[] = [
     patch: [
       {
         file: 'targets/saga/ledger.ts',
-        find: 'number < below && !except.includes(number)',
-        replace: 'number < below',
+        find: 'isBehind(this.#horizons.get(origin) ?? NOTHING_FORGOTTEN, number)',
+        replace: 'number < (this.#horizons.get(origin) ?? NOTHING_FORGOTTEN).below',
       },
     ],
     witness: '--workload plans --nemesis partition,pause',
@@ -237,8 +237,8 @@ export const mistakes: readonly Mistake[] = [
     patch: [
       {
         file: 'targets/dfs/replicas.ts',
-        find: '(block + 1) * BLOCK_BYTES - replica.length',
-        replace: 'at + BLOCK_BYTES',
+        find: '(block + 1) * blockBytes - replica.length',
+        replace: 'at + blockBytes',
       },
     ],
   },
@@ -252,8 +252,8 @@ export const mistakes: readonly Mistake[] = [
     patch: [
       {
         file: 'targets/dfs/replicas.ts',
-        find: 'await this.#log(extended(replica, bytes));',
-        replace: 'void this.#log(extended(replica, bytes));',
+        find: 'await this.#log(extended(replica, bytes, this.#limits));',
+        replace: 'void this.#log(extended(replica, bytes, this.#limits));',
       },
     ],
     witness: '--workload records --nemesis power,crash-point',
