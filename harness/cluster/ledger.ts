@@ -72,7 +72,9 @@ function trackNodes(cluster: Cluster, tracker: MemberTracker): NodeTracker {
   let upheavals = 0;
   return {
     healthy,
-    noteUpheaval: () => void upheavals++,
+    noteUpheaval() {
+      upheavals++;
+    },
     upheavals: () => upheavals,
     strike: (node) => struck.add(node),
     release: (node) => struck.remove(node),

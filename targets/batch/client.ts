@@ -54,11 +54,11 @@ export const client: ClientFactory = (context) => {
           if (reply.kind !== 'answer') return completionOf(reply, master);
           return { type: 'ok', value: { state: (reply.body as JobStatus).state }, node: master };
         }
-        const { lines, layout, ...settings } = value as JsonObject;
+        const { lines, layout, ...settings } = value as JsonObject & { readonly layout?: Layout };
         const input = `/input/${context.session}-${++inputs}`;
         const body = { ...settings, id, input, output: outputOf(id) };
         if (layout !== undefined) {
-          await storeInput(call, input, lines as string[], layout as Layout, () => context.now() < deadline);
+          await storeInput(call, input, lines as string[], layout, () => context.now() < deadline);
           return completionOf(await submitTwice(call, body), master);
         }
         const text = (lines as string[]).map((line) => `${line}\n`).join('');

@@ -51,7 +51,7 @@ export default defineTarget({
       const { epoch: newest, backends, leaving } = statuses[REGISTRAR]['members'] as Members;
       return Object.values(statuses).every(
         ({ epoch = 0, used = [] }) =>
-          Number(epoch) <= newest &&
+          epoch <= newest &&
           (used as readonly NodeId[]).every((node) => backends.includes(node) || leaving.includes(node)),
       );
     },

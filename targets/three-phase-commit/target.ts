@@ -22,7 +22,7 @@ function underCrashes(property: string, checker: string, ...needs: readonly Need
 /** Met too if participants were blocked, because a wrong protocol never decides without its coordinator. */
 const coordinatorDied: Need = {
   unmet: 'no participants in doubt decided while their coordinator was dead',
-  remedy: 'run longer, or let n1 die for longer: --nemesis crash-point --interval 8s',
+  remedy: 'run longer, or let n1 die for longer: --nemesis crash-point:any --interval 8s',
   isMet(run) {
     const check = checked(run, 'non-blocking');
     return check?.valid === false || Number(check?.details?.['decidedAlone']) > 0;
@@ -40,7 +40,7 @@ export default defineTarget({
   nodesMin: 3,
   mayMiss: () => 0,
   needsTimelyMessages: true,
-  nemesis: 'kill,power,crash-point',
+  nemesis: 'kill,power:one+minority+majority+all+leader,crash-point:any',
   client,
   options: { idleMs: 400 },
   upOptions: DEFAULTS,
