@@ -7,7 +7,6 @@ import {
   assertionsIn,
   brokenIn,
   brokenInClient,
-  watchedIn,
   type AssertionEntry,
   type Broken,
 } from '../../harness/history/assertions.ts';
@@ -73,11 +72,11 @@ function ofClients(history: History): Problem[] {
 export const assertions: Checker = {
   name: ASSERTIONS,
   prefixClosed: true,
-  applies: (history, logs = {}) =>
-    [assertionsIn(logs, 'always'), watchedIn(history), brokenIn(history), ofClients(history)].some(
+  applies: (history, logs = {}, watched = []) =>
+    [assertionsIn(logs, 'always'), watched, brokenIn(history), ofClients(history)].some(
       ({ length }) => length > 0,
     ),
-  check(history, { logs, startedMs }) {
+  check(history, { logs, startedMs, watched = [] }) {
     const logged = assertionsIn(logs, 'always');
     const failed = logged
       .filter(({ entry }) => !entry.held)
@@ -93,7 +92,7 @@ export const assertions: Checker = {
     ];
     const problems = broken.length > 0 ? broken : doubted.map(ofHistory);
     const names = [...logged.map(({ entry }) => entry.name), ...seen.map(({ value }) => value.broken)];
-    const tested = new Set([...names, ...watchedIn(history)]).size;
+    const tested = new Set([...names, ...watched]).size;
     return {
       valid: broken.length === 0 && (doubted.length === 0 || 'unknown'),
       summary: problems.at(0)?.sentence ?? `${plural(tested, 'invariant')} held.`,

@@ -1,17 +1,14 @@
 /**
  * Assertions in the record of a run. Nodes log their own (harness/node/assertions.ts). Invariants over all nodes are
- * tested by the harness, which writes them into the history.
+ * tested by the harness, which writes only broken ones into the history. `CheckContext.watched` names the tested ones.
  */
 import type { JsonObject } from '../base/json.ts';
 import type { CheckContext, LogEntry } from './checker.ts';
 import type { History, Operation } from './operation.ts';
 import { isMark, type Marked } from './recovery.ts';
 
-/** Name of the checker, and of the nemesis entries about assertions. Their value is `Watched` or `Broken`. */
+/** Name of the checker, and of the nemesis entries about assertions. Their value is `Broken`. */
 export const ASSERTIONS = 'assertions';
-
-/** The harness has begun to test these invariants of the target. */
-export type Watched = { readonly watched: readonly string[] };
 
 /** An invariant that broke: one over the `statuses` of all nodes, or an `always` of one `node`. */
 export type Broken = {
@@ -43,14 +40,6 @@ export function assertionsIn(
     log
       .filter((entry): entry is AssertionEntry => entry.event === event && isAssertion(entry))
       .map((entry) => ({ node, entry })),
-  );
-}
-
-/** The invariants over all nodes that the run has tested. */
-export function watchedIn(history: History): readonly string[] {
-  return (
-    history.find((entry): entry is Marked<Watched> => isMark(entry, ASSERTIONS, 'watched'))?.value.watched ??
-    []
   );
 }
 

@@ -91,6 +91,8 @@ export interface CheckContext {
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
   /** Milliseconds since the epoch at time 0 of the history, if known. It places log entries among operations. */
   readonly startedMs?: number | undefined;
+  /** The names of the target's `invariants` that the harness tested during the run. */
+  readonly watched?: readonly string[] | undefined;
   /** Time limit in milliseconds. A checker should stop by itself before then and answer `unknown`. */
   readonly timeoutMs: number;
 }
@@ -130,7 +132,7 @@ export interface Checker {
    * Whether this history has anything to check. If not, the run leaves the checker out and reports its claims as
    * untested. Without this method, the checker always applies.
    */
-  applies?(history: History, logs?: CheckContext['logs']): boolean;
+  applies?(history: History, logs?: CheckContext['logs'], watched?: CheckContext['watched']): boolean;
   check(history: History, context: CheckContext): Verdict | Promise<Verdict>;
   /**
    * True if a violation in the beginning of a run remains one, whatever follows. The checker can then fail a run that

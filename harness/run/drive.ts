@@ -95,6 +95,8 @@ export interface DriveRequest {
 export interface DriveOutcome {
   /** Milliseconds since the epoch at the start of the test's clock. */
   readonly startedMs: number;
+  /** The names of the target's `invariants`. Present only if they were tested. */
+  readonly watched?: readonly string[];
   readonly faults: readonly FaultRecord[];
   /** The same faults as a schedule that can be given to another run. */
   readonly happened: readonly GivenFault[];
@@ -140,6 +142,7 @@ class Drive {
   /** Aborts when clients must stop: also at a violation, after which all faults are healed and no operation follows. */
   readonly #over: AbortSignal;
   #early: EarlyStop | undefined;
+  #watched: readonly string[] | undefined;
   /** The mistake in the target that keeps it from being tested. */
   #mistake: UsageError | undefined;
   /** Every key that was used, by its canonical form. */
@@ -231,7 +234,10 @@ class Drive {
     const lookLast = watchInvariants({
       cluster: this.#cluster,
       target: this.#request.target,
-      watched: (value) => this.#mark(ASSERTIONS, value),
+      watched: (names) => {
+        this.#watched = names;
+        note?.({ watched: names });
+      },
       broken: (value) => this.#assertionFailed(value),
       mistake: (mistake) => this.#refuse(mistake),
       signal: this.#stopped,
@@ -263,6 +269,7 @@ class Drive {
     for (const failure of this.#nemesis.failures) this.#problem('A fault operation failed', failure);
     return {
       startedMs: this.#startedMs,
+      ...(this.#watched === undefined ? {} : { watched: this.#watched }),
       faults: this.#nemesis.records,
       happened: this.#nemesis.happened,
       problems: this.#problems,
@@ -356,7 +363,7 @@ class Drive {
     await this.#act(PROGRESS_START, id, start);
     await this.#interpret(timeLimit(start.limitMs, clients(generator)));
     if (!this.#over.aborted) {
-      const nodes = await statusesOf(this.#cluster);
+      const nodes = await statusesOf(this.#cluster, this.#request.target);
       const confirmed = start.away.length === 0 || this.#nemesis.isConfirmed(id);
       await this.#act(PROGRESS_STOP, id, { confirmed, nodes });
     }

@@ -11,7 +11,7 @@ import { UsageError } from '../base/errors.ts';
 import { equal, isJsonObject, received, type Json, type JsonObject } from '../base/json.ts';
 import { givenWords, thrownWords } from '../base/mistake.ts';
 import type { Cluster, Inspection } from '../cluster/cluster.ts';
-import type { Broken, Watched } from '../history/assertions.ts';
+import type { Broken } from '../history/assertions.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Invariant, Target } from './target.ts';
 
@@ -24,7 +24,8 @@ const LAST_TRIES = 5;
 export interface InvariantWatch {
   readonly cluster: Cluster;
   readonly target: Pick<Target, 'name' | 'invariants' | 'system'>;
-  readonly watched: (value: Watched) => void;
+  /** Called once, when the first statuses are tested. */
+  readonly watched: (names: readonly string[]) => void;
   /** Called once, for the first invariant that breaks. */
   readonly broken: (value: Broken) => void;
   /** Called instead if an invariant throws or gives no boolean. */
@@ -114,7 +115,7 @@ class Watcher {
     if (!this.#hasLooked) {
       if (Object.keys(statuses).length === 0) return undefined;
       this.#hasLooked = true;
-      this.#watch.watched({ watched: this.#invariants.map(([name]) => name) });
+      this.#watch.watched(this.#invariants.map(([name]) => name));
     }
     for (const [name, invariant] of this.#invariants)
       if (!this.#holds(name, invariant, statuses))

@@ -94,6 +94,7 @@ const shape = z.object({
     .min(1),
   searchOptions: z.record(z.string(), optionRangeShape).optional(),
   invariants: z.record(z.string(), FUNCTION).optional(),
+  unrecorded: z.array(z.string()).optional(),
   membership: z
     .object({
       view: FUNCTION,
@@ -124,6 +125,7 @@ const outsideShape = only({
   variants: z.record(z.string(), z.object({ system: SYSTEM.optional() })).optional(),
   searchOptions: z.undefined('only node programs have options').optional(),
   invariants: z.undefined('only node programs have a status').optional(),
+  unrecorded: z.undefined('only node programs have a status').optional(),
   membership: z.undefined('the members of an outside system cannot be changed').optional(),
 });
 

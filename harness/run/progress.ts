@@ -12,7 +12,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { Fault, FaultFamily } from '../cluster/fault.ts';
 import type { Generator } from '../generator/generator.ts';
 import { PROGRESS, type ProgressStart } from '../history/progress.ts';
-import type { Json } from '../base/json.ts';
+import { isJsonObject, type Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import type { Aimed, Planned } from './faults/nemesis.ts';
@@ -118,15 +118,26 @@ function leavingAlone(
   };
 }
 
-/** Each node's status; null for a node that does not answer. */
-export async function statusesOf(cluster: Cluster): Promise<Record<NodeId, Json>> {
+/** Each node's status as the history records it; null for a node that does not answer. */
+export async function statusesOf(
+  cluster: Cluster,
+  { unrecorded = [] }: Target,
+): Promise<Record<NodeId, Json>> {
   const replies = await Promise.all(
     cluster.nodes.map((node) => cluster.call(node, '_/status', {}, STATUS_TIMEOUT_MS)),
   );
   return Object.fromEntries(
     cluster.nodes.map((node, index) => {
       const reply = replies[index];
-      return [node, reply.kind === 'answer' ? reply.body : null];
+      return [node, reply.kind === 'answer' ? without(unrecorded, reply.body) : null];
     }),
   );
+}
+
+/** Leaves these fields out at any depth, because a status can contain those of several replicas. */
+function without(fields: readonly string[], value: Json): Json {
+  if (Array.isArray(value)) return value.map((item: Json) => without(fields, item));
+  if (!isJsonObject(value)) return value;
+  const kept = Object.entries(value).filter(([field]) => !fields.includes(field));
+  return Object.fromEntries(kept.map(([field, inner]) => [field, without(fields, inner)]));
 }

@@ -15,7 +15,9 @@ export class RunLog implements RunObserver {
   readonly problems: Problem[] = [];
   readonly live: RunObserver['live'];
   /** The noted facts are also kept in memory, because a full disk loses the lines of `running.jsonl`. */
-  readonly noted: { startedMs?: number; readonly faults: FaultRecord[] } = { faults: [] };
+  readonly noted: { startedMs?: number; watched?: readonly string[]; readonly faults: FaultRecord[] } = {
+    faults: [],
+  };
   readonly #directory: string;
   readonly #observer: RunObserver;
   #refusal: UsageError | undefined;
@@ -37,6 +39,7 @@ export class RunLog implements RunObserver {
 
   note(facts: RunFacts): void {
     if (facts.startedMs !== undefined) this.noted.startedMs = facts.startedMs;
+    if (facts.watched !== undefined) this.noted.watched = facts.watched;
     Object.assign(this.noted.faults, facts.faults);
     noteFacts(this.#directory, facts);
   }

@@ -125,7 +125,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   writeRunJson(directory, RUN_FILES.plan, plan);
 
   const recorded = await recordHistory(request, log);
-  const { history, faults, startedMs, error } = recorded;
+  const { history, faults, startedMs, watched, error } = recorded;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = error !== undefined || signal.aborted ? ['history'] : [];
   if (!areWhole(logs) || log.problems.some(({ title }) => title === LOGS_LOST)) gaps.push('logs');
@@ -134,7 +134,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   log.phase(`checking ${history.length} entries of history`);
   for (const note of recorded.notes) log.phase(note);
   const explained = withErrorsExplained(logs, faults, recorded.problems);
-  const checks = await check(request, { history, logs: explained, startedMs, gaps });
+  const checks = await check(request, { history, logs: explained, startedMs, watched, gaps });
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recorded.stopped;
@@ -150,7 +150,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   return record;
 }
 
-interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'notes' | 'stopped'> {
+interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'notes' | 'stopped' | 'watched'> {
   readonly startedMs?: number;
   readonly history: History;
   /** Why the test could not begin, or not go on. */
@@ -256,7 +256,7 @@ async function startOrStop(cluster: Cluster, signal: AbortSignal): Promise<void>
 /** Every check's result. An interrupted run is not checked. */
 async function check(
   { plan, targetModule, workload, standardModule, signal }: TestRequest,
-  recorded: Pick<CheckRequest, 'history' | 'logs' | 'startedMs' | 'gaps'>,
+  recorded: Pick<CheckRequest, 'history' | 'logs' | 'startedMs' | 'watched' | 'gaps'>,
 ): Promise<readonly CheckResult[]> {
   if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';

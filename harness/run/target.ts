@@ -102,6 +102,8 @@ export interface Variant {
   readonly nodeModule: string;
   /** For an outside system; default: the target's own. */
   readonly system?: System;
+  /** Fields of a status, at any depth, that only `invariants` read. The history leaves them out of a progress phase. */
+  readonly unrecorded?: readonly string[];
   /** Opens a client for each process; default: the target's own. */
   readonly client?: ClientFactory;
   /** The mistake in one sentence. */

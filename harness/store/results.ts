@@ -229,6 +229,8 @@ export interface RunResults {
    * it. Absent when the run ended before; reports then use the start of the plan.
    */
   readonly startedMs?: number;
+  /** The names of the target's `invariants`. Present only if the run tested them. */
+  readonly watched?: readonly string[];
   /** Nanoseconds from the first operation to the last. */
   readonly durationNs: number;
   /** Present if the run was stopped at a violation. */

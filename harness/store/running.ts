@@ -17,6 +17,7 @@ export interface RunFacts {
   /** The mark of the harness process (engine/owner.ts). */
   readonly owner?: string;
   readonly startedMs?: number;
+  readonly watched?: readonly string[];
   /** By their index in the order of injection. */
   readonly faults?: Readonly<Record<number, FaultRecord>>;
   /** The test came to its end, and the logs were collected. Only the checks remain. */

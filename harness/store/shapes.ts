@@ -180,6 +180,7 @@ const resultsShape = z.object({
     })
     .optional(),
   startedMs: z.number().optional(),
+  watched: z.array(z.string()).optional(),
   durationNs: z.number(),
   stopped: z
     .object({ checker: unchecked, operation: z.number(), time: z.number(), why: z.string() })
@@ -193,6 +194,7 @@ const resultsShape = z.object({
 const factsShape = z.object({
   owner: z.string().optional(),
   startedMs: z.number().optional(),
+  watched: z.array(z.string()).optional(),
   faults: z.record(z.string(), faultShape).optional(),
   recorded: z.literal(true).optional(),
   fatal: z.object({ kind: z.string(), summary: z.string() }).optional(),

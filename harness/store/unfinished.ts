@@ -15,7 +15,7 @@ const UNTOLD = 'known only from the history: the run left no results';
 
 /** Results that say what is missing, with the faults and counts that were recorded. */
 export function unfinishedResults(directory: string, plan: TestPlan, history: History): RunResults {
-  const { faults, startedMs, recorded = false } = readFacts(directory);
+  const { faults, startedMs, watched, recorded = false } = readFacts(directory);
   return {
     valid: 'unknown',
     summary:
@@ -25,6 +25,7 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
     checks: [],
     faults: faults === undefined ? faultsOf(history) : Object.values(faults),
     ...(startedMs === undefined ? {} : { startedMs }),
+    ...(watched === undefined ? {} : { watched }),
     ...(recorded ? {} : { gaps: ['history', 'logs'] }),
     counts: countOutcomes(history),
     durationNs: history.at(-1)?.time ?? 0,

@@ -56,6 +56,7 @@ export default defineTarget({
     bytesMax: { least: 8, most: 200 },
     changesMax: { least: 1, most: 16 },
   },
+  unrecorded: ['heard'],
   invariants: {
     'the store has every version that a server has heard of': (statuses) =>
       !(STORE in statuses) ||

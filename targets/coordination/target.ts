@@ -10,7 +10,7 @@ import { checked, noNodeFails, progressOf, safe, succeeded, variantsBeside } fro
 import { lockClaims, writerWaited } from '../lib/guarded-resource/claims.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
-import { raftInvariants } from '../raft/invariants.ts';
+import { raftInvariants, RULE_FIELDS } from '../raft/invariants.ts';
 import { raftSearchOptions } from '../raft/options.ts';
 import { election, lock, optimistic, readWriteLock, sessions, watches, znodes } from '../workloads/index.ts';
 import { client as nameOrder } from './broken/name-order.ts';
@@ -58,6 +58,7 @@ export default defineTarget({
     // Each leader gives a session its full timeout, so a tenure must be longer than that.
     tenureMs: { least: 1500, most: 4000 },
   },
+  unrecorded: RULE_FIELDS,
   invariants: raftInvariants(),
   client,
   workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches],

@@ -7,6 +7,7 @@ import { checked, logged, noNodeFails, progressOf, safe, variantsBeside } from '
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { files, pieces } from '../workloads/files.ts';
 import { archive, records } from '../workloads/records.ts';
+import { RULE_FIELDS } from '../raft/invariants.ts';
 import { client } from './client.ts';
 import { DEFAULTS, SEARCHED } from './settings.ts';
 
@@ -58,6 +59,7 @@ export default defineTarget({
   // Most flipped bits land in chunks that are not read during the test, so bits are flipped on all nodes.
   nemesis: 'partition,kill,pause,bit-flip:running@all',
   client,
+  unrecorded: RULE_FIELDS,
   workloads: [records, files, archive, pieces],
   checkers: [chunkReplication, progress],
   claims: [

@@ -93,6 +93,7 @@ export default defineTarget({
     leafKeys: { least: 2, most: 8 },
     keysAtOnce: { least: 1, most: 8 },
   },
+  unrecorded: ['era', 'tookPart'],
   invariants: {
     'no member has missed a round': (statuses) =>
       Object.values(statuses).every(

@@ -45,6 +45,7 @@ export default defineTarget({
     gatherMs: { least: 1, most: 50 },
     maxSessions: { oneOf: [8, 16, 32] },
   },
+  unrecorded: ['witnessed', 'promised', 'lastSlot'],
   invariants: { 'no acceptor forgets a promise or a vote': noneForgets },
   client: fastClient,
   workloads: storeWorkloads,

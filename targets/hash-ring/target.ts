@@ -17,6 +17,7 @@ import {
   variantsBeside,
 } from '../lib/claims.ts';
 import { readWrite, readWriteDelete } from '../workloads/read-write.ts';
+import { RULE_FIELDS } from '../raft/invariants.ts';
 import { locate } from './locate.ts';
 import { membership } from './membership.ts';
 
@@ -40,6 +41,7 @@ export default defineTarget({
   client: registerClient,
   membership,
   nemesis: 'partition,kill,pause,membership',
+  unrecorded: RULE_FIELDS,
   workloads: [
     { ...readWrite, checkers: [withKeyLives(linearizable(models.register), locate), durability({ locate })] },
     { ...readWriteDelete, checkers: [withKeyLives(linearizable(models.kv), locate), durability({ locate })] },

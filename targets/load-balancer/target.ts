@@ -45,6 +45,7 @@ export default defineTarget({
   upOptions: { epsilon: 0.25, keysMax: 10_000 },
   // The checkers count with `EPSILON`, so that stays.
   searchOptions: { keysMax: { least: 1, most: 16 } },
+  unrecorded: ['used'],
   invariants: {
     'no balancer is ahead of the registrar, or uses a backend that has left'(statuses) {
       if (!(REGISTRAR in statuses)) return true;

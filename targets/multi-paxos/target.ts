@@ -38,6 +38,7 @@ export default defineTarget({
     gatherMs: { least: 1, most: 50 },
     maxSessions: { oneOf: [8, 16, 32] },
   },
+  unrecorded: ['witnessed', 'leased'],
   invariants: {
     'no acceptor forgets a promise or an accepted slot': noneForgets,
     'no later ballot has a leader while a lease holds': (statuses) => {

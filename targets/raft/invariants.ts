@@ -26,6 +26,17 @@ type Status = Members & {
   readonly keepsLease?: boolean;
 };
 
+/** The fields of a status that only these rules read, for a target's `unrecorded`. */
+export const RULE_FIELDS: readonly (keyof Status)[] = [
+  'vote',
+  'durableIndex',
+  'durableTerm',
+  'snapshotChecksum',
+  'noopIndex',
+  'holdsLease',
+  'keepsLease',
+];
+
 type Group = ReadonlyMap<NodeId, Status>;
 type Rule = (group: Group) => boolean;
 

@@ -8,7 +8,7 @@ import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts'
 import { logClient } from '../lib/replicated-log/client.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { handovers } from './handovers.ts';
-import { raftInvariants } from './invariants.ts';
+import { raftInvariants, RULE_FIELDS } from './invariants.ts';
 import { membership } from './membership.ts';
 import { DEFAULTS, raftSearchOptions } from './options.ts';
 
@@ -36,6 +36,7 @@ export default defineTarget({
       ],
     },
   },
+  unrecorded: RULE_FIELDS,
   invariants: raftInvariants(),
   client: logClient,
   membership,

@@ -6,6 +6,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Happenings, type Need } from '../../harness/run/target.ts';
 import { logged, noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
 import { jobControl, jobs } from '../workloads/jobs.ts';
+import { RULE_FIELDS } from '../raft/invariants.ts';
 import { client } from './client.ts';
 import type { Digest } from './machine.ts';
 import { DEFAULTS } from './options.ts';
@@ -73,6 +74,7 @@ export default defineTarget({
     // An inspection needs all dead letters on one page.
     pageRecords: { least: 20, most: 50 },
   },
+  unrecorded: [...RULE_FIELDS, 'digest'],
   invariants: {
     'replicas at one command have the same queue': (statuses) => {
       const digests = Object.values(statuses).map(({ digest }) => digest as Digest);

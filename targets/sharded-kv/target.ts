@@ -7,7 +7,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import type { NodeStatus } from '../../harness/node/program.ts';
 import { defineTarget, type Invariant } from '../../harness/run/target.ts';
 import { dataMoved, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { raftInvariants } from '../raft/invariants.ts';
+import { raftInvariants, RULE_FIELDS } from '../raft/invariants.ts';
 import { raftSearchOptions } from '../raft/options.ts';
 import { append, kv, set } from '../workloads/index.ts';
 import { deletes } from '../workloads/store/deletes.ts';
@@ -64,6 +64,7 @@ export default defineTarget({
     rotateMs: { least: 200, most: 1000 },
     maxPiece: { least: 1, most: 4 },
   },
+  unrecorded: [...RULE_FIELDS, 'moved'],
   invariants: {
     ...raftInvariants((status) => [status, ...groupsOf(status)]),
     'a shard arrives as it was frozen': arrivesWhole,

@@ -91,6 +91,7 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
     history,
     logs: withErrorsExplained(logs, faults, problems),
     startedMs: run.results.startedMs,
+    watched: run.results.watched,
     gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
     timeoutMs,
   });

@@ -102,12 +102,12 @@ async function repeat(
   testbed: Testbed,
   { signal }: Watch,
 ): Promise<readonly CheckResult[]> {
-  const { history, logs, faults, startedMs } = await simulate(scenario, testbed, { signal });
+  const { history, logs, faults, startedMs, watched } = await simulate(scenario, testbed, { signal });
   signal.throwIfAborted();
   // Checkers are pure functions, so the same history and logs need no second check.
   if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
   const { workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
-  const recorded = { history, logs: withErrorsExplained(logs, faults), startedMs };
+  const recorded = { history, logs: withErrorsExplained(logs, faults), startedMs, watched };
   return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
 }
 

@@ -33,6 +33,8 @@ export interface SimulatedRun {
   readonly simulatedNs: number;
   /** Milliseconds since the epoch at time 0 of the history. */
   readonly startedMs: number;
+  /** The names of the target's `invariants`, if they were tested. */
+  readonly watched?: readonly string[] | undefined;
   readonly faults: readonly FaultRecord[];
   /** Present if the run was stopped at a violation. */
   readonly stopped?: EarlyStop;
@@ -117,6 +119,7 @@ export async function simulate(
     checksum,
     simulatedNs: cluster.time.now(),
     startedMs: outcome.startedMs,
+    watched: outcome.watched,
     faults: outcome.faults,
     ...(outcome.stopped === undefined ? {} : { stopped: outcome.stopped }),
     problems: outcome.problems,
@@ -139,9 +142,10 @@ export interface Judgement {
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
   const checkers = checkersOf(testbed, findWorkload(testbed.target, run.scenario.workload));
-  const context = { logs: withErrorsExplained(run.logs, run.faults), startedMs: run.startedMs, timeoutMs };
+  const { startedMs, watched } = run;
+  const context = { logs: withErrorsExplained(run.logs, run.faults), startedMs, watched, timeoutMs };
   const checks: CheckResult[] = [];
-  for (const checker of applicable(checkers, run.history, run.logs))
+  for (const checker of applicable(checkers, run.history, run.logs, watched))
     checks.push(await runChecker(checker, run.history, context));
   const { plan, history, faults, stopped } = run;
   const judged = judgeRun({

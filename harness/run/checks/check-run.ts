@@ -28,6 +28,7 @@ export interface CheckRequest {
   readonly logs: CheckContext['logs'];
   /** Milliseconds since the epoch at time 0 of the history, if the test began. */
   readonly startedMs?: number | undefined;
+  readonly watched?: CheckContext['watched'];
   /** A verdict that may be due to one of these gaps becomes `unknown`. */
   readonly gaps?: readonly Gap[];
   /** Milliseconds for all checks together. */
@@ -152,8 +153,9 @@ export function applicable(
   checkers: Iterable<Checker>,
   history: History,
   logs?: CheckContext['logs'],
+  watched?: CheckContext['watched'],
 ): Checker[] {
-  return [...checkers].filter((checker) => checker.applies?.(history, logs) ?? true);
+  return [...checkers].filter((checker) => checker.applies?.(history, logs, watched) ?? true);
 }
 
 /** Runs one checker in this thread. Never rejects: an error of the checker becomes `unknown` with its message. */

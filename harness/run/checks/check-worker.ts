@@ -18,7 +18,7 @@ process.on('uncaughtException', (error) => {
   post({ kind: 'crashed', why: messageOf(error) });
   process.exit(1);
 });
-const { history, startedMs, gaps = [] } = work;
+const { history, startedMs, watched, gaps = [] } = work;
 const deadline = performance.now() + work.timeoutMs;
 shortenOwnImports();
 const target = await loadTarget(work.targetModule);
@@ -32,22 +32,24 @@ for (const [place, checker] of checkers.entries()) {
   if (Atomics.compareExchange(work.next, 0, place, place + 1) !== place) continue;
   post({ kind: 'begun', checker: checker.name });
   const result =
-    applicable([checker], history, work.logs).length === 0 ? undefined : asJson(await check(checker));
+    applicable([checker], history, work.logs, watched).length === 0
+      ? undefined
+      : asJson(await check(checker));
   post({ kind: 'result', checker: checker.name, result });
 }
 
 /** The checker's result, or `unknown` if a gap in the record may have caused it. */
 async function check(checker: Checker): Promise<CheckResult> {
   const read = new Set<string>();
-  const watched = new Proxy(work.logs, {
+  const noting = new Proxy(work.logs, {
     get(logs, node: string) {
       read.add(node);
       return logs[node];
     },
   });
-  const logs = gaps.includes('logs') ? watched : work.logs;
+  const logs = gaps.includes('logs') ? noting : work.logs;
   const timeoutMs = Math.max(1, deadline - performance.now());
-  const result = await runChecker(checker, history, { logs, timeoutMs, startedMs });
+  const result = await runChecker(checker, history, { logs, timeoutMs, startedMs, watched });
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return doubted(result, "the nodes' logs are incomplete");
   const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;

@@ -24,11 +24,12 @@ function both(...checkers: readonly [Checker, Checker]): Checker {
   return {
     name: checkers[0].name,
     prefixClosed: checkers.every(({ prefixClosed }) => prefixClosed === true),
-    applies: (history, logs) => checkers.some((checker) => checker.applies?.(history, logs) ?? true),
+    applies: (history, logs, watched) =>
+      checkers.some((checker) => checker.applies?.(history, logs, watched) ?? true),
     async check(history, context) {
       const verdicts: Verdict[] = [];
       for (const checker of checkers)
-        if (checker.applies?.(history, context.logs) ?? true)
+        if (checker.applies?.(history, context.logs, context.watched) ?? true)
           verdicts.push(weighed(await checker.check(history, context)));
       return (
         verdicts.find(({ valid }) => valid === false) ??

@@ -91,11 +91,11 @@ export function judgeRun(evidence: Evidence): Judgement {
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
 export function resultsOf(
   evidence: Evidence & { readonly plan: TestPlan },
-  more: Pick<RunResults, 'startedMs' | 'stopped' | 'notes' | 'gaps'>,
+  more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps'>,
 ): RunResults {
   const { plan, history, faults } = evidence;
   const { valid, checks, claims, problems, doubts, service } = judgeRun(evidence);
-  const { startedMs, stopped, notes = [], gaps = [] } = more;
+  const { startedMs, watched, stopped, notes = [], gaps = [] } = more;
   const results = {
     valid,
     claims,
@@ -104,6 +104,7 @@ export function resultsOf(
     counts: countOutcomes(history),
     service,
     ...(startedMs === undefined ? {} : { startedMs }),
+    ...(watched === undefined ? {} : { watched }),
     durationNs: history.at(-1)?.time ?? 0,
     ...(stopped === undefined ? {} : { stopped }),
     ...(notes.length === 0 ? {} : { notes }),

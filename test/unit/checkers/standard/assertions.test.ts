@@ -13,17 +13,20 @@ const logged = (name, held, more = {}) => ({
   ...more,
 });
 const mark = (value) => ['nemesis', 'info', 'assertions', value];
-const WATCHED = mark({ watched: ['one leader'] });
+const WATCHED = ['one leader'];
 
 /** Undefined if the checker does not apply. */
-function check(logs, ...entries) {
+function check(logs, watched, ...entries) {
   const run = history(...entries);
-  return assertions.applies(run, logs) ? assertions.check(run, { logs, startedMs: 1000 }) : undefined;
+  return assertions.applies(run, logs, watched)
+    ? assertions.check(run, { logs, watched, startedMs: 1000 })
+    : undefined;
 }
 
 describe('assertions', () => {
   it('should apply only if an invariant was tested', () => {
     assert.equal(check({ n1: [{ ...logged('a', true), event: 'sometimes' }] }), undefined);
+    assert.equal(check({}, WATCHED).summary, '1 invariant held.');
     const { valid, summary } = check({ n1: [logged('a', true)], n2: [logged('a', true)] }, WATCHED);
     assert.deepEqual([valid, summary], [true, '2 invariants held.']);
   });
@@ -50,8 +53,8 @@ describe('assertions', () => {
 
   it('should fail by the history if the log was lost, and otherwise tell of the failure once', () => {
     const seen = mark({ broken: 'a', node: 'n1' });
-    assert.equal(check({ n1: [] }, seen).valid, false);
-    assert.equal(check({ n1: [logged('a', false)] }, seen).problems.length, 1);
+    assert.equal(check({ n1: [] }, [], seen).valid, false);
+    assert.equal(check({ n1: [logged('a', false)] }, [], seen).problems.length, 1);
   });
 
   it('should fail for an invariant over all nodes, and give no verdict if it is unconfirmed', () => {

@@ -16,7 +16,7 @@ async function watch(statusOf, invariants = ONE_LEADER, failures = {}) {
   const lookLast = watchInvariants({
     cluster: { nodes: ['n1'], spares: ['n2'], call, time: { sleep: () => new Promise(() => fallAsleep()) } },
     target: { name: 'sample', invariants },
-    watched: ({ watched }) => told.watched.push(...watched),
+    watched: (names) => told.watched.push(...names),
     broken: (value) => told.broken.push(value),
     mistake: ({ message }) => told.mistakes.push(message),
     signal: new AbortController().signal,
