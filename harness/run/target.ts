@@ -102,8 +102,6 @@ export interface Variant {
   readonly nodeModule: string;
   /** For an outside system; default: the target's own. */
   readonly system?: System;
-  /** Fields of a status, at any depth, that only `invariants` read. The history leaves them out of a progress phase. */
-  readonly unrecorded?: readonly string[];
   /** Opens a client for each process; default: the target's own. */
   readonly client?: ClientFactory;
   /** The mistake in one sentence. */
@@ -154,6 +152,8 @@ export interface Target {
   readonly searchOptions?: Readonly<Record<string, OptionRange>>;
   /** Conditions that must hold at every moment, by name. A run fails as soon as one is seen to be false. */
   readonly invariants?: Readonly<Record<string, Invariant>>;
+  /** Fields of a status, at any depth, that only `invariants` read. The history leaves them out of a progress phase. */
+  readonly unrecorded?: readonly string[];
   /** Opens a client for each process; default: `plainClient`. */
   readonly client?: ClientFactory;
   /** The first workload is the default. */
