@@ -86,7 +86,8 @@ describe('clusterProperty', function () {
     assert.match(stdout, /\d s {2}nemesis {4}kill/);
     assert.match(stdout, /Written to store\/forgetful\/.*\/repro\.json, with a test beside it\./);
     const operations = stdout.match(/\d s {2}client \d/g) ?? [];
-    assert.ok(operations.length >= 2 && operations.length <= 5, `${operations.length} operations`);
+    assert.match(stdout, /the workload's final operations/);
+    assert.ok(operations.length >= 1 && operations.length <= 5, `${operations.length} operations`);
   });
 
   it('should write a repro.json that fails in a replay, and a test that fails', async () => {
