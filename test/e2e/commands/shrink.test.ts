@@ -60,7 +60,8 @@ describe('splitbrain shrink', function () {
     const directory = dirname(answer.file);
     const failed = await mocha('repro.test.mts', directory);
     assert.notEqual(failed.code, 0);
-    assert.match(failed.stdout, new RegExp(`1 failing[\\s\\S]*${answer.failure.kind}: [\\s\\S]*nemesis`));
+    assert.match(failed.stdout, new RegExp(`1 failing[\\s\\S]*${answer.failure.kind}: [\\s\\S]*workload kv`));
+    assert.equal(/\d s {2}nemesis/.test(failed.stdout), answer.faults > 0);
     const text = readFileSync(answer.file, 'utf8');
     writeFileSync(answer.file, text.replace(/^ *"variant".*\n/m, ''));
     const passed = await mocha('repro.test.mts', directory);
