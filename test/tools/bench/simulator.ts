@@ -28,7 +28,7 @@ const WARM_UPS = 4;
 const DEFAULTS = { timeLimit: '20s', operationTimeout: '3s', shrink: false };
 /** The Raft of the manual's figure. It is no part of the mean. */
 const RAFT = { nodes: '5', workload: 'kv', rate: '100' };
-/** A search asks for the behaviours of every nth run. */
+/** The release's search asks for the behaviours of every nth run. Both sides do so here. */
 const LOOK_AT = 4;
 /** Share by which the work of the two versions may differ. Their targets differ, and so do their histories. */
 const TOLERANCE = 0.1;
