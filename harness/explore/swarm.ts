@@ -27,7 +27,7 @@ import { drawSchedule, partsIn, type ScheduledFault } from '../run/faults/schedu
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
 import { drawClients, logBetween, type ClientSpace } from './draw-clients.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { drawOptions, type OptionRange } from '../run/search-options.ts';
+import { drawOptions, type OptionRanges, type RangesByWorkload } from '../run/search-options.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
 export interface SearchSpace extends ClientSpace {
@@ -41,8 +41,8 @@ export interface SearchSpace extends ClientSpace {
   readonly rareParts?: readonly NemesisPart[];
   /** Settings of the simulator that are given rather than drawn. */
   readonly settings?: JsonObject;
-  /** The target's options that are drawn. */
-  readonly options?: Readonly<Record<string, OptionRange>>;
+  /** The target's options that are drawn, for each workload. */
+  readonly options?: RangesByWorkload;
   readonly operationTimeoutMs: number;
   readonly progressLimitMs: number;
   /** Absent: the nemesis never waits for the system to recover. */
@@ -90,9 +90,10 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const nodes = nodeNames(sizeOf(space.nodeCounts, random.fork('nodes')));
   const sequence = drawSequence(space, nodes, random.fork('story'));
   const faults = sequence ?? drawFaults(space, nodes, random.fork('faults'));
+  const workload = random.fork('workload').pick(space.workloads);
   return {
     ...ofSpace(space),
-    workload: random.fork('workload').pick(space.workloads),
+    workload,
     seed,
     nodes,
     ...sparesFor(faults, space, nodes.length),
@@ -100,13 +101,13 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     settings: sequence === undefined ? drawSettings(space, nodes, random.fork('settings')) : usual(space),
     faults,
     ...recoveryFor(faults, space),
-    ...drawProgram(space, random.fork('program')),
+    ...drawProgram(space.options?.[workload] ?? {}, random.fork('program')),
   };
 }
 
 /** What the node program is told: its options, and its rare paths. */
-function drawProgram(space: SearchSpace, random: Random): Pick<Scenario, 'options' | 'rarePaths'> {
-  const options = drawOptions(space.options ?? {}, random.fork('options'));
+function drawProgram(ranges: OptionRanges, random: Random): Pick<Scenario, 'options' | 'rarePaths'> {
+  const options = drawOptions(ranges, random.fork('options'));
   const rarePaths = random.pick(RARE_PATHS);
   return { ...(Object.keys(options).length > 0 && { options }), ...(rarePaths > 0 && { rarePaths }) };
 }

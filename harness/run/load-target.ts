@@ -14,7 +14,7 @@ import { UsageError, didYouMean } from '../base/errors.ts';
 import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
 import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
-import { optionRangeShape } from './search-options.ts';
+import { optionRangesShape } from './search-options.ts';
 import type { Target, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
@@ -88,11 +88,12 @@ const shape = z.object({
         name: z.string(),
         generator: FUNCTION,
         mayFail: z.array(z.string()).optional(),
+        searchOptions: optionRangesShape.optional(),
         checkers: z.array(z.object({ name: z.string() })),
       }),
     )
     .min(1),
-  searchOptions: z.record(z.string(), optionRangeShape).optional(),
+  searchOptions: optionRangesShape.optional(),
   invariants: z.record(z.string(), FUNCTION).optional(),
   unrecorded: z.array(z.string()).optional(),
   membership: z

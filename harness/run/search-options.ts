@@ -10,7 +10,16 @@ import type { Random } from '../base/random.ts';
 export type OptionRange =
   { readonly least: number; readonly most: number } | { readonly oneOf: readonly Json[] };
 
-export const optionRangeShape = z.union(
+export type OptionRanges = Readonly<Record<string, OptionRange>>;
+
+export type RangesByWorkload = Readonly<Partial<Record<string, OptionRanges>>>;
+
+interface Declaring {
+  readonly name: string;
+  readonly searchOptions?: OptionRanges;
+}
+
+const rangeShape = z.union(
   [
     z
       .strictObject({ least: z.int().min(0), most: z.int() })
@@ -20,11 +29,22 @@ export const optionRangeShape = z.union(
   'expected { least, most } with whole numbers from 0, or { oneOf: [...] }',
 );
 
+export const optionRangesShape = z.record(z.string(), rangeShape);
+
+/** A workload's own ranges replace those of the target. */
+export function rangesByWorkload(
+  target: Declaring & { readonly workloads: readonly Declaring[] },
+): RangesByWorkload {
+  return Object.fromEntries(
+    target.workloads.map(({ name, searchOptions }) => [name, { ...target.searchOptions, ...searchOptions }]),
+  );
+}
+
 /** The share of the options that a run draws. The others keep their value, since one small limit can hide another. */
 const SHARES = [0, 0.3, 0.6, 0.6, 1];
 
 /** Values for some of the options, by their names in `ranges`. */
-export function drawOptions(ranges: Readonly<Record<string, OptionRange>>, random: Random): JsonObject {
+export function drawOptions(ranges: OptionRanges, random: Random): JsonObject {
   const share = random.pick(SHARES);
   return Object.fromEntries(
     Object.entries(ranges).flatMap(([name, range]) => {

@@ -12,7 +12,7 @@ import type { NodeId, NodeStatus } from '../node/program.ts';
 import { type Driver, type Operations, clientOf } from '../outside/client.ts';
 import type { System } from '../outside/system.ts';
 import type { CheckResult, FaultRecord } from '../store/results.ts';
-import type { OptionRange } from './search-options.ts';
+import type { OptionRanges } from './search-options.ts';
 
 /** Passed to a workload when its generators are made. */
 export interface WorkloadOptions {
@@ -58,6 +58,8 @@ export interface Workload {
    * succeeds is no pass.
    */
   readonly mayFail?: readonly string[];
+  /** Ranges that replace those of `Target.searchOptions`, where this workload needs other limits. */
+  readonly searchOptions?: OptionRanges;
   readonly checkers: readonly Checker[];
   /** For a workload that comes with a protocol, as Maelstrom's do: the client of targets that have none. */
   readonly client?: ClientFactory;
@@ -149,7 +151,7 @@ export interface Target {
    * The options that a search draws, each with the values under which the claims hold. Any combination of them must
    * work. A name with dots is a path: `{ 'raft.maxBatch': { least: 1, most: 16 }, leases: { oneOf: [true] } }`.
    */
-  readonly searchOptions?: Readonly<Record<string, OptionRange>>;
+  readonly searchOptions?: OptionRanges;
   /** Conditions that must hold at every moment, by name. A run fails as soon as one is seen to be false. */
   readonly invariants?: Readonly<Record<string, Invariant>>;
   /** Fields of a status, at any depth, that only `invariants` read. The history leaves them out of a progress phase. */

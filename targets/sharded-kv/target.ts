@@ -71,7 +71,7 @@ export default defineTarget({
   },
   client,
   membership,
-  workloads: [kv, append, set, deletes, largeValuesUnder((index) => crowded[index]), moves].map(
+  workloads: [kv, append, set, deletes, largeValuesUnder((index) => crowded[index], 'raft.'), moves].map(
     (workload) => ({
       ...workload,
       checkers: workload.checkers.map((checker) => withKeyLives(checker, locate)),

@@ -152,10 +152,11 @@ export async function spaceOf(
   options: ExploreOptions,
 ): Promise<SearchSpace> {
   const { findWorkload } = await import('../../run/load-target.ts');
+  const { rangesByWorkload } = await import('../../run/search-options.ts');
   const { simRuntime } = await import('../../runtimes/sim/runtime.ts');
   const { changesFromText } = await import('../../runtimes/sim/settings-text.ts');
   const { nodes, concurrency, rate, workload, operationTimeout, sim } = options;
-  const { nodesMin = 1, needsTimelyMessages = false, searchOptions } = testbed.target;
+  const { nodesMin = 1, needsTimelyMessages = false } = testbed.target;
   const usual = nodes === undefined ? testbed.target.nodes : wholeNumber('--nodes', nodes, nodesMin);
   const small = nodes === undefined && SMALL < usual && SMALL >= nodesMin ? [SMALL] : [];
   const workloads =
@@ -174,7 +175,7 @@ export async function spaceOf(
     ...(rate === undefined ? {} : { rate: wholeNumber('--rate', rate, 1) }),
     ...(sim === undefined ? {} : { settings: changesFromText('--sim', sim) }),
     ...(needsTimelyMessages ? { isTimely: true } : {}),
-    ...(searchOptions === undefined ? {} : { options: searchOptions }),
+    options: rangesByWorkload(testbed.target),
     timeLimitMs: duration('--time-limit', options.timeLimit),
     operationTimeoutMs: duration('--operation-timeout', operationTimeout),
     progressLimitMs: Math.max(...limits),

@@ -12,6 +12,7 @@ import type { Testbed } from '../testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import type { Repro } from '../../run/repro/repro.ts';
+import { rangesByWorkload } from '../../run/search-options.ts';
 import { withLate } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
 import { stepsOf } from './size.ts';
@@ -43,7 +44,7 @@ export interface ShrinkOptions {
 }
 
 export function rulesOf({ families, target }: ShrinkOptions['testbed']): TestbedRules {
-  return { families, nodesMin: target.nodesMin ?? 1, searchOptions: target.searchOptions };
+  return { families, nodesMin: target.nodesMin ?? 1, ranges: rangesByWorkload(target) };
 }
 
 /** Identifies a scenario. The full texts of long scenarios would fill the memory. */

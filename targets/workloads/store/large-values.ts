@@ -85,8 +85,14 @@ const lastly = onKey(
   ),
 );
 
-/** @param keyOf the keys of the large values, for a store that spreads keys and should get these in one place */
-export function largeValuesUnder(keyOf: (index: number) => Json): Workload {
+/** Each chunk of a snapshot takes a round trip, so shorter ones would keep a replica behind for many seconds. */
+const CHUNKS = { least: 8192, most: 65_536 };
+
+/**
+ * @param keyOf the keys of the large values, for a store that spreads keys and should get these in one place
+ * @param prefix such as `raft.`, if the target nests the options of its log
+ */
+export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): Workload {
   const burstOf: BurstOf = (name, { written, appended }) => {
     const writes = written.map((bytes, at) => ({
       f: 'write',
@@ -110,6 +116,7 @@ export function largeValuesUnder(keyOf: (index: number) => Json): Workload {
     summary: 'bursts of values of up to 2 MB among small ones; must be linearizable',
     operations: { read, write, append, delete: '{ key } removes the value' },
     mayFail: ['append', 'delete'],
+    searchOptions: { [`${prefix}snapshotChunk`]: CHUNKS },
     generator: () => inBursts('write', burstOf),
     finalGenerator: ({ keys }) => sequence(readEveryKey(keys), lastly),
   };

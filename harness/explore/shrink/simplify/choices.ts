@@ -28,9 +28,9 @@ export const fewerRarePaths: Pass = function* (scenario) {
  * Sets the target's limits to their least values, all at once and then one by one, because fewer operations reach a
  * smaller limit. A limit that was not drawn makes the scenario larger, so half of the operations go in the same step.
  */
-export const smallerLimits: Pass = function* (scenario, _from, { searchOptions = {} }) {
+export const smallerLimits: Pass = function* (scenario, _from, { ranges }) {
   const { options = {}, operations = [] } = scenario;
-  const limits = Object.entries(searchOptions).flatMap(([name, range]) =>
+  const limits = Object.entries(ranges?.[scenario.workload] ?? {}).flatMap(([name, range]) =>
     'least' in range && options[name] !== range.least ? [[name, range.least] as const] : [],
   );
   const half = Math.floor(operations.length / 2);

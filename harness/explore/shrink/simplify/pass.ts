@@ -5,7 +5,7 @@
  */
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
-import type { Target } from '../../../run/target.ts';
+import type { RangesByWorkload } from '../../../run/search-options.ts';
 
 /** Progress of a pass; empty at its beginning. */
 export type Cursor = readonly number[];
@@ -21,7 +21,7 @@ export interface Rules {
   readonly families: readonly FaultFamily[];
   /** Fewest nodes that the target supports. */
   readonly nodesMin: number;
-  readonly searchOptions?: Target['searchOptions'];
+  readonly ranges?: RangesByWorkload;
   /** The most parts into which a list is split. It is small at first, while runs are long. */
   readonly partsMax: number;
 }

@@ -1,7 +1,12 @@
 /** The options that a search draws. */
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { drawOptions, optionRangeShape, withDrawn } from '../../../../harness/run/search-options.ts';
+import {
+  drawOptions,
+  optionRangesShape,
+  rangesByWorkload,
+  withDrawn,
+} from '../../../../harness/run/search-options.ts';
 
 const draws = (ranges) =>
   Array.from({ length: 400 }, (_, seed) => drawOptions(ranges, createRandom(String(seed))));
@@ -28,6 +33,18 @@ describe('search options', () => {
     );
   });
 
+  it("should let a workload replace some of its target's ranges, for itself alone", () => {
+    const [small, large] = [{ oneOf: [1] }, { oneOf: [9] }];
+    const workloads = [{ name: 'usual' }, { name: 'heavy', searchOptions: { chunk: large } }];
+    assert.deepEqual(
+      rangesByWorkload({ name: 't', searchOptions: { chunk: small, batch: small }, workloads }),
+      {
+        usual: { chunk: small, batch: small },
+        heavy: { chunk: large, batch: small },
+      },
+    );
+  });
+
   it('should put values at their paths, in a copy', () => {
     const options = { raft: { batch: 64, lease: false }, size: 9 };
     assert.deepEqual(withDrawn(options, { 'raft.batch': 1, 'new.limit': 2 }), {
@@ -39,7 +56,7 @@ describe('search options', () => {
   });
 
   it('should accept only ranges that have a value', () => {
-    const accepts = (range) => optionRangeShape.safeParse(range).success;
+    const accepts = (range) => optionRangesShape.safeParse({ range }).success;
     assert.ok([{ least: 0, most: 0 }, { oneOf: [null] }].every(accepts));
     const wrong = [{ least: 2, most: 1 }, { least: 0.5, most: 1 }, { min: 1, max: 2 }, { oneOf: [] }, [1, 2]];
     assert.deepEqual(wrong.filter(accepts), []);

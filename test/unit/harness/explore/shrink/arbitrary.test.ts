@@ -140,8 +140,11 @@ describe('ScenarioArbitrary', () => {
   it('should lower a limit that was not drawn, if fewer operations then suffice', () => {
     const overflows = ({ options, operations = [] }: Scenario): boolean =>
       operations.length > Number(options?.['page'] ?? 20);
-    const searchOptions = { batch: { least: 1, most: 9 }, page: { least: 2, most: 20 } };
-    const { options, operations } = shrunk(overflows, madeUp('1'), { ...RULES, searchOptions });
+    const ranges = {
+      other: { page: { least: 1, most: 20 } },
+      [madeUp('1').workload]: { batch: { least: 1, most: 9 }, page: { least: 2, most: 20 } },
+    };
+    const { options, operations } = shrunk(overflows, madeUp('1'), { ...RULES, ranges });
     assert.deepEqual([options, operations?.length], [{ page: 2 }, 3]);
   });
 
