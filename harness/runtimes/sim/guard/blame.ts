@@ -90,6 +90,10 @@ export function holdErrors(): void {
   holders++;
   if (holders > 1) return;
   hostAssertions(() => running?.assertions);
+  displaceListeners();
+}
+
+function displaceListeners(): void {
   displaced = EVENTS.map((name) => ({ name, listeners: process.listeners(name as 'exit') as Listener[] }));
   for (const name of EVENTS) process.removeAllListeners(name).on(name, handlers[name]);
 }
@@ -97,23 +101,39 @@ export function holdErrors(): void {
 /** Reverses one `holdErrors`. */
 export function releaseErrors(): void {
   holders--;
-  if (holders > 0) return;
+  if (holders === 0) restoreListeners();
+}
+
+function restoreListeners(): void {
   for (const name of EVENTS) process.off(name, handlers[name]);
   for (const { name, listeners } of displaced) for (const listener of listeners) process.on(name, listener);
   displaced = [];
+}
+
+/**
+ * Gives an error to the displaced listeners, and throws it if none takes it. Mocha's listener does not take a
+ * rejection: it steps aside and emits the event again.
+ */
+function passOn(name: string, error: unknown, details: readonly unknown[]): void {
+  const emitter: NodeJS.EventEmitter = process;
+  const throwIfAlone = (): void => {
+    if (emitter.listenerCount(name) === 1) throw error;
+  };
+  restoreListeners();
+  try {
+    emitter.prependListener(name, throwIfAlone).emit(name, error, ...details);
+  } finally {
+    emitter.off(name, throwIfAlone);
+    displaceListeners();
+  }
 }
 
 const handlers = Object.fromEntries(
   EVENTS.map((name) => [
     name,
     (error: unknown, ...details: unknown[]): void => {
-      if (running !== undefined) {
-        running.crash(error);
-        return;
-      }
-      const listeners = displaced.find((held) => held.name === name)?.listeners ?? [];
-      if (listeners.length === 0) throw error;
-      for (const listener of listeners) listener(error, ...details);
+      if (running === undefined) passOn(name, error, details);
+      else running.crash(error);
     },
   ]),
 ) as Record<(typeof EVENTS)[number], Listener>;

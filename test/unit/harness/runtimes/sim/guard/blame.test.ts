@@ -82,6 +82,27 @@ describe('simulator: blame', () => {
     assert.deepEqual(heard.sort(), ['Error: exception', 'Error: rejection']);
   });
 
+  it("should throw a rejection that a listener only emits again, as mocha's does", async () => {
+    const crashes: string[] = [];
+    const culprit = culpritOf((error) => crashes.push(String(error)));
+    const heard = await overheard(async () => {
+      const again = (error: unknown, promise: Promise<unknown>): void => {
+        process.off('unhandledRejection', again);
+        try {
+          process.emit('unhandledRejection', error, promise);
+        } finally {
+          process.on('unhandledRejection', again);
+        }
+      };
+      process.removeAllListeners('unhandledRejection').on('unhandledRejection', again);
+      const world = new World('1');
+      world.after(1, EVENT.timer, rejection);
+      world.after(2, EVENT.timer, () => runFor(culprit, rejection));
+      await world.time.sleep(3);
+    });
+    assert.deepEqual([heard, crashes], [['Error: rejection'], ['Error: rejection']]);
+  });
+
   it('should know whose code runs until the next event, except for code that runs for no node', async () => {
     const world = new World('1');
     const culprit = culpritOf(() => assert.fail('nothing fails'));
