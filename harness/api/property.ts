@@ -23,7 +23,7 @@ import { evaluatorHere, type Failure, type Outcome } from '../explore/evaluate/e
 import type { Testbed } from '../explore/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
-import { digestOf, rulesOf } from '../explore/shrink/shrink.ts';
+import { digestOf, failsAlike, rulesOf, type FirstFailure } from '../explore/shrink/shrink.ts';
 import { drawScenario, type SearchSpace } from '../explore/swarm.ts';
 import { stockTestbed } from './testbed.ts';
 
@@ -93,8 +93,8 @@ class ClusterRuns {
   readonly #outcomes = new Map<string, Outcome>();
   readonly #found = new WeakMap<Scenario, Found>();
   #testbed: Testbed | undefined;
-  /** The failure that is being shrunk: its kind, when it was found, and the directory of its `repro.json`. */
-  #first: { readonly kind: string; readonly time: number; readonly directory: string } | undefined;
+  /** The failure that is being shrunk: how it failed, when it was found, and the directory of its `repro.json`. */
+  #first: (FirstFailure & { readonly time: number; readonly directory: string }) | undefined;
 
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     this.#module = moduleOf(target);
@@ -111,7 +111,12 @@ class ClusterRuns {
     const budgetMs = durationOf('shrinkBudget', this.#options.shrinkBudget ?? '30s');
     const goesOn = (): boolean =>
       this.#first === undefined || performance.now() - this.#first.time < budgetMs;
-    const scenarios = new ScenarioArbitrary(this.#draw, rulesOf(testbed), goesOn);
+    const draw = (seed: number): Scenario => {
+      // A property may be asserted again, and then every kind of failure counts.
+      this.#first = undefined;
+      return this.#draw(seed);
+    };
+    const scenarios = new ScenarioArbitrary(draw, rulesOf(testbed), goesOn);
     return fc.asyncProperty(
       scenarios.map((scenario) => this.#printed(scenario)),
       (scenario) => this.#run(scenario),
@@ -120,10 +125,11 @@ class ClusterRuns {
 
   /** Throws the failure of the run, if any. */
   async #run(scenario: Scenario): Promise<void> {
-    const { valid, failure } = await this.#outcomeOf(scenario);
+    const outcome = await this.#outcomeOf(scenario);
+    const { valid, failure } = outcome;
     fc.pre(valid !== 'unknown');
-    if (failure === undefined || (this.#first !== undefined && failure.kind !== this.#first.kind)) return;
-    this.#found.set(scenario, { failure, file: this.#write(scenario, failure) });
+    if (failure === undefined || (this.#first !== undefined && !failsAlike(outcome, this.#first))) return;
+    this.#found.set(scenario, { failure, file: this.#write(scenario, { ...outcome, failure }) });
     throw new Error(`${failure.kind}: ${failure.summary}`);
   }
 
@@ -145,10 +151,10 @@ class ClusterRuns {
   }
 
   /** Writes `repro.json` if the target's module is known. Each smaller failure overwrites the previous one. */
-  #write(scenario: Scenario, failure: Failure): string | undefined {
+  #write(scenario: Scenario, failed: FirstFailure): string | undefined {
     const { out = 'store' } = this.#options;
     this.#first ??= {
-      kind: failure.kind,
+      ...failed,
       time: performance.now(),
       directory:
         this.#module === undefined
@@ -157,7 +163,7 @@ class ClusterRuns {
     };
     if (this.#module === undefined) return undefined;
     const named = { ...scenario, target: fileURLToPath(this.#module) };
-    return writeRepro(this.#first.directory, { scenario: named, failure });
+    return writeRepro(this.#first.directory, { scenario: named, failure: failed.failure });
   }
 
   /** The scenario, with the text that fast-check prints for it. */

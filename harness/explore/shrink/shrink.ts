@@ -52,6 +52,17 @@ export function digestOf(scenario: Scenario): string {
   return createHash('sha1').update(JSON.stringify(scenario)).digest('base64');
 }
 
+/** How a scenario failed before it was shrunk. A run that killed its process has no symptoms. */
+export type FirstFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failure };
+
+/** Whether the same checker fails, and its first problem is of a kind that the first failure has. */
+export function failsAlike({ valid, failure, symptoms }: Outcome, first: FirstFailure): boolean {
+  if (valid !== false || failure?.kind !== first.failure.kind) return false;
+  return (
+    first.symptoms === undefined || symptoms === undefined || first.symptoms.kinds.includes(symptoms.kinds[0])
+  );
+}
+
 /**
  * Shrinks a scenario that failed in this way. Resolves with the smallest one that was found within the budget. Rejects
  * like the evaluator when the scenario cannot be run, and with an Error when it does not fail.
@@ -119,21 +130,19 @@ async function simplify(search: Search, deadline: number, rules: TestbedRules): 
 /** Tells fast-check whether a candidate fails, and evaluates each scenario only once. */
 class Search {
   readonly #evaluator: Evaluator;
-  readonly #failure: Failure;
+  #first: FirstFailure;
   readonly #options: ShrinkOptions;
   /** Outcomes by digest of the scenario. */
   readonly #outcomes = new Map<string, Promise<Outcome | undefined>>();
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #aborted: Promise<undefined>;
   #best: { readonly scenario: Scenario; readonly outcome: Outcome } | undefined;
-  /** The kinds of problems that the first scenario has. Undefined if its run killed its process. */
-  #symptoms: readonly string[] | undefined;
   #tried = 0;
   #accepted = 0;
 
   constructor(evaluator: Evaluator, failure: Failure, options: ShrinkOptions) {
     this.#evaluator = evaluator;
-    this.#failure = failure;
+    this.#first = { failure };
     this.#options = options;
     this.#aborted = new Promise((resolve) =>
       options.signal?.addEventListener('abort', () => resolve(undefined), { once: true }),
@@ -166,11 +175,10 @@ class Search {
       recorded: true,
       messageTypes: late.length > 0,
     });
-    if (!this.#isFailure(outcome))
-      throw new Error(
-        `the scenario does not fail as it is said to: ${this.#failure.kind}: ${this.#failure.summary}`,
-      );
-    this.#symptoms = outcome.symptoms?.kinds;
+    const { failure } = this.#first;
+    if (!failsAlike(outcome, this.#first))
+      throw new Error(`the scenario does not fail as it is said to: ${failure.kind}: ${failure.summary}`);
+    this.#first = { ...outcome, failure };
     this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
     this.#best = { scenario, outcome };
     await this.fails(scenario);
@@ -191,7 +199,8 @@ class Search {
    */
   async fails(scenario: Scenario): Promise<boolean> {
     const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
-    if (outcome === undefined || !this.#isFailure(outcome) || this.#isLonger(scenario, outcome)) return false;
+    if (outcome === undefined || !failsAlike(outcome, this.#first) || this.#isLonger(scenario, outcome))
+      return false;
     this.#accepted++;
     this.#best = { scenario, outcome };
     this.#options.progress?.(this.state);
@@ -230,14 +239,6 @@ class Search {
     if (!this.aborted) await Promise.all(this.#underWay);
   }
 
-  /** The same checker fails, and its first problem is of a kind that the first scenario has. */
-  #isFailure({ valid, failure, symptoms }: Outcome): boolean {
-    if (valid !== false || failure?.kind !== this.#failure.kind) return false;
-    return (
-      this.#symptoms === undefined || symptoms === undefined || this.#symptoms.includes(symptoms.kinds[0])
-    );
-  }
-
   /** Whether a step that only tidies makes clients do more, as when final reads must wait for an election. */
   #isLonger(scenario: Scenario, { operations }: Outcome): boolean {
     const best = this.state;
@@ -250,7 +251,7 @@ class Search {
   #isGone(outcome: Outcome | undefined): boolean {
     if (outcome === undefined || outcome.harnessFailed === true) return false;
     const { valid, thin = false, notPassed } = outcome;
-    return notPassed === undefined ? valid === true || thin : !notPassed.includes(this.#failure.kind);
+    return notPassed === undefined ? valid === true || thin : !notPassed.includes(this.#first.failure.kind);
   }
 
   #outcomeOf(scenario: Scenario): Promise<Outcome | undefined> {

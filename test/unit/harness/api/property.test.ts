@@ -1,7 +1,8 @@
-/** `clusterProperty` on targets whose claims name fault families, of splitbrain or of a user. */
+/** `clusterProperty`: the fault families that claims name, and the failure that shrinking keeps. */
 import assert from 'node:assert/strict';
 import { clusterProperty, fc } from '../../../../harness/api/explore.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
+import type { Checker } from '../../../../harness/history/checker.ts';
 import { defineTarget } from '../../../../harness/run/target.ts';
 import { kill } from '../../../../nemesis/index.ts';
 import { register } from '../../../../targets/workloads/index.ts';
@@ -31,5 +32,34 @@ describe('clusterProperty and the faults of claims', () => {
       () => clusterProperty(target(['kils'])),
       /"kils", which do not exist \(did you mean kill\?\)/,
     );
+  });
+});
+
+describe('clusterProperty and the kind of problem', () => {
+  /** A property whose checker fails every run, with a kind of problem that depends on the number of writes. */
+  function failingWith(kindOf: (writes: number) => string) {
+    const checker: Checker = {
+      name: 'linearizable',
+      check(history) {
+        const kind = kindOf(history.filter(({ type, f }) => type === 'invoke' && f === 'write').length);
+        return { valid: false, summary: kind, problems: [{ title: kind, explanation: kind, kind }] };
+      },
+    };
+    const failing = { ...target(['kill']), workloads: [{ ...register, checkers: [checker] }] };
+    return clusterProperty(failing, { timeLimit: '1s', rate: 30, shrinkBudget: '300ms' });
+  }
+  const failureOf = async (property: ReturnType<typeof failingWith>, seed = 1, endOnFailure = false) =>
+    String((await fc.check(property, { seed, numRuns: 1, endOnFailure })).errorInstance);
+
+  it('should not shrink to another kind of problem of the same checker', async () => {
+    assert.match(await failureOf(failingWith((writes) => (writes > 1 ? 'many' : 'few'))), /many/);
+  });
+
+  it('should report another kind of problem when it is asserted again', async () => {
+    let kind = 'first';
+    const property = failingWith(() => kind);
+    assert.match(await failureOf(property, 1, true), /first/);
+    kind = 'second';
+    assert.match(await failureOf(property, 2, true), /second/);
   });
 });
