@@ -116,7 +116,7 @@ export class Moments {
   }
 
   #isChosen({ ambush, random, since, seen }: Waiting, kind: MomentClass, moment: string): boolean {
-    // Whoever restarts a node expects it to come up, unless the ambush was laid for the start.
+    // A node that is still starting is spared, because the fault that restarts it waits for it to come up.
     if (this.#running === undefined || !ambush.on.includes(kind)) return false;
     const now = this.#options.now();
     const last = seen.get(moment);

@@ -106,7 +106,8 @@ async function storeInput(
     }
     await answerOf(call, 'finish-upload', { upload, path });
   };
-  // With so many requests, one of them often fails. Only an earlier try can have taken the path.
+  // An upload takes many requests, so it often fails and is tried again. If the path exists, an earlier try has stored
+  // the file.
   const storeSurely = async (file: number, triesLeft: number): Promise<void> => {
     try {
       await store(file);

@@ -14,8 +14,8 @@ const SHORTER = [0, 0.1, 0.5];
 const PARTS_DONE: Cursor = [0];
 
 /**
- * Removes the progress phase. The final operations always stay: without them a checker may miss a value that nobody
- * has read, or have nothing to judge once the bug is mended. They become few as keys and clients do.
+ * Removes the progress phase. No pass removes the final operations: without them a checker may take an unread value for
+ * a lost one, or have nothing to judge once the bug is mended. They become few as keys and clients do.
  */
 export const noProgressPhase: Pass = function* (scenario) {
   yield { scenario: { ...scenario, progressLimitMs: 0 }, cursor: [] };
