@@ -81,6 +81,8 @@ export interface FoundFailure {
   readonly command: string;
   /** The same scenario did not fail when it ran again. */
   readonly unrepeatable?: boolean;
+  /** What the search drew besides faults, such as options. After shrinking, only what is left of it. */
+  readonly drawn?: readonly string[];
   readonly shrunk?: {
     readonly operations: number;
     readonly faults: number;
@@ -96,7 +98,7 @@ export interface FoundFailure {
   readonly further?: string;
 }
 
-const LINES_MAX = { summary: 3, reason: 2, reasons: 4, failures: 3 } as const;
+const LINES_MAX = { screen: 24, summary: 3, reason: 2, reasons: 4, failures: 3, drawn: 4 } as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
   'It did not fail when it ran again, so the program depends on something besides the seed. ' +
@@ -126,17 +128,21 @@ export function explorationSummary(
 ): string {
   const room = roomIn(options);
   const shown = report.found.slice(0, LINES_MAX.failures);
-  return [
+  const linesWith = (spare: number): string[] => [
     ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
     ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
     ...(report.valid === true ? claimLines(report, room) : []),
     ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
     ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
     ...labelled('Not judged', unjudgedLines(report, room)),
-    ...shown.flatMap((failure) => foundLines(failure, shown.length === 1, room)),
+    ...shown.flatMap((failure, at) =>
+      foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
+    ),
     ...labelled('', moreLines(report.found.length - shown.length)),
     ...(shown.length === 0 ? nextLines(report, room) : []),
-  ].join('\n');
+  ];
+  // What was drawn gets the spare lines of the screen, in equal shares. The first failures get the odd ones.
+  return linesWith(LINES_MAX.screen - linesWith(0).length).join('\n');
 }
 
 function headWords(report: ExplorationReport): string {
@@ -235,14 +241,18 @@ function nextLines(report: ExplorationReport, room: number): string[] {
 }
 
 /** A failure gets fewer lines if it is not the only one. */
-function foundLines(found: FoundFailure, isOnly: boolean, room: number): string[] {
-  const { kind, summary, seed, after, directory, report, command, shrunk, further } = found;
+function foundLines(found: FoundFailure, isOnly: boolean, drawnMax: number, room: number): string[] {
+  const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled('Shrunk', shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason)),
     ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
+    ...labelled(
+      'Drawn',
+      drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [],
+    ),
     ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),
     ...labelled('Repeat', [command]),
     ...labelled('Go on', isOnly && further !== undefined ? [further] : []),

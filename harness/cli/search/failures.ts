@@ -8,6 +8,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Exploration, Found } from '../../explore/explore.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
+import { varietyOf } from '../../history/variety.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { drawScenario } from '../../explore/swarm.ts';
 import type { Testbed } from '../../explore/testbed.ts';
@@ -87,6 +88,7 @@ export async function keepFailure(
     summary: failure.summary,
     ...(sentence === undefined ? {} : { sentence }),
     seed: scenario.seed,
+    drawn: drawnIn(scenario),
     directory: fromHere(directory),
     ...(record === undefined ? {} : { report: fromHere(join(directory, PAGE)) }),
     command: `npx splitbrain replay ${quoted(fromHere(repro))}`,
@@ -164,13 +166,22 @@ async function writeInPool(scenario: Scenario, keeper: Keeper): Promise<Written>
   }
 }
 
+/** Rare paths and options come first, because the summary may have no room for the rest. */
+function drawnIn(scenario: Scenario): string[] {
+  const leads = { 'rare paths': '', options: 'options ', 'late messages': '', habit: 'clients ' };
+  const variety = varietyOf(scenario);
+  return Object.entries(leads).flatMap(([subject, lead]) =>
+    variety.filter((one) => one.subject === subject).map(({ words }) => lead + words),
+  );
+}
+
 /** Shrinks the failure. The result is empty if the user stopped it too early, or if the run did not fail again. */
 async function shrinkIt(
   directory: string,
   found: Pick<Found, 'scenario' | 'failure'>,
   budgetMs: number,
   { testbed, evaluator, watch }: Keeper,
-): Promise<Pick<Kept, 'shrunk' | 'further'>> {
+): Promise<Pick<Kept, 'shrunk' | 'drawn' | 'further'>> {
   try {
     const shrunk = await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch });
     const { outcome, tried, finished, tookMs, file } = shrunk;
@@ -178,6 +189,7 @@ async function shrinkIt(
     const size = { operations: outcome.operations, faults: faults.length, nodes: nodes.length };
     return {
       shrunk: { ...size, broken: outcome.faults, tried, tookMs, finished },
+      drawn: drawnIn(shrunk.scenario),
       ...(finished ? {} : { further: `npx splitbrain shrink ${quoted(fromHere(file))}` }),
     };
   } catch (error) {

@@ -120,6 +120,14 @@ describe('the summary of a search', () => {
     assert.doesNotMatch(left(), /^Faults/m);
   });
 
+  it('should name what was drawn for each failure', () => {
+    const found = { ...FOUND, drawn: ['50% of the rare paths are open', 'options maxBatch = 2'] };
+    const line = /^Drawn {7}50% of the rare paths are open; options maxBatch = 2$/gm;
+    for (const length of [1, 2])
+      assert.equal(summary({ ...BROKEN, found: Array(length).fill(found) }).match(line)?.length, length);
+    assert.doesNotMatch(summary(BROKEN), /Drawn/);
+  });
+
   it('should say so when a run did not fail again', () => {
     const { shrunk: _, ...base } = FOUND;
     assert.match(
@@ -190,11 +198,13 @@ describe('the summary of a search', () => {
   });
 
   it('should fit on a screen whatever was found', () => {
-    const long = { ...FOUND, summary: 'word '.repeat(500) };
+    const long = { ...FOUND, summary: 'word '.repeat(500), drawn: ['option '.repeat(500)] };
     const reason = { reason: long.summary, runs: 9, seeds: ['1', '2', '3', '4', '5'] };
     const notJudged = Array.from({ length: 9 }, () => reason);
     const text = summary({ ...BROKEN, found: Array.from({ length: 9 }, () => long), notJudged });
     assert.ok(text.split('\n').length <= 24, text);
+    for (const found of [[long], [long, long]])
+      assert.ok(summary({ ...BROKEN, found, notJudged }).split('\n').length <= 24);
     assert.match(text, /… and 6 failures of other kinds$/);
     const untested = ['the workload kv', long.summary];
     const passed = summary({
