@@ -6,6 +6,7 @@ import { fromHere, quoted } from '../base/shell.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere, type Outcome } from '../explore/evaluate/evaluate.ts';
 import { testbedFor } from './testbed.ts';
+import { repeatFailure, whyUnproven } from '../explore/mended.ts';
 import { readEarlier } from '../explore/replay.ts';
 
 /**
@@ -21,12 +22,8 @@ export async function assertMended(file: string | URL): Promise<void> {
   const { scenario } = earlier;
   const testbed = await testbedFor(earlier);
   requireNodeProgram(testbed.target, 'a test of a repro');
-  const evaluator = evaluatorHere(testbed);
-  const checker = earlier.failure?.kind;
-  let outcome = await evaluator.evaluate(scenario);
-  // Earlier versions shrank the final operations away, and a mended program may give nothing to judge without them.
-  if (!scenario.final && outcome.failure === undefined && whyNotMended(outcome, checker) !== undefined)
-    outcome = await evaluator.evaluate({ ...scenario, final: true });
+  const checker = earlier.failure?.kind ?? '';
+  const { outcome } = await repeatFailure(scenario, checker, evaluatorHere(testbed));
   const why = whyNotMended(outcome, checker);
   if (why === undefined) return;
   const more = `To see more: npx splitbrain replay ${quoted(fromHere(path))}`;
@@ -36,14 +33,9 @@ export async function assertMended(file: string | URL): Promise<void> {
   });
 }
 
-/** A small run gives most checks nothing to judge. So only the check that had failed must have a verdict. */
-function whyNotMended(outcome: Outcome, checker = ''): string | undefined {
-  const { valid, failure, harnessFailed = false, notPassed = [], unknown = '' } = outcome;
+function whyNotMended(outcome: Outcome, checker: string): string | undefined {
+  const { failure, harnessFailed = false, unknown = '' } = outcome;
   if (failure !== undefined) return `${failure.kind}: ${failure.summary}`;
   if (harnessFailed) return `The run was not made as planned, so it shows nothing. ${unknown}`;
-  if (valid === true || !notPassed.includes(checker)) return undefined;
-  return (
-    `The check "${checker}" gives no verdict, so this run does not show that the bug is mended. ${unknown}\n` +
-    'Give it something to judge: in the file, raise "timeLimitMs" or add operations.'
-  );
+  return whyUnproven(outcome, checker);
 }

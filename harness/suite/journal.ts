@@ -111,6 +111,8 @@ const runShape = z.object({
   failures: texts.min(1).optional(),
   /** Why the run did not pass. */
   sentence: z.string().optional(),
+  /** Why the run of a regression does not show that its bug is mended, although it did not fail. */
+  unproven: z.string().optional(),
   /** `usage`: the target cannot be run as it is written. */
   trouble: z.enum(['harness', 'usage']).optional(),
   directory: directory.optional(),

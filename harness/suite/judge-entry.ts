@@ -128,8 +128,12 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
     const why = noTime > 0 ? 'There was no time for it. Raise the budget, or add shards.' : 'It did not run.';
     return { state, words: why };
   }
-  // A regression is a shrunk run, too short to earn a pass. It only has to show that its failure is gone.
-  if (entry.kind === 'regression') return undefined;
+  // A regression is a shrunk run, too short to earn a pass. One verdict of the check that had failed is enough.
+  if (entry.kind === 'regression') {
+    const [{ unproven: words }] = runs;
+    const isProven = words === undefined || runs.some(({ unproven }) => unproven === undefined);
+    return isProven ? undefined : { state, words, command: entry.command };
+  }
   const tally = new UnjudgedRuns();
   for (const { seed, workload, valid, families, planned = families, sentence = '' } of runs)
     tally.see(

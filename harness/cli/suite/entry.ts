@@ -44,6 +44,8 @@ export interface PlannedEntry {
   /** Present for simulated runs. Other runs start the command in `words`. */
   readonly scenarioOf?: (seed: string) => Scenario;
   readonly extras?: Extras;
+  /** Only for a regression: the check that had failed. */
+  readonly failedCheck?: string | undefined;
   readonly words: (seed: string) => string[];
   readonly isSearched?: boolean;
   readonly failFast?: boolean;
@@ -244,6 +246,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
   return {
     about: { ...about, name, kind: 'regression', runtime, needsFault: false, command },
     testbed,
+    failedCheck: earlier.failure?.kind,
     seedOf: () => scenario.seed,
     words: () => [...words, '--times=1'],
     ...(runtime === 'sim'

@@ -1,7 +1,8 @@
 /** Turns the outcome of a run into a line of the journal, for simulated runs and for launched commands. */
 import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
-import type { Outcome } from '../../explore/evaluate/evaluate.ts';
+import { type Outcome, openChecks } from '../../explore/evaluate/evaluate.ts';
+import { whyUnproven } from '../../explore/mended.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
@@ -15,7 +16,12 @@ export function inStore(store: string, directory: string): string {
   return relative(store, directory).split(sep).join('/');
 }
 
-export function simulatedFacts({ claims }: JournalEntry, scenario: Scenario, outcome: Outcome): RunFacts {
+export function simulatedFacts(
+  { claims }: JournalEntry,
+  scenario: Scenario,
+  outcome: Outcome,
+  failedCheck?: string,
+): RunFacts {
   const { valid, failure, symptoms, unknown, confirmed = [], tested, asserted, covered } = outcome;
   return {
     valid,
@@ -28,6 +34,7 @@ export function simulatedFacts({ claims }: JournalEntry, scenario: Scenario, out
     covered,
     failures: failure && [...(symptoms?.kinds ?? [failure.kind])],
     sentence: (symptoms?.sentence ?? failure?.summary ?? unknown)?.slice(0, SENTENCE_MAX),
+    unproven: unprovenIn(outcome, failedCheck),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
   };
 }
@@ -36,6 +43,7 @@ export function launchedFacts(
   { claims }: JournalEntry,
   { run, code, error }: Launched,
   store: string,
+  failedCheck?: string,
 ): RunFacts {
   if (run === undefined) return troubleFacts(code === EXIT.usage ? 'usage' : 'harness', error);
   const { directory, plan, results, asserted } = run;
@@ -55,9 +63,14 @@ export function launchedFacts(
       valid === true && problem === undefined
         ? undefined
         : (symptoms?.sentence ?? doubt).slice(0, SENTENCE_MAX),
+    unproven: unprovenIn({ valid, unknown: doubt, ...openChecks(results) }, failedCheck),
     trouble: problem && 'harness',
     directory: inStore(store, directory),
   };
+}
+
+function unprovenIn(run: Parameters<typeof whyUnproven>[0], failedCheck?: string): string | undefined {
+  return failedCheck && whyUnproven(run, failedCheck)?.replaceAll('\n', ' ');
 }
 
 function successesIn(counts: Outcome['counts'] = {}): Record<string, number> {

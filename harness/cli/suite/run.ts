@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { repeatFailure } from '../../explore/mended.ts';
 import type { TestbedModules } from '../../explore/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { createRun } from '../../run/run.ts';
@@ -144,16 +145,21 @@ class ShardRun {
   async #make({ entry: place }: QueuedRun, seed: string): Promise<RunFacts> {
     const { store, simulators, watch } = this.#running;
     const entry = this.#plan.entries[place];
+    const { failedCheck } = entry;
     if (entry.scenarioOf === undefined)
       return launchedFacts(
         entry.about,
         await launch(entry.words(seed), { store, signal: watch.signal }),
         store,
+        failedCheck,
       );
-    const scenario = entry.scenarioOf(seed);
+    const planned = entry.scenarioOf(seed);
     const evaluator = simulators.of(entry.testbed.modules, entry.extras?.counted !== undefined);
-    const outcome = await evaluator.evaluate(scenario, entry.extras);
-    const facts = simulatedFacts(entry.about, scenario, outcome);
+    const { scenario, outcome } =
+      failedCheck === undefined
+        ? { scenario: planned, outcome: await evaluator.evaluate(planned, entry.extras) }
+        : await repeatFailure(planned, failedCheck, evaluator);
+    const facts = simulatedFacts(entry.about, scenario, outcome, failedCheck);
     const { failure } = outcome;
     const lead = leadOf(this.#plan.header, { entry: place, ...facts });
     const key = `${place} ${lead.failure}`;

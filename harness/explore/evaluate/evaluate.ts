@@ -11,6 +11,7 @@ import {
   isClient,
 } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
+import { RECOVERY } from '../../history/recovery.ts';
 import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import {
@@ -43,6 +44,8 @@ export interface Outcome {
   readonly symptoms?: Symptoms;
   /** The checks that failed or gave no verdict, if any. */
   readonly notPassed?: readonly string[];
+  /** The checks of the target's claims that did not run, because the run had nothing for them. */
+  readonly leftOut?: readonly string[];
   /** The claims that a valid run has tested. */
   readonly tested?: readonly string[];
   /** The assertions that the nodes have reached, if any. */
@@ -193,11 +196,10 @@ export function outcomeOf(
   const unknown = judgement.valid === 'unknown' ? whyUnknown(judgement) : undefined;
   const harnessFailed = judgement.valid === 'unknown' && judgement.problems.length > 0;
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
-  const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
     valid: judgement.valid,
     ...(judgement.valid === true ? { tested: promised(judgement, true) } : {}),
-    ...(notPassed.length === 0 ? {} : { notPassed }),
+    ...openChecks(judgement),
     ...defined({ failure, symptoms, unknown, asserted: assertedIn(run.logs) }),
     ...(isThin(run.history, judgement) ? { thin: true } : {}),
     ...(harnessFailed ? { harnessFailed } : {}),
@@ -213,6 +215,19 @@ export function outcomeOf(
     ...(timed === undefined ? {} : { timed }),
     ...(extras.trial === true ? { trial: measure({ ...run, claims: judgement.claims }) } : {}),
   };
+}
+
+/** The checks that did not pass. `recovery` runs only after trouble, so its absence leaves nothing open. */
+export function openChecks({
+  checks,
+  claims,
+}: Pick<Judgement, 'checks' | 'claims'>): Pick<Outcome, 'notPassed' | 'leftOut'> {
+  const notPassed = checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
+  const leftOut = claims
+    .filter(({ claimed, checker }) => claimed === 'yes' && checker !== RECOVERY)
+    .map(({ checker }) => checker)
+    .filter((name) => !checks.some(({ checker }) => checker === name));
+  return { ...(notPassed.length > 0 && { notPassed }), ...(leftOut.length > 0 && { leftOut }) };
 }
 
 function isThin(history: History, { valid, claims, problems }: Judgement): boolean {

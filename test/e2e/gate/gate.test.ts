@@ -167,6 +167,15 @@ describe('splitbrain suite', () => {
       .split('\n', 2)
       .map((line) => JSON.parse(line));
     assert.equal(header.entries[first.entry].name, 'regression lost.json');
+
+    const repro = JSON.parse(project.read('regressions/lost.json'));
+    project.write(
+      'regressions/lost.json',
+      JSON.stringify({ ...repro, scenario: { ...repro.scenario, operations: [] } }),
+    );
+    const empty = await project.run('suite --grep regression --jobs 1 --out empty');
+    assert.equal(empty.code, 2, empty.stdout);
+    assert.match(empty.stdout.replaceAll(/\s+/g, ' '), /gives no verdict.* add operations/);
   });
 
   it('should refuse a wrong configuration, and a store with a file of the user, before anything starts', async () => {

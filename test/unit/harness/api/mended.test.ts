@@ -12,10 +12,10 @@ describe('assertMended', () => {
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-mended-'));
   after(() => rmSync(directory, { recursive: true, force: true }));
 
-  async function write(changes: Partial<Scenario>): Promise<string> {
+  async function write(changes: Partial<Scenario>, kind = 'linearizable'): Promise<string> {
     const options = { seed: 1, nemesis: 'none', timeLimitMs: 1000, rate: 10 };
     const scenario = { ...scenarioOf(await testbedOf('raft'), options), ...changes };
-    return writeRepro(directory, { scenario, failure: { kind: 'linearizable', summary: 'No order.' } });
+    return writeRepro(directory, { scenario, failure: { kind, summary: 'No order.' } });
   }
 
   it('should accept a run in which nothing fails', async () => {
@@ -32,6 +32,11 @@ describe('assertMended', () => {
       name: 'AssertionError',
       message: /^The check "linearizable" gives no verdict.*\n.*add operations/,
     });
+  });
+
+  it('should refuse a run to which the check that failed does not apply', async () => {
+    await assert.rejects(assertMended(await write({}, 'progress')), /"progress" gives no verdict/);
+    await assertMended(await write({ progressLimitMs: 5000 }, 'progress'));
   });
 
   it('should refuse a scenario whose parts no longer exist, rather than run something else', async () => {

@@ -35,6 +35,17 @@ describe('the verdict of a suite', () => {
     );
   });
 
+  it('should pass a regression only if the check that had failed gave a verdict in some run', () => {
+    const entries = [entryNamed('regression a.json', { kind: 'regression' })];
+    const unproven = runLine(0, { unproven: 'Add operations.' });
+    const {
+      exitCode,
+      entries: [{ words }],
+    } = judge(journalWith([unproven], 1, 1, { entries }));
+    assert.deepEqual([exitCode, words], [2, 'Add operations.']);
+    assert.equal(judge(journalWith([unproven, runLine(1, THIN)], 1, 1, { entries })).exitCode, 0);
+  });
+
   it('should name the claims that no run has tested', () => {
     assert.deepEqual(judge(journalWith([runLine(0, { tested: [0] })])).entries[0].untested, ['live']);
     assert.deepEqual(
