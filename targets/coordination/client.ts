@@ -15,7 +15,7 @@ import { Line } from './line.ts';
 import { candidate } from './recipes/election.ts';
 import { Registrations } from './registrations.ts';
 import { Session } from './session.ts';
-import { completionOfRead, Znodes } from './znodes.ts';
+import { completionOfRead, decisionOf, Znodes } from './znodes.ts';
 
 /** The client's side of the recipes. Broken variants replace it. */
 type LineClass = new (context: ClientContext, session: Session) => Line;
@@ -40,7 +40,10 @@ class CoordinationClient implements Client {
       ['set', (key, value, deadline) => znodes.set(key, value, deadline)],
       ['delete', (key, value, deadline) => znodes.delete(key, value, deadline)],
       ['get', (key, value, deadline) => znodes.get(key, value, deadline)],
-      ['children', (key, _value, deadline) => znodes.children(key, deadline)],
+      ['children', (key, value, deadline) => znodes.children(key, value, deadline)],
+      ['try-create', (key, value, deadline) => znodes.create(key, value, deadline).then(decisionOf)],
+      ['try-set', (key, value, deadline) => znodes.set(key, value, deadline).then(decisionOf)],
+      ['try-delete', (key, value, deadline) => znodes.delete(key, value, deadline).then(decisionOf)],
       ['watch', (key, _value, deadline) => znodes.watch(key, deadline)],
       ['register', (key, value, deadline) => registrations.register(key, value, deadline)],
       ['touch', (_key, _value, deadline) => registrations.touch(deadline)],

@@ -13,6 +13,7 @@ import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { raftInvariants, RULE_FIELDS } from '../raft/invariants.ts';
 import { raftSearchOptions } from '../raft/options.ts';
 import { election, lock, optimistic, readWriteLock, sessions, watches, znodes } from '../workloads/index.ts';
+import { nestedZnodes } from '../workloads/znodes.ts';
 import { client as nameOrder } from './broken/name-order.ts';
 import { client as previousSession } from './broken/previous-session.ts';
 import { client } from './client.ts';
@@ -61,7 +62,7 @@ export default defineTarget({
   unrecorded: RULE_FIELDS,
   invariants: raftInvariants(),
   client,
-  workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches],
+  workloads: [lock, optimistic, readWriteLock, election, znodes, sessions, watches, nestedZnodes],
   checkers: [electionSafety, agreement, progress],
   claims: [
     ...lockClaims,

@@ -31,6 +31,16 @@ export function completionOfRead(asked: Asked<Json>, told?: (value: Json) => Jso
   return completionOf(asked.kind === 'unknown' ? { ...asked, kind: 'refused' } : asked, told);
 }
 
+/** The tree's reasons to refuse a change that depend only on its nodes. */
+const REFUSALS = ['node-exists', 'no-node', 'bad-version', 'not-empty'];
+
+/** Turns the completion of a change into one whose result is `done`, or the tree's reason to refuse the change. */
+export function decisionOf(completion: Completion): Completion {
+  if (completion.type === 'ok') return { type: 'ok', value: 'done' };
+  const reason = REFUSALS.find((one) => completion.type === 'fail' && completion.error === one);
+  return reason === undefined ? completion : { type: 'ok', value: reason };
+}
+
 export class Znodes {
   readonly #context: ClientContext;
   readonly #session: Session;
@@ -69,8 +79,8 @@ export class Znodes {
     });
   }
 
-  async children(key: Json, deadline: number): Promise<Completion> {
-    const asked = await this.#ask('children', { path: directoryOf(key) }, deadline);
+  async children(key: Json, value: Json, deadline: number): Promise<Completion> {
+    const asked = await this.#ask('children', { path: pathIn(key, value) }, deadline);
     return completionOfRead(asked, (found) => (found as ChildStat[]).map(({ name }) => name));
   }
 

@@ -4,7 +4,10 @@
  * operations must be linearizable, and the numbers must increase.
  *
  * Every change writes unique data, so a read identifies the change that it saw.
+ *
+ * `nested-znodes` uses a few nodes on three levels, and its refusals are judged too.
  */
+import { nestedNodes } from '../../checkers/coordination/nested-znodes.ts';
 import { linearizable, models, sequentialOrder } from '../../checkers/index.ts';
 import {
   type Generator,
@@ -95,4 +98,32 @@ export const znodes: Workload = {
   progressGenerator: () => updateAndRead(repeat(op('create', PROGRESS)), repeat(op('children'))),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, finally_),
   checkers: [linearizable(models.znodes), sequentialOrder],
+};
+
+/** `ab` begins like `a`, but is not below it. */
+const PATHS = ['a', 'a/b', 'a/c', 'a/b/d', 'ab'] as const;
+
+const nestedReads: Generator = fromFunction((_index, { random }) => ({
+  f: random.pick(['get', 'children']),
+  value: { name: random.pick(PATHS) },
+}));
+
+const nestedUpdates: Generator = fromFunction((data, { random }) => {
+  const [name, draw] = [random.pick(PATHS), random.next()];
+  if (draw < 0.25) return { f: 'try-create', value: { name, data } };
+  if (draw < 0.45) return { f: 'try-set', value: { name, data, version: anyVersion(random) } };
+  if (draw < 0.8) return { f: 'try-delete', value: { name, version: anyVersion(random) } };
+  return { f: random.pick(['get', 'children']), value: { name } };
+});
+
+export const nestedZnodes: Workload = {
+  name: 'nested-znodes',
+  summary: 'create, read, change and delete nested nodes; must be linearizable, including the refusals',
+  operations: nestedNodes.operations,
+  generator: (options) => onManyKeys(options, () => ({ updates: nestedUpdates, reads: nestedReads }), SMALL),
+  progressGenerator: () =>
+    updateAndRead(repeat(op('try-create', { name: 'a', data: 0 })), repeat(op('get', { name: 'a' }))),
+  finalGenerator: ({ keys }) =>
+    concurrentKeys(1, keys, () => sequence(...PATHS.map((name) => attempts(op('get', { name }))))),
+  checkers: [linearizable(nestedNodes)],
 };
