@@ -23,7 +23,7 @@ const FULL = 'queue-full';
 function perform(exchange: Exchange, { f, value }: Invocation): Promise<Json> {
   switch (f) {
     case 'submit':
-      return exchange.need(...requestFor(value as Submission));
+      return submit(exchange, value as Submission);
     case 'run':
       return run(exchange, value as Submission);
     case 'work':
@@ -36,6 +36,8 @@ function perform(exchange: Exchange, { f, value }: Invocation): Promise<Json> {
       return retry(exchange, value as number);
     case 'resend':
       return resend(exchange, value as number);
+    case 'reuse':
+      return reuse(exchange, value as string);
     case 'inspect':
       return inspect(exchange);
     case 'drain':
@@ -51,6 +53,12 @@ function requestFor({ returns: _, recurs, ...body }: Submission): [path: string,
   if (recurs === undefined) return ['submit', body];
   const { everySeconds, times, cron = `*/${everySeconds} * * * * *` } = recurs;
   return ['schedule', { ...body, cron, times }];
+}
+
+async function submit(exchange: Exchange, { inMs, ...submission }: Submission): Promise<Json> {
+  if (inMs === undefined) return exchange.need(...requestFor(submission));
+  const at = ((await exchange.need('summary')) as Summary).moment.time + inMs;
+  return { ...(await exchange.need(...requestFor({ ...submission, at }))), at };
 }
 
 async function run(exchange: Exchange, submission: Submission): Promise<Json> {
@@ -120,6 +128,14 @@ async function retry(exchange: Exchange, position: number): Promise<Decided> {
 async function resend(exchange: Exchange, position: number): Promise<Decided> {
   const [request, body] = picked(exchange.memory.sent, position, 'earlier command');
   return decided(request, body, await exchange.send(request, body));
+}
+
+/** Sends the client's last request of this kind again, with the same id and another priority. */
+async function reuse(exchange: Exchange, request: string): Promise<Decided> {
+  const body = exchange.memory.sent.findLast(([path]) => path === request)?.[1];
+  if (body === undefined) throw new Stuck(`there is no earlier ${request}`);
+  const answer = await exchange.send(request, { ...body, priority: Number(body.priority ?? 0) + 1 });
+  return { ...decided(request, body, answer), reason: answer.error?.split(':')[0] ?? '' };
 }
 
 async function inspect(exchange: Exchange): Promise<Inspected> {

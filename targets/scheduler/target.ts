@@ -30,6 +30,9 @@ const retriedJobDone = need('no job was done after several attempts', (run) =>
 );
 const cancelled = need('no job was cancelled', (run) => accepted(run, 'cancel').length > 0);
 const sentBack = need('no dead letter was sent back', (run) => accepted(run, 'retry').length > 0);
+const idInUse = need('no request met an id in use', (run) =>
+  succeeded(run, 'reuse').some(({ value }) => (value as Decided).reason === 'id-in-use'),
+);
 const addedAgain = need('no schedule was removed and added again', (run) => {
   const added = accepted(run, 'schedule');
   return accepted(run, 'unschedule').some(({ id, moment }) =>
@@ -100,6 +103,7 @@ export default defineTarget({
     safe('a schedule runs exactly while it is added', 'job-schedules', addedAgain),
     safe('a late copy of a request changes nothing', 'job-copies'),
     safe('a forgotten job is not run again', 'job-copies', copyOfForgotten),
+    safe('an id in use is refused for other fields', 'job-ids', idInUse),
     safe('lists and counts match the records', 'job-lists'),
     safe('one leader a term', 'election-safety'),
     safe('one command an index', 'agreement'),

@@ -8,6 +8,7 @@
 import {
   jobCancel,
   jobCopies,
+  jobIds,
   jobRetry,
   jobSchedules,
 } from '../../checkers/computation/scheduler/controls.ts';
@@ -96,7 +97,7 @@ export const jobs: Workload = {
   summary: 'submit jobs with priorities, delays, schedules and dependencies; unreliable workers run them',
   operations: {
     submit:
-      '{ value: { id, priority, after, delayMs, recurs, function, … } } adds a job; returns { moment, submitted }',
+      '{ value: { id, priority, after, delayMs, inMs, recurs, … } } adds a job; returns { moment, submitted }',
     run: 'like submit, and waits until the job is done',
     work:
       '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges it, fails it or vanishes; ' +
@@ -128,7 +129,9 @@ const CONTROLS: Readonly<Partial<Record<number, string>>> = {
   12: 'schedule',
   13: 'run',
   15: 'cancel',
+  16: 'reuse',
   18: 'resend',
+  19: 'reuse',
   21: 'cancel',
   24: 'retry',
   27: 'resend',
@@ -154,6 +157,8 @@ function controlled(index: number, random: Random): { readonly f: string; readon
       const job = { ...submission(index, random), attemptsMax: 1 + random.int(3) };
       // The first job of a round always fails, so there are dead letters, and jobs that die with them.
       if (place === 0) return { f, value: { id: job.id, function: 'sum', input: 'no list', attemptsMax: 1 } };
+      // Some of these times are already past.
+      if (place % 4 === 1) return { f, value: { ...job, inMs: random.int(1000) - 200 } };
       return { f, value: random.chance(0.01) ? { input: LARGE_INPUT, ...job } : job };
     }
     case 'run':
@@ -162,6 +167,8 @@ function controlled(index: number, random: Random): { readonly f: string; readon
       return { f, value: shift(index, random) };
     case 'cancel':
       return { f, value: { id: `job ${index - place + random.int(ROUND.submissions)}` } };
+    case 'reuse':
+      return { f, value: random.pick(['submit', 'schedule']) };
     case 'schedule':
       return { f, value: SCHEDULES[round % SCHEDULES.length] };
     case 'unschedule':
@@ -178,14 +185,15 @@ export const jobControl: Workload = {
     'like jobs, while clients cancel jobs, send dead letters back, change schedules and repeat old requests',
   operations: {
     ...jobs.operations,
-    cancel: '{ value: { id } } cancels a job; returns { request, id, moment, accepted }, as the next four do',
+    cancel: '{ value: { id } } cancels a job; returns { request, id, moment, accepted }, as the next five do',
     retry: '{ value: 0 to 1 } sends back the dead letter at this place of their list',
     schedule: '{ value: { id, recurs } } adds a schedule, or adds it again',
     unschedule: '{ value: { id } } removes a schedule',
     resend: "{ value: 0 to 1 } sends a copy of the command at this place of the client's earlier ones",
+    reuse: "{ value: 'submit' or 'schedule' } repeats the client's last such request with another priority",
     inspect: 'returns the ids of dead letters and schedules, and the counts: { dead, schedules, summary }',
   },
   generator: () => fromFunction((index, { random }) => controlled(index, random)),
-  mayFail: ['retry', 'resend'],
-  checkers: [...jobs.checkers, jobCancel, jobRetry, jobSchedules, jobCopies, jobLists],
+  mayFail: ['retry', 'resend', 'reuse'],
+  checkers: [...jobs.checkers, jobCancel, jobRetry, jobSchedules, jobCopies, jobIds, jobLists],
 };

@@ -2,6 +2,7 @@
  * An operator's requests. `job-cancel`: a cancelled job ends at once and has no effect. `job-retry`: a dead letter that
  * is sent back gets a new life, which `jobs-kept` and `job-timing` then judge like the first. `job-schedules`: a
  * schedule runs exactly while it is added. `job-copies`: a late copy of a request changes nothing.
+ * `job-ids`: an id in use is refused for other fields.
  *
  * Each answer names its place in the order of commands, so refusals are judged too. And each change in the records
  * needs a request that asked for it.
@@ -178,5 +179,18 @@ export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, cha
         ({ started, ended }) => started.index < moment.index && (ended?.index ?? Infinity) > moment.index,
       );
     return accepted && isHeld !== true && 'the attempt of that token had ended';
+  };
+});
+
+/** `reuse` keeps the `since` of the first request, so it is outdated once the id is free again. */
+export const jobIds = controlChecker('job-ids', ['reuse'], ({ byId, schedules, forgottenAt }) => {
+  const isInUse = ({ request, id, moment: { index } }: Decided): boolean => {
+    if (request === 'schedule') return schedules.some((one) => one.id === id && isActiveAt(index, one));
+    const job = byId.get(id);
+    return job !== undefined && (forgottenAt.get(job) ?? Infinity) > index;
+  };
+  return (decision) => {
+    if (decision.accepted) return 'an earlier request had given other fields to that id';
+    return decision.reason !== 'id-in-use' && isInUse(decision) && 'did not say that the id was in use';
   };
 });

@@ -24,7 +24,7 @@ import type {
 } from './records.ts';
 import { examinedBy, type Vocabulary } from '../../common/vocabulary.ts';
 
-const DECIDED = ['cancel', 'retry', 'schedule', 'unschedule', 'resend'];
+const DECIDED = ['cancel', 'retry', 'schedule', 'unschedule', 'resend', 'reuse'];
 
 const FUNCTIONS: Omit<Vocabulary, 'what'> = {
   needed: [['submit'], ['work'], ['audit']],
@@ -51,7 +51,11 @@ export interface Evidence {
   readonly requests: ReadonlyMap<string, Call>;
   /** All `work` operations, by token. */
   readonly shifts: ReadonlyMap<string | null, Call>;
-  readonly accepted: readonly Answered<{ readonly moment: Moment; readonly submitted: Moment }>[];
+  readonly accepted: readonly Answered<{
+    readonly moment: Moment;
+    readonly submitted: Moment;
+    readonly at?: number;
+  }>[];
   readonly worked: readonly Answered<Worked>[];
   readonly decided: readonly Answered<Decided>[];
   /** The operations of the same kinds whose result is unknown. */

@@ -21,6 +21,10 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
     );
   for (const { call, result } of accepted) {
     const { value } = call.invoke;
+    const fields: JsonObject = {
+      ...(value as JsonObject),
+      ...(result.at !== undefined && { at: result.at }),
+    };
     const ids = new Set(idsOf(value as Submission, result.submitted, horizon.time));
     for (const id of ids)
       if (!byId.has(id) && !(id.includes('@') && waits.has(horizon.index)))
@@ -31,7 +35,7 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
       if (!ids.has(id) && submitted.index <= horizon.index)
         yield flaw('invented', id, 'The schedule has no such occurrence up to the time of the audit.');
       for (const [field, kept] of Object.entries(spec)) {
-        const { [field]: asked = kept } = value as JsonObject;
+        const { [field]: asked = kept } = fields;
         if (!equal(asked, kept))
           yield flaw(
             'changed',

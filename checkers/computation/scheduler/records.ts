@@ -92,6 +92,8 @@ export type Submission = Partial<Spec> & {
   readonly id: string;
   /** The right result of the job's function, unless the function must fail. */
   readonly returns?: Json;
+  /** The client sets `at` to this long after the queue's time, and adds that `at` to the result. */
+  readonly inMs?: number;
   /**
    * Makes a schedule. Its occurrences are at multiples of `everySeconds`, which divides a minute. `cron` is one
    * way to spell that.
@@ -119,13 +121,15 @@ export type Worked = {
   readonly accepted?: boolean;
 };
 
-/** The result of `cancel`, `retry`, `schedule`, `unschedule` and `resend`: a request, and the queue's decision. */
+/** The result of `cancel`, `retry`, `schedule`, `unschedule`, `resend` and `reuse`: a request and its decision. */
 export type Decided = {
   readonly request: string;
   /** The id of the job or schedule, or the token of a `take`. */
   readonly id: string;
   readonly moment: Moment;
   readonly accepted: boolean;
+  /** Only for `reuse`: the first word of the refusal, such as `id-in-use`. */
+  readonly reason?: string;
 };
 
 /** The result of `inspect`: the ids in two lists, and the number of jobs in each state. */

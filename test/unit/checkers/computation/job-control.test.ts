@@ -16,7 +16,8 @@ async function record() {
     await work('ack');
     await act('submit', { id: 'again', attemptsMax: 1 });
     await act('submit', { id: 'stopped' });
-    await act('submit', { id: 'orphan', after: ['stopped'] });
+    await act('submit', { id: 'orphan', after: ['stopped'], inMs: 100 });
+    await act('reuse', 'submit');
     await work('fail');
     await work('vanish');
     await act('cancel', { id: 'stopped' });
@@ -33,6 +34,7 @@ async function record() {
       await act(f, value);
       await world.sleep(2000);
     }
+    await act('reuse', 'schedule');
     await act('drain');
     await act('resend', 0);
     await act('inspect');
@@ -206,6 +208,20 @@ const FORGERIES = [
       audit.jobs.push({ ...job('old'), submitted: result('resend').moment });
       result('resend').accepted = true;
     },
+  ],
+  ['jobs-kept', 'changed', 'a job that has lost its start time', ({ job }) => (job('orphan').spec.at = 0)],
+  ['job-ids', 'wrongly accepted', 'an id used twice', ({ result }) => (result('reuse').accepted = true)],
+  [
+    'job-ids',
+    'wrongly refused',
+    'a wrong reason for a job',
+    ({ result }) => (result('reuse').reason = 'outdated'),
+  ],
+  [
+    'job-ids',
+    'wrongly refused',
+    'a wrong reason for a schedule',
+    ({ result }) => (result('reuse', 1).reason = 'outdated'),
   ],
   ['job-lists', 'wrongly listed', 'a hidden dead letter', ({ result }) => result('inspect').dead.ids.pop()],
   [
