@@ -59,14 +59,21 @@ function sparedGets(history: History, cache: Cache, { sparedMs }: Rule): Spared[
     const { key = null } = calls[0].invoke;
     const ttlMs = cache.ttlOf(key) ?? Infinity;
     const pairs: (readonly [miss: Call, get: Call])[] = [];
-    let miss: Call | undefined;
-    for (const get of calls.filter(({ invoke }) => invoke.f === 'get')) {
+    const isPromised = (miss: Call, get: Call): boolean =>
       // A client that was slow may have lost its token to another one.
-      if (miss !== undefined && isWithin(Math.min(cache.leaseMs, ttlMs), miss, miss)) {
-        if (isWithin(Math.min(sparedMs(get, miss), ttlMs), miss, get) && isCalm(miss, get))
-          pairs.push([miss, get]);
-      }
-      if (isMiss(get)) miss = get;
+      isWithin(Math.min(cache.leaseMs, ttlMs), miss, miss) &&
+      isWithin(Math.min(sparedMs(get, miss), ttlMs), miss, get) &&
+      isCalm(miss, get);
+    let miss: Call | undefined;
+    /** Refused gets since the last miss. One that began first may still have lost the token to the next miss. */
+    const refused: Call[] = [];
+    for (const get of calls.filter(({ invoke }) => invoke.f === 'get')) {
+      if (miss !== undefined && isPromised(miss, get)) pairs.push([miss, get]);
+      else if (get.completion?.type === 'fail') refused.push(get);
+      if (!isMiss(get)) continue;
+      miss = get;
+      for (const loser of refused.splice(0))
+        if (endOf(loser) > get.invoke.time && isPromised(get, loser)) pairs.push([get, loser]);
     }
     const allowed = ALLOWED.always + ALLOWED.perChange * calls.filter(isChange).length;
     return { value: key, allowed, gets: pairs.length, needless: pairs.filter(([, get]) => isMiss(get)) };

@@ -42,6 +42,12 @@ describe('herd', () => {
     assert.equal(judge(miss(0), ...others.map((from) => call(from, from + 20, 'get', 'n2', 'fail'))), true);
   });
 
+  it('should count gets that began before the miss and were told to wait, if they overlap it', () => {
+    const waiting = others.map((from) => call(from, from + 40, 'get', 'n2', 'fail'));
+    assert.equal(judge(...waiting, miss(40)), true);
+    assert.equal(judge(...waiting, miss(80)), 'unknown');
+  });
+
   it('should not judge gets that do not overlap, or that outlast a lease', () => {
     assert.equal(judge(miss(0), ...others.map((from) => miss(10 * from))), 'unknown');
     assert.equal(judge(miss(0), ...others.map((from) => miss(from, 400))), 'unknown');
