@@ -95,6 +95,7 @@ function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Pro
 function checkerOf(cache: Cache, rule: Rule): Checker {
   return {
     name: rule.name,
+    needsNoFinal: true,
     applies: (history, logs = {}) =>
       (cache.hasRoom?.(logs) ?? true) && sparedGets(history, cache, rule).length > 0,
     check(history) {

@@ -163,6 +163,7 @@ function check(history: History, withinMs: number): Verdict {
 export function eventualRelease(withinMs: number): Checker {
   return {
     name: 'eventual-release',
+    needsNoFinal: true,
     applies: (history) => callsAfterFaults(history).some(({ invoke }) => asksForLock(invoke)),
     check: (history) => check(history, withinMs),
   };

@@ -139,6 +139,11 @@ export interface Checker {
    * was killed before its final operations, or whose logs are incomplete. `online` implies it.
    */
   readonly prefixClosed?: boolean;
+  /**
+   * True if the checker treats the final operations like any others, so that their absence can cause no violation.
+   * Shrinking then removes those that its failure does not need.
+   */
+  readonly needsNoFinal?: boolean;
   /** Starts a check that follows the run, so that `--fail-fast` can stop at the first violation. Optional. */
   online?(): Promise<OnlineCheck>;
 }

@@ -29,6 +29,7 @@ import { TypesSent } from '../../runtimes/sim/late.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
+import { operationsOf } from '../../run/operations.ts';
 import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { judge, simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from '../trial.ts';
@@ -77,6 +78,8 @@ export interface Outcome {
   readonly features: readonly number[];
   /** The scenario with an explicit list of client operations, if asked for. */
   readonly recorded?: Scenario;
+  /** The scenario with its final operations among the listed ones, if asked for. */
+  readonly unrolled?: Scenario;
   /** The scenario with the start times of faults that waited for a trigger, if asked for and there are any. */
   readonly timed?: Scenario;
   /** The types of the messages that nodes sent, if asked for. */
@@ -89,6 +92,7 @@ export interface Outcome {
 export interface Extras {
   readonly features?: boolean;
   readonly recorded?: boolean;
+  readonly unrolled?: boolean;
   readonly timed?: boolean;
   readonly trial?: boolean;
   /** Not together with `features`. */
@@ -121,6 +125,21 @@ export const CHECK_MS = 10_000;
 /** The scenario with the operations of its run in place of the workload's generator. */
 export function recordedOf({ scenario, history }: SimulatedRun): Scenario {
   return scenario.operations === undefined ? asRecorded(scenario, asPlanned(history)) : scenario;
+}
+
+/** The scenario with all operations of its run in the list, the final ones too. Its faults still end before those. */
+function unrolledOf({ scenario, history }: SimulatedRun): Scenario {
+  const { concurrency, timeLimitMs } = scenario;
+  const operations = operationsOf(history, concurrency, Infinity);
+  return {
+    ...scenario,
+    faults: scenario.faults
+      .filter(({ start }) => start < timeLimitMs)
+      .map((fault) => ({ ...fault, end: Math.min(fault.end, timeLimitMs) })),
+    operations,
+    timeLimitMs: Math.max(timeLimitMs, Math.floor(operations.at(-1)?.at ?? 0) + 1),
+    final: false,
+  };
 }
 
 /**
@@ -212,6 +231,7 @@ export function outcomeOf(
     checksum: run.checksum,
     features,
     ...(extras.recorded === true ? { recorded: recordedOf(run) } : {}),
+    ...(extras.unrolled === true ? { unrolled: unrolledOf(run) } : {}),
     ...(timed === undefined ? {} : { timed }),
     ...(extras.trial === true ? { trial: measure({ ...run, claims: judgement.claims }) } : {}),
   };

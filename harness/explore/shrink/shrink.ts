@@ -80,6 +80,7 @@ export async function shrink(
   const wasGenerated = search.isGenerated;
   let finished = await simplify(search, deadline, rules);
   if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
+  if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
   await search.end();
   await search.time();
   const needsEachFault = finished && (await search.needsEachFault());
@@ -207,6 +208,21 @@ class Search {
     if (scenario.operations === undefined && outcome.recorded?.operations !== undefined)
       await this.fails(outcome.recorded);
     return true;
+  }
+
+  /**
+   * Moves the final operations into the list, where passes can remove them, if the failing checker allows that. Returns
+   * whether the smallest scenario still fails in the same way then.
+   */
+  async unroll(): Promise<boolean> {
+    const { scenario, outcome } = this.state;
+    const { workloads, checkers = [] } = this.#options.testbed.target;
+    const all = [...checkers, ...(workloads.find(({ name }) => name === scenario.workload)?.checkers ?? [])];
+    const isAllowed = all.find(({ name }) => name === this.#first.failure.kind)?.needsNoFinal === true;
+    const hasFinal = outcome.operations > (scenario.operations?.length ?? Infinity);
+    if (!isAllowed || !hasFinal || scenario.progressLimitMs > 0) return false;
+    const { unrolled } = await this.#evaluator.evaluate(scenario, { unrolled: true });
+    return unrolled !== undefined && this.fails(unrolled);
   }
 
   /**

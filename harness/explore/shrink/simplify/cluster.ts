@@ -15,7 +15,8 @@ const PARTS_DONE: Cursor = [0];
 
 /**
  * Removes the progress phase. No pass removes the final operations: without them a checker may take an unread value for
- * a lost one, or have nothing to judge once the bug is mended. They become few as keys and clients do.
+ * a lost one, or have nothing to judge once the bug is mended. They become few as keys and clients do, and
+ * shrink.ts lists them for the passes if the failing checker has `needsNoFinal`.
  */
 export const noProgressPhase: Pass = function* (scenario) {
   yield { scenario: { ...scenario, progressLimitMs: 0 }, cursor: [] };

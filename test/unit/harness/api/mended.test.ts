@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assertMended } from '../../../../harness/api/mended.ts';
+import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { testbedOf, scenarioOf } from '../../../support/simulate.ts';
@@ -25,6 +26,27 @@ describe('assertMended', () => {
   it('should add the final operations to a run that has nothing to judge without them', async () => {
     const operations = [{ at: 900, thread: 0, f: 'write', value: 1, key: 0 }];
     await assertMended(await write({ workload: 'register', operations, final: false }));
+  });
+
+  it('should judge a failure whose final operations were listed and shrunk', async () => {
+    const testbed = await testbedOf('cache');
+    const base = scenarioOf(testbed, { seed: 1, nemesis: 'none', timeLimitMs: 1 });
+    const scenario = {
+      ...base,
+      target: 'cache',
+      workload: 'expiring',
+      nodes: ['n1', 'n2'],
+      concurrency: 4,
+      operations: [],
+    };
+    const broken = { variant: 'thundering-herd' };
+    const { unrolled = assert.fail() } = await evaluatorHere(testbed).evaluate(
+      { ...scenario, ...broken },
+      { unrolled: true },
+    );
+    const { variant: _, ...shrunk } = { ...unrolled, operations: unrolled.operations.slice(0, 4) };
+    await assert.rejects(assertMended(await write({ ...shrunk, ...broken }, 'herd')), { message: /^herd: / });
+    await assertMended(await write(shrunk, 'herd'));
   });
 
   it('should refuse a run in which the check that failed has nothing to judge', async () => {

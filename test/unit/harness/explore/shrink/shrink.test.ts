@@ -56,6 +56,33 @@ describe('shrink', () => {
     assert.equal(finished, true);
   });
 
+  it('should remove final operations only if the failing checker allows it', async () => {
+    const reads = [1, 2, 3].map((key) => ({ at: 0, thread: 0, f: 'read', value: null, key }));
+    const evaluate = (scenario: Scenario): Promise<Outcome> => {
+      const operations = [...(scenario.operations ?? []), ...(scenario.final ? reads : [])];
+      const outcome = outcomeOf(
+        scenario,
+        operations.some(({ f }) => f === 'read') ? FAILURE.kind : undefined,
+      );
+      const unrolled = { ...scenario, operations, final: false };
+      return Promise.resolve({ ...outcome, operations: operations.length, unrolled });
+    };
+    for (const needsNoFinal of [true, false]) {
+      const checkers = [{ name: FAILURE.kind, needsNoFinal, check: () => assert.fail() }];
+      const options = {
+        ...OPTIONS,
+        testbed: { families: faults, target: { ...raft, checkers, workloads: [] } },
+      };
+      const { scenario, outcome } = await shrink(
+        madeUp('1'),
+        FAILURE,
+        { ...judgedBy(needed), evaluate },
+        options,
+      );
+      assert.deepEqual([scenario.final, outcome.operations], needsNoFinal ? [false, 1] : [true, 3]);
+    }
+  });
+
   for (const [without, changes, expected] of [
     ['passes', {}, true],
     ['leaves another check undecided', { valid: 'unknown', notPassed: ['stats'] }, true],
