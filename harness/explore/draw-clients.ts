@@ -22,8 +22,8 @@ export interface ClientSpace {
 }
 
 /** At least three, because a workload may reserve clients for roles. At a low rate, they work one at a time. */
-const CLIENTS = [3, 3, 5, 5, 10, 10, 20, 50];
-const RATES = { low: 15, high: 200 };
+const CLIENTS = [3, 3, 3, 5, 5, 5, 10, 10, 10, 20, 20, 50];
+const RATES = { low: 15, high: 140 };
 /** Operations of one client in a second. A slower client would lose every lease between two of its steps. */
 const RATE_EACH_MIN = 2;
 /** The share of the runs that have each habit. */

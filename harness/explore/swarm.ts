@@ -14,7 +14,6 @@ import {
   parseSettings,
   type Distribution,
   type LateRule,
-  type MessageDelay,
   type SimSettings,
 } from '../runtimes/sim/options.ts';
 import { needsOf, type FaultFamily } from '../cluster/fault.ts';
@@ -72,8 +71,6 @@ const INTERVAL_MS = { low: 400, high: 8000 };
 const WORSE = 0.5;
 const LOSS = { low: 0.001, high: 0.1 };
 const DUPLICATES = { low: 0.001, high: 0.2 };
-/** Delays of single messages. A few are enough to reach most orderings (Burckhardt and others, ASPLOS 2010). */
-const DELAYS = { most: 4, share: 0.5, nth: { low: 1, high: 3000 }, ms: { low: 20, high: 3000 } };
 /** Rules for late messages (harness/runtimes/sim/late.ts). A late copy stalls nothing, so there can be many more. */
 const LATE = {
   rules: [0, 0, 1, 1, 2],
@@ -98,7 +95,7 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     nodes,
     ...sparesFor(faults, space, nodes.length),
     ...drawClients(space, nodes, random.fork('clients')),
-    settings: sequence === undefined ? drawSettings(space, nodes, random.fork('settings')) : usual(space),
+    settings: sequence === undefined ? drawSettings(space, random.fork('settings')) : usual(space),
     faults,
     ...recoveryFor(faults, space),
     ...drawProgram(space.options?.[workload] ?? {}, random.fork('program')),
@@ -238,11 +235,7 @@ function usual({ settings }: SearchSpace): SimSettings {
   return parseSettings({ ...settings });
 }
 
-function drawSettings(
-  { settings, isTimely, timeLimitMs }: SearchSpace,
-  nodes: readonly NodeId[],
-  random: Random,
-): SimSettings {
+function drawSettings({ settings, isTimely, timeLimitMs }: SearchSpace, random: Random): SimSettings {
   const network = random.fork('network');
   const disks = random.fork('disks');
   const worseDisks = disks.chance(WORSE)
@@ -255,7 +248,6 @@ function drawSettings(
     ...(network.chance(WORSE) ? { loss: logBetween(network, LOSS) } : {}),
     ...(network.chance(WORSE) ? { duplicates: logBetween(network, DUPLICATES) } : {}),
     ...worseDisks,
-    delays: drawDelays(nodes, random.fork('delays')),
     ...(late.length > 0 && { late }),
     ...settings,
   });
@@ -282,13 +274,4 @@ function latencies(random: Random): Distribution[] {
     { uniform: [0.2, random.between(2, 50)] },
     { exponential: { least: 0.2, mean: random.between(1, 20) } },
   ];
-}
-
-function drawDelays(nodes: readonly NodeId[], random: Random): MessageDelay[] {
-  if (nodes.length < 2 || !random.chance(DELAYS.share)) return [];
-  return Array.from({ length: 1 + random.int(DELAYS.most) }, () => {
-    const [from = '', to = ''] = random.shuffle(nodes);
-    const nth = Math.floor(logBetween(random, DELAYS.nth));
-    return { from, to, nth, ms: Math.round(logBetween(random, DELAYS.ms)) };
-  });
 }

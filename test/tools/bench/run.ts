@@ -24,6 +24,7 @@ import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
 import { shrinking } from './search/shrinking.ts';
+import { steering } from './search/steering.ts';
 import { simulator } from './simulator.ts';
 import { suite } from './suite.ts';
 
@@ -36,6 +37,7 @@ const benchmarks = [
   simulator,
   exploration,
   shrinking,
+  steering,
   faults,
   pods,
   fastPaxos,

@@ -12,6 +12,7 @@ import { spaceOf } from '../../../../harness/cli/search/plan.ts';
 import type { Evaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { Explorer } from '../../../../harness/explore/explore.ts';
+import { repeatFailure, whyUnproven } from '../../../../harness/explore/mended.ts';
 import { reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { Testbed } from '../../../../harness/explore/testbed.ts';
@@ -73,8 +74,8 @@ async function measure(
   const ms = performance.now() - begun;
   const { operations = Infinity, faults = [] } = reproOf(shrunk, found.failure).shrunk ?? {};
   const { variant: _variant, ...correct } = shrunk.scenario;
-  const mended = await evaluator.evaluate(correct);
-  const passes = mended.valid !== false && mended.notPassed?.includes(found.failure.kind) !== true;
+  const { outcome: mended } = await repeatFailure(correct, found.failure.kind, evaluator);
+  const passes = mended.valid !== false && whyUnproven(mended, found.failure.kind) === undefined;
   const isMet = passes && operations <= GOAL.operations && faults.length <= GOAL.faults;
   const listed = shrunk.scenario.operations?.length ?? 'none';
   return {

@@ -48,7 +48,7 @@ describe('drawing scenarios', () => {
     assert.deepEqual(new Set(all.map(({ nodes }) => nodes.length)), new Set([5, 3]));
     for (const field of ['concurrency', 'rate'] as const)
       assert.ok(distinct(all.map((scenario) => scenario[field])) >= 4, field);
-    for (const field of ['latencyMs', 'loss', 'duplicates', 'syncMs', 'delays'] as const)
+    for (const field of ['latencyMs', 'loss', 'duplicates', 'syncMs', 'late'] as const)
       assert.ok(distinct(all.map(({ settings }) => settings[field])) > 20, field);
   });
 
@@ -115,11 +115,11 @@ describe('drawing scenarios', () => {
   });
 
   it('should lose and delay messages only by faults, if the target needs that', () => {
-    const { latencyMs, loss, duplicates, delays } = DEFAULT_SETTINGS;
+    const { latencyMs, loss, duplicates } = DEFAULT_SETTINGS;
     const scenarios = drawn({ isTimely: true });
     for (const { settings } of scenarios) {
-      const { latencyMs: own, loss: lost, duplicates: repeated, delays: late } = settings;
-      assert.deepEqual([own, lost, repeated, late], [latencyMs, loss, duplicates, delays]);
+      const { latencyMs: own, loss: lost, duplicates: repeated, late } = settings;
+      assert.deepEqual([own, lost, repeated, late], [latencyMs, loss, duplicates, undefined]);
     }
     assert.ok(distinct(scenarios.map(({ settings }) => settings.syncMs)) > 20);
   });
