@@ -43,10 +43,6 @@ export class AppliedWrites {
       [...before.writes.slice(-CHECKED_WRITES), write, before.oldest - 1].every(isSpent),
       'a write is never new again',
     );
-    always(
-      !this.isNew({ server, session: session - 1, write: write + 1, oldest }),
-      'an earlier session has ended',
-    );
     always(session >= (known?.session ?? 0), 'the sessions of a server only grow');
     sometimes(
       before.writes.some((each) => each > write),

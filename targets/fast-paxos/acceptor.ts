@@ -6,7 +6,7 @@
  *
  * Votes and promises are durable before any other node learns of them.
  */
-import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
@@ -108,9 +108,7 @@ export abstract class Acceptor extends Learner {
     this.electionTimer.reset();
     const { applied, storage } = this;
     const all = storage.votes.toSorted((a, b) => a.slot - b.slot);
-    let [votes, piece] = nextPiece(all, ({ slot }) => slot, after);
-    if (votes.length > 1 && rarely('promise in small pieces'))
-      [votes, piece] = [[votes[0]], { ...piece, until: votes[0].slot }];
+    const [votes, piece] = nextPiece(all, ({ slot }) => slot, after);
     const covered = storage.votes.filter(
       ({ slot }) => slot > (after ?? 0) && slot <= (piece.until ?? Infinity),
     );

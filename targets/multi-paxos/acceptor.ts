@@ -7,7 +7,7 @@
  * silence is what makes the leader's lease valid.
  */
 import { equal } from '../../harness/base/json.ts';
-import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
+import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { nextPiece } from '../lib/replicated-log/promises.ts';
@@ -40,9 +40,7 @@ export abstract class Acceptor extends Replica {
       this.postponeElection();
     } else if (after !== undefined) this.postponeElection();
     always(ballot === this.promised, 'an acceptor reports only to the ballot that it has promised');
-    let [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
-    if (accepted.length > 1 && rarely('promise in small pieces'))
-      [accepted, piece] = [[accepted[0]], { ...piece, until: accepted[0][0] }];
+    const [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
     for (
       let at = Math.max(slot, (after ?? 0) + 1, this.log.base + 1);
       at <= (piece.until ?? this.log.last);

@@ -4,6 +4,7 @@
  * The acceptor has promised that ballot, so it accepts nothing in lower ones between two pieces.
  */
 import { defined, type Json } from '../../../harness/base/json.ts';
+import { rarely } from '../../../harness/node/assertions.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import { batchOf } from './flow.ts';
 import { natural, optional } from './messages.ts';
@@ -20,7 +21,7 @@ export function nextPiece<T extends Json>(
   after: number | undefined,
 ): [reports: T[], piece: Piece] {
   const rest = reports.filter((report) => slotOf(report) > (after ?? 0));
-  const { entries } = batchOf(rest);
+  const { entries } = batchOf(rest.length > 1 && rarely('promise in small pieces') ? [rest[0]] : rest);
   const until = entries.length < rest.length ? slotOf(entries[entries.length - 1]) : undefined;
   return [entries, defined({ after, until })];
 }
