@@ -153,7 +153,7 @@ export interface FaultFamily {
    * search also runs these kinds alone (harness/explore/swarm.ts).
    */
   readonly takesMs?: Readonly<Record<string, number>>;
-  /** The share of a search's runs that have this family, if most known bugs need it. Default: far fewer. */
+  /** The least share of a search's runs that have this family, if many known bugs need it. Default: far fewer. */
   readonly searchShare?: number;
   /**
    * The least milliseconds between two faults in a search. The nemesis does one thing at a time, so a family whose

@@ -185,9 +185,9 @@ function drawFaults(space: SearchSpace, nodes: readonly NodeId[], random: Random
     from.filter(({ family }) => random.fork(family.name).chance(share));
   const others = parts.filter(({ family }) => family.searchShare === undefined).length;
   // A few families that the user has named should not be rare.
-  const mean = others <= FEW ? others : random.pick(OTHERS);
+  const usual = others <= FEW ? TAKES_PART : Math.min(TAKES_PART, random.pick(OTHERS) / others);
   return [
-    ...parts.flatMap((part) => some([part], part.family.searchShare ?? Math.min(TAKES_PART, mean / others))),
+    ...parts.flatMap((part) => some([part], Math.max(usual, part.family.searchShare ?? 0))),
     ...some(rareParts, Math.min(RARELY.each, RARELY.all / rareParts.length)),
   ]
     .flatMap((part) => {

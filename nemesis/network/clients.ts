@@ -66,6 +66,7 @@ export function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fa
 export const clients = defineNodeFamily({
   name: 'clients',
   summary: 'clients cannot reach some nodes, while other nodes can',
+  searchShare: 0.3,
   ...AIMED_KINDS,
   needs: [],
   asks: 'calls',
