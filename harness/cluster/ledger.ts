@@ -180,7 +180,7 @@ interface DiskTracker {
   trust(node: NodeId): void;
   /**
    * Starts a node that is down, as `Cluster.restart` does. Resolves also if a node with a broken disk fails to start.
-   * The fault that broke the disk restarts the node when it heals.
+   * The fault that broke the disk restarts the node when it heals. If it has healed during the start, this tries again.
    */
   restart(node: NodeId, version?: string): Promise<void>;
   /**
@@ -194,18 +194,23 @@ function trackDisks(cluster: Cluster, tracker: NodeTracker): DiskTracker {
   const distrusted = new Marks();
   /** Nodes whose disk was broken at some time since they last started. */
   const shaken = new Set<NodeId>();
+  /** Nodes whose disk has been sound since their last start began. */
+  const spared = new Set<NodeId>();
   const restart = async (node: NodeId, version?: string): Promise<void> => {
+    if (!distrusted.has(node)) spared.add(node);
     try {
       await cluster.restart(node, version);
-      if (!distrusted.has(node)) shaken.delete(node);
+      if (spared.has(node)) shaken.delete(node);
     } catch (error) {
-      if (!distrusted.has(node)) throw error;
+      if (spared.has(node)) throw error;
+      if (!distrusted.has(node)) await restart(node, version);
     }
   };
   return {
     distrust(node) {
       distrusted.add(node);
       shaken.add(node);
+      spared.delete(node);
     },
     trust: (node) => distrusted.remove(node),
     restart,

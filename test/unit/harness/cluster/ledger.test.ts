@@ -191,6 +191,18 @@ describe('fault ledger', () => {
     assert.equal(cluster.states.get('b'), 'running');
   });
 
+  it('should start a node again if its disk was repaired during the start that failed', async () => {
+    for (const failures of [1, 2]) {
+      cluster.states.set('b', 'down');
+      cluster.mishaps.set('restart b', failures);
+      ledger.distrust('b');
+      const started = ledger.restart('b');
+      ledger.trust('b');
+      await (failures === 1 ? started : assert.rejects(started, /restart b failed/));
+      assert.equal(cluster.states.get('b'), failures === 1 ? 'running' : 'down');
+    }
+  });
+
   it('should restart nodes that died of their disk, and no others', async () => {
     for (const node of ['a', 'b', 'c']) cluster.states.set(node, 'down');
     ledger.distrust('a');
