@@ -4,7 +4,8 @@
  * everything and waits until they are served again. The rest of the schedule and the time limit then move by the time
  * that was lost. Faults that struck during the stall are not repeated, so the system gets that time without faults.
  *
- * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults.
+ * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults. If
+ * too little has succeeded by then for a verdict, the run goes on with the rest of its schedule (`TestPlan.overtimes`).
  *
  * Clients go on with their workload all the time. No timer is involved: every decision follows from the history, so a
  * simulated run repeats. A "function" here is the `f` of an operation, such as `read`.
@@ -14,11 +15,14 @@ import { type Operation, isClient } from '../history/operation.ts';
 import type { Wait } from '../history/recovery.ts';
 import { Stalls, type Streak, isError, stallMsOf } from '../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../base/time.ts';
+import { tooLongStalled } from './checks/service.ts';
 import type { Nemesis } from './faults/nemesis.ts';
 import type { TestPlan } from '../store/results.ts';
 
 /** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
 const PROLONGED_MAX = 2;
+/** The length of an overtime, as a share of the time limit. It exceeds the share that a verdict needs. */
+const OVERTIME = 0.5;
 /** The share of the recovery limit to wait for a function that has never succeeded, or mostly ends in errors. */
 const SHORT_SHARE = 0.25;
 /** A function with mostly errors is healthy again after this many successes, if they are at least twice its errors. */
@@ -66,6 +70,8 @@ export class Recovery {
   readonly #hopeless = new Set<string | undefined>();
   #waiting: Waiting | undefined;
   #resumed = 0;
+  #overtimes = 0;
+  #overtimeEndNs = 0;
   #isOver = false;
 
   constructor(options: RecoveryOptions) {
@@ -87,7 +93,8 @@ export class Recovery {
     const { timeLimitMs, toleratedMs = 0 } = this.#options.plan;
     const plannedNs = Math.round(timeLimitMs * NANOS_PER_MS);
     const owedNs = Math.max(0, this.delayNs - Math.round(toleratedMs * NANOS_PER_MS));
-    return plannedNs + Math.min(owedNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
+    const prolongedNs = Math.min(owedNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
+    return Math.max(plannedNs + prolongedNs, this.#overtimeEndNs);
   }
 
   add(entry: Operation): void {
@@ -118,7 +125,7 @@ export class Recovery {
     const isLast = now >= this.endNs;
     if (!isLast && plan.stallMs === undefined) return;
     const stall = this.#present(now).at(0);
-    if (stall === undefined && !(isLast && nemesis.records.length > 0)) return;
+    if (stall === undefined && !(isLast && (nemesis.records.length > 0 || this.#needsOvertime()))) return;
     const stalled = isLast || stall === undefined ? undefined : Math.max(stall.since, this.#resumed);
     this.#waiting = { stalled, tallies: new Map() };
     say(
@@ -172,14 +179,27 @@ export class Recovery {
     return now - (this.#tried.get(f) ?? -Infinity) < this.#stallNs;
   }
 
+  /** Whether the run would get no verdict if it ended now, and more time may change that. */
+  #needsOvertime(): boolean {
+    const { plan } = this.#options;
+    if (this.#overtimes >= (plan.overtimes ?? 0) || this.#hopeless.size > 0) return false;
+    const isUntested = [...this.#tallies.values()].some(({ ok }) => ok === 0);
+    return isUntested || tooLongStalled(this.#stalls, plan, this.endNs) !== undefined;
+  }
+
   #end({ stalled }: Waiting, now: number, wait: Omit<Wait, 'limit'>): void {
-    const { record, say } = this.#options;
+    const { plan, record, say } = this.#options;
     const goesOn = stalled !== undefined && wait.stuck === undefined;
     if (goesOn) this.delayNs += now - stalled;
     this.#waiting = undefined;
     this.#resumed = now;
     this.peaceNs = now + this.#stallNs;
     this.#isOver = !goesOn || now >= this.endNs;
+    if (this.#isOver && wait.stuck === undefined && this.#needsOvertime()) {
+      this.#isOver = false;
+      this.#overtimes++;
+      this.#overtimeEndNs = now + Math.round(OVERTIME * plan.timeLimitMs * NANOS_PER_MS);
+    }
     record({ ...wait, limit: this.endNs });
     if (!this.#isOver)
       say(`going on until ${formatDuration(this.endNs / NANOS_PER_MS)}, to make up for the stall`);

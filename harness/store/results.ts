@@ -54,6 +54,8 @@ export interface TestPlan {
   readonly stallMs?: number;
   /** Time that stalls may cost before they prolong the run; default: none. */
   readonly toleratedMs?: number;
+  /** How often the run may go on for half its time limit, if too little has succeeded for a verdict; default: never. */
+  readonly overtimes?: number;
   /** Time limit for all checks together, if it is not the default. */
   readonly checkLimitMs?: number;
   readonly seed: string;

@@ -104,6 +104,7 @@ const planShape = z.object({
   recoveryLimitMs: z.number().optional(),
   stallMs: z.number().optional(),
   toleratedMs: z.number().optional(),
+  overtimes: z.number().optional(),
   checkLimitMs: z.number().positive().optional(),
   seed: z.string(),
   failFast: z.boolean().optional(),

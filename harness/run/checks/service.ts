@@ -29,14 +29,16 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
   const limitNs = plan.timeLimitMs * NANOS_PER_MS;
   const endNs = waitsIn(history).at(-1)?.value.limit ?? limitNs;
   const struck = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
-  const stalled = stalledTimes(run, endNs);
+  const stalls = new Stalls(plan.stallMs ?? stallMsOf(plan), run.mayFail);
+  for (const entry of history) stalls.add(entry);
+  const stalled = stalledTimes(stalls, plan, endNs);
   const successes = successesOf(history, struck);
   const service = {
     successes,
     stalledNs: Math.max(...stalled.values()),
     prolongedNs: Math.round(endNs - limitNs),
   };
-  const thin = [...stalled].find(([, ns]) => endNs - ns < SERVED_MIN * limitNs);
+  const thin = tooLongStalled(stalls, plan, endNs);
   if (thin !== undefined) {
     const [f = 'operation', stalledNs] = thin;
     const [lost, whole] = [stalledNs, endNs].map((ns) => formatDuration(ns / NANOS_PER_MS));
@@ -49,11 +51,19 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
   return { service, doubt };
 }
 
+/** A function that makes the run too thin if it ends at `endNs`, and how long that function has stalled. */
+export function tooLongStalled(
+  stalls: Stalls,
+  plan: ServiceRequest['plan'],
+  endNs: number,
+): readonly [f: Streak['f'], ns: number] | undefined {
+  const limitNs = plan.timeLimitMs * NANOS_PER_MS;
+  return [...stalledTimes(stalls, plan, endNs)].find(([, ns]) => endNs - ns < SERVED_MIN * limitNs);
+}
+
 /** How long clients stalled before `endNs`, by function. The key `undefined` stands for all functions together. */
-function stalledTimes({ plan, history, mayFail }: ServiceRequest, endNs: number): Map<Streak['f'], number> {
+function stalledTimes(stalls: Stalls, plan: ServiceRequest['plan'], endNs: number): Map<Streak['f'], number> {
   const stallMs = plan.stallMs ?? stallMsOf(plan);
-  const stalls = new Stalls(stallMs, mayFail);
-  for (const entry of history) stalls.add(entry);
   const lengthOf = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
   const counted = [

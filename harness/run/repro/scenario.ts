@@ -52,6 +52,7 @@ export interface Scenario {
   readonly recoveryLimitMs?: number;
   readonly stallMs?: number;
   readonly toleratedMs?: number;
+  readonly overtimes?: number;
   /** Whether checks follow the run and stop it at the first violation; default: no. */
   readonly failFast?: boolean;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
@@ -116,6 +117,7 @@ const shape = z.strictObject({
   recoveryLimitMs: ms.exactOptional(),
   stallMs: ms.exactOptional(),
   toleratedMs: ms.exactOptional(),
+  overtimes: z.int().min(0).exactOptional(),
   failFast: z.boolean().exactOptional(),
   claims: z.literal('all').exactOptional(),
   localClients: z.boolean().exactOptional(),
@@ -208,6 +210,7 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
   const {
     stallMs: _stall,
     toleratedMs: _tolerated,
+    overtimes: _overtimes,
     recoveryLimitMs: _limit,
     ...rest
   } = withoutGenerator(scenario);

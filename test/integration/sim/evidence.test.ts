@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { type TestOptions, prepare } from '../../../harness/cli/common/plan.ts';
-import { asRecorded, scenarioOf } from '../../../harness/run/repro/scenario.ts';
+import { type Scenario, asRecorded, scenarioOf } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { findTestbed } from '../../../harness/api/testbed.ts';
+import { fromFunction } from '../../../harness/generator/index.ts';
 import { faultSpans, waitsIn } from '../../../harness/history/recovery.ts';
 import { decisive } from '../../../harness/store/results.ts';
 import { scheduleFor } from '../../../harness/run/faults/schedule.ts';
@@ -23,19 +24,22 @@ const DEFAULTS = {
 };
 const NO_FAULTS = { nemesis: 'none', timeLimit: '5s' };
 const NEVER = 1e9;
+const ADD = { f: 'add', value: 1 };
+const READ = { f: 'read', value: null };
 
 /** What `splitbrain test` does, in memory. */
 async function tested(
   ailment: Ailment,
   options: Partial<TestOptions> = {},
   change = (target: Target): Partial<Target> => target,
+  more: Partial<Scenario> = {},
 ) {
   const prepared = await prepare(TARGET, { ...DEFAULTS, ...options });
   const plan = { ...prepared.plan, seed: '1' };
   const scenario = scenarioOf({ ...plan, schedule: scheduleFor({ ...prepared, plan }) }, 'the plan');
   const found = await findTestbed(TARGET);
   const testbed = { ...found, target: { ...found.target, ...change(found.target), options: ailment } };
-  const run = await simulate(scenario, testbed);
+  const run = await simulate({ ...scenario, ...more }, testbed);
   const judged = await judge(run, testbed, 20_000);
   const problems = judged.checks.flatMap((check) => check.problems);
   const told = [...judged.doubts, ...problems.map((each) => `${each.sentence} ${each.explanation}`)].join(
@@ -94,6 +98,31 @@ describe('evidence for a pass', () => {
       assert.equal(valid, 'unknown');
       assert.equal(service.prolongedNs, 80e9);
       assert.match(told, /too thin/);
+    });
+
+    it('should go on after the time limit only while the run is too thin', async () => {
+      const short = { nemesis: 'kill:all', interval: '1s', timeLimit: '3s' };
+      const inOvertime = (recoverMs: number, overtimes: number) =>
+        tested({ recoverMs }, short, undefined, { overtimes, stallMs: 2000, toleratedMs: 60_000 });
+      assert.match((await inOvertime(4000, 0)).told, /too thin/);
+      const { valid, told, run } = await inOvertime(4000, 3);
+      assert.equal(valid, true, told);
+      assert.equal(waitsIn(run.history).length, 2);
+      assert.equal((await inOvertime(0, 3)).service.prolongedNs, 0);
+    });
+
+    it('should go on while a rare function has never succeeded, but not for ever', async () => {
+      const withReads = (reads: number) => {
+        const generator = () => fromFunction((index) => (index === 30 || index === reads ? READ : ADD));
+        const change = ({ workloads }: Target) => ({ workloads: [{ ...workloads[0], generator }] });
+        const plan = { family: 'kill', kind: 'n1', parameters: ['n1'] };
+        const more = { overtimes: 3, faults: [{ id: 0, start: 200, end: 1500, plan }] };
+        return tested({}, { nemesis: 'kill', timeLimit: '8s', operationTimeout: '100ms' }, change, more);
+      };
+      const [again, never] = [await withReads(560), await withReads(-1)];
+      assert.deepEqual([again.valid, never.valid], [true, 'unknown']);
+      assert.match(never.told, /No read succeeded/);
+      assert.equal(waitsIn(never.run.history).length, 4);
     });
 
     it('should write out a prolonged run with the times that its faults had', async () => {
