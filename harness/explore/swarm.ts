@@ -65,6 +65,8 @@ const ALONE = 0.2;
 const COVERED = 0.5;
 /** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */
 const TOLERATED = 0.5;
+/** How often a run goes on when it would have no verdict. */
+const OVERTIMES = 3;
 /** Time between two faults of a family. Below the lower bound, a fault ends before its target has noticed it. */
 const INTERVAL_MS = { low: 400, high: 8000 };
 /** Share of the runs with a worse network, and of those with worse disks. */
@@ -113,13 +115,14 @@ function drawProgram(ranges: OptionRanges, random: Random): Pick<Scenario, 'opti
 function recoveryFor(
   faults: readonly ScheduledFault[],
   { recoveryLimitMs, operationTimeoutMs, timeLimitMs }: SearchSpace,
-): Pick<Scenario, 'recoveryLimitMs' | 'stallMs' | 'toleratedMs'> {
+): Pick<Scenario, 'recoveryLimitMs' | 'stallMs' | 'toleratedMs' | 'overtimes'> {
   if (recoveryLimitMs === undefined) return {};
   const intervalMs = faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
   return {
     recoveryLimitMs,
     stallMs: stallMsOf({ intervalMs, operationTimeoutMs }),
     toleratedMs: TOLERATED * timeLimitMs,
+    overtimes: OVERTIMES,
   };
 }
 
