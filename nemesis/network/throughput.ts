@@ -57,6 +57,9 @@ async function confirmLateness(
     const { sent, heard, late } = await countLate(open, rate, ledger);
     const percent = heard === 0 ? 'none' : `${Math.round(100 * late)}%`;
     const counts = `of ${sent} long pings ${sent - heard} lost, ${percent} of the others late`;
+    // A connection that breaks loses its queue, and with it just the pings that would have been late.
+    if (heard > 0 && !isRight(late) && isRight(1 - (heard * (1 - late)) / sent))
+      return maskedBecause(`${counts}: something else takes them`);
     if (heard > 0) return { confirmed: isRight(late), evidence: counts };
     evidence = `${counts}: `;
     if ((await observableLinks(open, ledger)).length === 0)

@@ -80,6 +80,18 @@ describe('faults that others hide', () => {
     });
   }
 
+  it('should be masked: a limited rate on connections that lose their queues', async () => {
+    const idle = await startedNumb();
+    const missed = await (await begin(idle.ledger(), 'packets', 'rate', 1, ALL)).confirm();
+    assert.deepEqual(told(missed), DOUBTED, missed.evidence);
+    const cluster = await started();
+    const fault = await begin(createLedger(cluster), 'packets', 'rate', 1, ALL);
+    const hidden = await confirmWhile(cluster, fault, 150, () => cluster.links.reset(allLinks(NODES)));
+    assert.deepEqual(told(hidden), MASKED, hidden.evidence);
+    await cluster.time.sleep(1000);
+    assert.deepEqual(told(await fault.confirm()), SEEN);
+  });
+
   it('should not mistake a slow node for one that is cut off from its clients', async () => {
     for (const isCut of [true, false]) {
       const cluster = await startedNumb();
