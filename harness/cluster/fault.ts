@@ -156,7 +156,7 @@ export interface FaultFamily {
   /** The least share of a search's runs that have this family, if many known bugs need it. Default: far fewer. */
   readonly searchShare?: number;
   /**
-   * The least milliseconds between two faults in a search. The nemesis does one thing at a time, so a family whose
+   * The least milliseconds between two faults in a search. The nemesis heals one fault at a time, so a family whose
    * probes take seconds would leave no time for the others.
    */
   readonly intervalMsMin?: number;

@@ -177,6 +177,7 @@ class Drive {
       ledger: this.#ledger,
       time: this.#time,
       abilities,
+      probesAside: plan.probesAside,
       changed: (place, record) => request.note?.({ faults: { [place]: record } }),
     });
     this.#recovery = new Recovery({
@@ -306,7 +307,8 @@ class Drive {
   async #main(): Promise<void> {
     const { schedule, observer } = this.#request;
     const recovery = this.#recovery;
-    const everything = clientsAndNemesis(this.#work(), scheduleGenerator(schedule, this.#triggers, recovery));
+    const faults = scheduleGenerator(schedule, this.#triggers, recovery, this.#nemesis);
+    const everything = clientsAndNemesis(this.#work(), faults);
     observer.live(() => this.#counts());
     const over = new Bell();
     const watched = this.#triggers.watch(over);
@@ -403,7 +405,10 @@ class Drive {
         perform: (f, value) =>
           this.#nemesis.perform(f, isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1),
       },
-      listen: (wake) => this.#triggers.listen(wake),
+      listen: (wake) => {
+        this.#nemesis.listen(wake);
+        return this.#triggers.listen(wake);
+      },
       signal: this.#over,
     });
     if (this.#mistake !== undefined) throw this.#mistake;

@@ -56,6 +56,8 @@ export interface TestPlan {
   readonly toleratedMs?: number;
   /** How often the run may go on for half its time limit, if too little has succeeded for a verdict; default: never. */
   readonly overtimes?: number;
+  /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
+  readonly probesAside?: boolean;
   /** Time limit for all checks together, if it is not the default. */
   readonly checkLimitMs?: number;
   readonly seed: string;

@@ -105,6 +105,7 @@ const planShape = z.object({
   stallMs: z.number().optional(),
   toleratedMs: z.number().optional(),
   overtimes: z.number().optional(),
+  probesAside: z.boolean().optional(),
   checkLimitMs: z.number().positive().optional(),
   seed: z.string(),
   failFast: z.boolean().optional(),

@@ -154,7 +154,9 @@ function asPlanned(history: History): History {
     if (!isStep(entry)) return [entry];
     if (typeof entry.value === 'string') return [];
     const tied = moments.get(entry.time) ?? [entry];
-    const hasWaited = typeof tied[0].value === 'string';
+    // A start goes first on a tie. So a stop that comes before one has waited too, for a probe aside.
+    const wasOverdue = tied[0].f.startsWith('stop-') && tied.some(({ f }) => f.startsWith('start-'));
+    const hasWaited = typeof tied[0].value === 'string' || wasOverdue;
     return [hasWaited ? { ...entry, time: entry.time - tied.length + tied.indexOf(entry) } : entry];
   });
 }

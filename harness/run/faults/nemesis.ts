@@ -3,6 +3,8 @@
  * probe from the nodes' side has seen that it holds, and is over only once a probe has seen its end. A fault without
  * such a confirmation leaves the run without a verdict. A fault that other faults hide, because no node is left that
  * could see it, is *masked* and counts for nothing.
+ *
+ * The nemesis injects and heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
  */
 import { defined } from '../../base/json.ts';
 import type { Abilities } from '../../cluster/cluster.ts';
@@ -42,6 +44,8 @@ type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field
 interface InForce {
   readonly fault: Fault;
   readonly record: MutableRecord;
+  /** Present if the fault is confirmed while the nemesis goes on. Never rejects. */
+  probed?: Promise<void>;
 }
 
 export interface NemesisOptions {
@@ -52,6 +56,8 @@ export interface NemesisOptions {
   readonly time: Time;
   /** What the runtime can do, and how. */
   readonly abilities: Abilities;
+  /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
+  readonly probesAside?: boolean | undefined;
   /** Called when a record is new or has changed, with its place in `records`. */
   readonly changed?: (place: number, record: FaultRecord) => void;
 }
@@ -65,6 +71,10 @@ export class Nemesis {
   /** The plan of each record, with the nodes that the fault really struck. */
   readonly #plans: FaultPlan[] = [];
   readonly #failures: string[] = [];
+  #probing: readonly string[] = [];
+  #wake: (() => void) | undefined;
+  /** Counts each beginning and each end of an operation. */
+  #steps = 0;
 
   constructor(options: NemesisOptions) {
     this.#families = new Map(options.families.map((family) => [family.name, family]));
@@ -98,6 +108,16 @@ export class Nemesis {
     return [...this.#inForce.values()].map(({ fault }) => fault.description);
   }
 
+  /** The families whose latest fault is being confirmed aside. Each change gives a new array. */
+  get probing(): readonly string[] {
+    return this.#probing;
+  }
+
+  /** Calls `wake` whenever a family leaves `probing`, until the next call of this method. */
+  listen(wake: () => void): void {
+    this.#wake = wake;
+  }
+
   /** Whether the fault with this id is in force, confirmed by a probe. */
   isConfirmed(id: number): boolean {
     return this.#inForce.get(id)?.record.confirmed === true;
@@ -110,11 +130,14 @@ export class Nemesis {
 
   /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */
   async perform(f: string, id: number): Promise<NemesisOutcome> {
+    this.#steps++;
     try {
       return f.startsWith('start-') ? await this.#start(id) : await this.#stop(id);
     } catch (error) {
       this.#failures.push(`${f} failed: ${messageOf(error)}`);
       return { value: null, error: messageOf(error) };
+    } finally {
+      this.#steps++;
     }
   }
 
@@ -133,12 +156,13 @@ export class Nemesis {
     const family = this.#families.get(scheduled?.plan.family ?? '');
     if (scheduled === undefined || family === undefined)
       return { value: `skipped: no fault ${id} in the schedule` };
-    const { ledger, time } = this.#options;
+    const { ledger, time, probesAside } = this.#options;
     const fault = await family.aim(scheduled.plan, ledger);
     if (typeof fault === 'string') return { value: `skipped: ${fault}` };
     const record = this.#recordOf(scheduled, family, fault);
     // Recorded before it is injected: a fault that fails half-way is partly in force, and must be healed.
-    this.#inForce.set(id, { fault, record });
+    const held: InForce = { fault, record };
+    this.#inForce.set(id, held);
     this.#records.push(record);
     this.#plans.push(fault.named ?? scheduled.plan);
     this.#tell(record);
@@ -152,16 +176,46 @@ export class Nemesis {
     const lasts =
       (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
     const over = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
-    const seen = await confirmTwice(fault, () => time.now() < over);
+    const probe = confirmTwice(fault, () => time.now() < over);
+    if (probesAside === true && family.name !== PROGRESS) {
+      held.probed = this.#awaitAside(held, probe, upheavals);
+      return { value: `${fault.description} (injected)` };
+    }
+    this.#note(held, await probe, upheavals, false);
+    return { value: `${fault.description} (${told(record)})` };
+  }
+
+  async #awaitAside(held: InForce, probe: Promise<Confirmation>, upheavals: number): Promise<void> {
+    const { family } = held.record;
+    // The end of this fault's own start is one more step.
+    const steps = this.#steps + 1;
+    this.#probing = [...this.#probing, family];
+    try {
+      const seen = await probe;
+      this.#note(held, seen, upheavals, this.#steps > steps);
+    } catch (error) {
+      this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
+    }
+    this.#probing = this.#probing.filter((other) => other !== family);
+    this.#wake?.();
+  }
+
+  /**
+   * Records what the first probes saw. If other faults have disturbed them, a miss proves nothing.
+   *
+   * @param upheavals the ledger's count before the fault began
+   * @param wasOvertaken whether the nemesis has injected or healed other faults meanwhile
+   */
+  #note({ fault, record }: InForce, seen: Confirmation, upheavals: number, wasOvertaken: boolean): void {
     // Some faults crash nodes in the background. A fault that stops nodes itself cannot blame them.
-    const wasDisturbed = fault.effect?.stops !== true && ledger.upheavals() > upheavals;
-    const isSpoilt = wasDisturbed && !seen.confirmed && seen.masked !== true;
+    const wasShaken = fault.effect?.stops !== true && this.#options.ledger.upheavals() > upheavals;
+    const isSpoilt = (wasShaken || wasOvertaken) && !seen.confirmed && seen.masked !== true;
+    const what = wasShaken ? 'crashed nodes' : 'began or ended';
     const { confirmed, masked, evidence } = isSpoilt
-      ? { ...seen, masked: true, evidence: `${seen.evidence}, while another fault crashed nodes` }
+      ? { ...seen, masked: true, evidence: `${seen.evidence}, while another fault ${what}` }
       : seen;
     Object.assign(record, { confirmed, evidence, ...(masked === true ? { masked } : {}) });
     this.#tell(record);
-    return { value: `${fault.description} (${told(record)})` };
   }
 
   #tell(record: MutableRecord): void {
@@ -191,13 +245,14 @@ export class Nemesis {
   async #stop(id: number): Promise<NemesisOutcome> {
     const held = this.#inForce.get(id);
     if (held === undefined) return { value: 'nothing to heal' };
+    if (held.probed !== undefined) await held.probed;
     const wasArmed = held.fault.conclude !== undefined;
     if (!held.record.confirmed) await (wasArmed ? conclude(held) : this.#lookOnce(held));
     const { confirmed, evidence } = await healTwice(held.fault);
     Object.assign(held.record, { end: this.#options.time.now(), healed: confirmed, healEvidence: evidence });
     this.#inForce.delete(id);
     this.#tell(held.record);
-    const before = wasArmed ? `; before that, ${held.record.evidence}` : '';
+    const before = wasArmed || held.probed !== undefined ? `; before that, ${held.record.evidence}` : '';
     return { value: `healed: ${held.fault.description} (${told({ confirmed, evidence })}${before})` };
   }
 

@@ -160,14 +160,15 @@ export function partsIn(
 /**
  * The schedule as operations of the nemesis, `start-<family>` and `stop-<family>`, each at its time. A fault with a
  * trigger begins when `triggers` says that its event has happened. While the nemesis waits for `recovery`, it heals all
- * faults and begins none; the later ones are then delayed.
+ * faults and begins none; the later ones are then delayed. A family waits while the `nemesis` probes its latest fault.
  */
 export function scheduleGenerator(
   schedule: readonly ScheduledFault[],
   triggers?: Timing['triggers'],
   recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, peaceNs: 0 },
+  nemesis: Timing['nemesis'] = { probing: [] },
 ): Generator {
-  return new Scheduled(linesOf(schedule), [], { triggers, recovery, lagsNs: new Map() });
+  return new Scheduled(linesOf(schedule), [], { triggers, recovery, nemesis, lagsNs: new Map() });
 }
 
 /** A waiting fault, and those that cannot begin before it. */
@@ -208,6 +209,7 @@ function linesOf(schedule: readonly ScheduledFault[]): Line[] {
 interface Timing {
   readonly triggers: Pick<Triggers, 'due'> | undefined;
   readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number; readonly peaceNs: number };
+  readonly nemesis: { readonly probing: readonly string[] };
   /** How far each family is behind its plan; see `ScheduledFault.keepsLength`. */
   readonly lagsNs: ReadonlyMap<string, number>;
 }
@@ -229,7 +231,7 @@ class Scheduled implements Generator {
   readonly #begun: readonly Begun[];
   readonly #timing: Timing;
   /** Caches the next step unless it depends on a trigger: the interpreter asks thousands of times before taking it. */
-  #answer: { readonly step: Step; readonly delayNs: number } | undefined;
+  #answer: { readonly step: Step; readonly delayNs: number; readonly probing: readonly string[] } | undefined;
 
   constructor(waiting: readonly Line[], begun: readonly Begun[], timing: Timing) {
     this.#waiting = waiting;
@@ -247,10 +249,12 @@ class Scheduled implements Generator {
         ? 'pending'
         : this.#stepTo({ ...newest, at: context.time, begins: false }, context.time);
     }
-    if (this.#answer?.delayNs === delayNs) return this.#answer.step;
+    const { probing } = this.#timing.nemesis;
+    if (this.#answer?.delayNs === delayNs && this.#answer.probing === probing) return this.#answer.step;
     const next = this.#next();
     const step = next === undefined ? 'pending' : this.#stepTo(next, context.time);
-    if (this.#waiting.every(({ startNs }) => startNs !== undefined)) this.#answer = { step, delayNs };
+    if (this.#waiting.every(({ startNs }) => startNs !== undefined))
+      this.#answer = { step, delayNs, probing };
     return step;
   }
 
@@ -284,13 +288,13 @@ class Scheduled implements Generator {
 
   /** The earliest operation. On a tie, one fault starts before another ends, so that no gap lies between them. */
   #next(): Due | undefined {
-    const { triggers, recovery, lagsNs } = this.#timing;
+    const { triggers, recovery, nemesis, lagsNs } = this.#timing;
     const { delayNs, peaceNs } = recovery;
     let first: Due | undefined;
     let firstPlace = 0;
     for (const { fault, place, startNs, family } of this.#waiting) {
       const start = startNs ?? triggers?.due(fault.id);
-      if (start === undefined) continue;
+      if (start === undefined || nemesis.probing.includes(family)) continue;
       const lagNs = startNs === undefined ? 0 : (lagsNs.get(family) ?? 0);
       const at = Math.max(start + delayNs + lagNs, peaceNs);
       if (first !== undefined && (at > first.at || (at === first.at && place > firstPlace))) continue;
@@ -298,7 +302,8 @@ class Scheduled implements Generator {
       firstPlace = place;
     }
     for (const { fault, end } of this.#begun)
-      if (first === undefined || end < first.at) first = { at: end, begins: false, fault, end };
+      if ((first === undefined || end < first.at) && !nemesis.probing.includes(fault.plan.family))
+        first = { at: end, begins: false, fault, end };
     return first;
   }
 

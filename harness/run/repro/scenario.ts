@@ -53,6 +53,8 @@ export interface Scenario {
   readonly stallMs?: number;
   readonly toleratedMs?: number;
   readonly overtimes?: number;
+  /** As in the plan of a test. */
+  readonly probesAside?: boolean;
   /** Whether checks follow the run and stop it at the first violation; default: no. */
   readonly failFast?: boolean;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
@@ -118,6 +120,7 @@ const shape = z.strictObject({
   stallMs: ms.exactOptional(),
   toleratedMs: ms.exactOptional(),
   overtimes: z.int().min(0).exactOptional(),
+  probesAside: z.boolean().exactOptional(),
   failFast: z.boolean().exactOptional(),
   claims: z.literal('all').exactOptional(),
   localClients: z.boolean().exactOptional(),

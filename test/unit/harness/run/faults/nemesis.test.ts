@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { createLedger } from '../../../../../harness/cluster/ledger.ts';
 import { type Aimed, Nemesis, type Planned } from '../../../../../harness/run/faults/nemesis.ts';
 import type { FaultRecord } from '../../../../../harness/store/results.ts';
-import type { Fault, FaultLedger } from '../../../../../harness/cluster/fault.ts';
+import type { Confirmation, Fault, FaultLedger } from '../../../../../harness/cluster/fault.ts';
 import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { FAKE_ABILITIES, FakeCluster } from '../../../../support/fake-cluster.ts';
@@ -33,9 +33,20 @@ describe('nemesis', () => {
     nemesis = nemesisFor([KILL, CUT]);
   });
 
-  function nemesisFor(schedule: readonly Planned[], families: readonly Aimed[] = faults): Nemesis {
+  function nemesisFor(
+    schedule: readonly Planned[],
+    families: readonly Aimed[] = faults,
+    probesAside = false,
+  ): Nemesis {
     const ledger = createLedger(cluster);
-    return new Nemesis({ families, schedule, ledger, time: cluster.time, abilities: FAKE_ABILITIES });
+    return new Nemesis({
+      families,
+      schedule,
+      ledger,
+      time: cluster.time,
+      abilities: FAKE_ABILITIES,
+      probesAside,
+    });
   }
 
   const healAll = async (): Promise<void> => {
@@ -100,6 +111,38 @@ describe('nemesis', () => {
       }));
       assert.deepEqual([confirmed, masked], [false, crashes ? true : undefined]);
     }
+  });
+
+  it('should go on during a probe aside, and excuse its miss only if another fault came between', async () => {
+    for (const [confirmed, isOvertaken, masked] of [
+      [true, true, undefined],
+      [false, true, true],
+      [false, false, undefined],
+    ] as const) {
+      const probe = Promise.withResolvers<Confirmation>();
+      const fault: Fault = {
+        description: 'slow to show',
+        nodes: NODES,
+        inject: () => Promise.resolve(),
+        confirm: () => probe.promise,
+        heal: () => Promise.resolve({ confirmed: true, evidence: 'gone' }),
+      };
+      nemesis = nemesisFor([KILL], [{ name: 'kill', aim: () => Promise.resolve(fault) }], true);
+      await nemesis.perform('start-kill', 0);
+      assert.deepEqual(nemesis.probing, ['kill']);
+      if (isOvertaken) await nemesis.perform('stop-partition', 1);
+      const ended = new Promise<void>((resolve) => nemesis.listen(resolve));
+      probe.resolve({ confirmed, evidence: 'looked' });
+      await ended;
+      const [record] = nemesis.records;
+      assert.deepEqual([record.confirmed, record.masked, nemesis.probing], [confirmed, masked, []]);
+    }
+  });
+
+  it('should not heal a fault before its probe aside has ended', async () => {
+    nemesis = nemesisFor([KILL], faults, true);
+    for (const f of ['start-kill', 'stop-kill']) await nemesis.perform(f, 0);
+    assert.equal(nemesis.records[0].evidence, '2 of 2 nodes down');
   });
 
   it('should heal a fault once', async () => {
