@@ -99,6 +99,7 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     ...drawClients(space, nodes, random.fork('clients')),
     settings: sequence === undefined ? drawSettings(space, random.fork('settings')) : usual(space),
     faults,
+    probesAside: true,
     ...recoveryFor(faults, space),
     ...drawProgram(space.options?.[workload] ?? {}, random.fork('program')),
   };
