@@ -23,6 +23,9 @@ import type { Accepted, Message, PromiseReply, Proposal, Reject } from './messag
 import { paxosOptions, type PaxosOptions } from './options.ts';
 import type { Storage } from './storage.ts';
 
+/** With this many repeats, most ballots reach a majority although half of their messages are left out. */
+const REPEATS_MIN = 4;
+
 /** A client that waits for the chosen value. */
 interface Request {
   /** The value to propose; undefined for a read. */
@@ -157,8 +160,10 @@ export abstract class Proposer extends Acceptor {
       ? { type: 'prepare', instance, ballot }
       : { type: 'accept', instance, ballot, value };
     const answered = prepares ? promises : acceptedBy;
+    // Leaving an acceptor out only delays a ballot if repeats follow before its clients give up.
+    const mayLeaveOut = REPEATS_MIN * this.options.resendMs <= this.options.patienceMs;
     for (const node of this.configuration.voters)
-      if (!answered.has(node) && !rarely('leave an acceptor out')) this.send(node, message);
+      if (!answered.has(node) && !(mayLeaveOut && rarely('leave an acceptor out'))) this.send(node, message);
   }
 
   /** The current attempt at this instance, if it has this ballot. */
