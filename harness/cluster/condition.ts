@@ -208,3 +208,8 @@ const sum = (a: number | undefined, b: number | undefined): number | undefined =
 
 /** The probability that at least one of two independent things happens. */
 const either = (a: number, b: number): number => 1 - (1 - a) * (1 - b);
+
+/** Whether these conditions slow down everything that the node does, so that answers may come too late. */
+export function isSlowed(node: NodeId, conditions: readonly Condition[]): boolean {
+  return effectOf('pace', node, conditions) > 0 || effectOf('processors', node, conditions) < 1;
+}

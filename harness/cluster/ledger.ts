@@ -9,7 +9,7 @@ import type { NodeId } from '../node/program.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import { createClientCuts, type ClientCuts } from './client-cuts.ts';
 import { linkName, type Cluster, type Link } from './cluster.ts';
-import { applyConditions, type Condition } from './condition.ts';
+import { applyConditions, isSlowed, type Condition } from './condition.ts';
 import { withEveryPart, type FullCluster } from './full-cluster.ts';
 import { mergeViews, type Membership, type MembershipView } from './membership.ts';
 import { probeRole } from './probe.ts';
@@ -32,12 +32,13 @@ export function createLedger(cluster: Cluster, membership?: Membership): FaultLe
   const members = trackMembers(full, membership);
   const nodes = trackNodes(full, members);
   const cuts = trackCuts(full, enqueue);
-  const disks = trackDisks(full, nodes);
+  const conditions = trackConditions(full, enqueue);
+  const disks = trackDisks(full, nodes, conditions);
   return {
     cluster: full,
     ...nodes,
     ...cuts,
-    ...trackConditions(full, enqueue),
+    ...conditions,
     ...disks,
     ...createClientCuts(full, () => cuts.cutLinks()),
     ...members,
@@ -181,6 +182,7 @@ interface DiskTracker {
   /**
    * Starts a node that is down, as `Cluster.restart` does. Resolves also if a node with a broken disk fails to start.
    * The fault that broke the disk restarts the node when it heals. If it has healed during the start, this tries again.
+   * Resolves as well if a node that a fault slows is still starting when the runtime's time is up.
    */
   restart(node: NodeId, version?: string): Promise<void>;
   /**
@@ -190,7 +192,7 @@ interface DiskTracker {
   revive(nodes: readonly NodeId[]): Promise<readonly NodeId[]>;
 }
 
-function trackDisks(cluster: Cluster, tracker: NodeTracker): DiskTracker {
+function trackDisks(cluster: Cluster, tracker: NodeTracker, { conditions }: ConditionTracker): DiskTracker {
   const distrusted = new Marks();
   /** Nodes whose disk was broken at some time since they last started. */
   const shaken = new Set<NodeId>();
@@ -202,6 +204,7 @@ function trackDisks(cluster: Cluster, tracker: NodeTracker): DiskTracker {
       await cluster.restart(node, version);
       if (spared.has(node)) shaken.delete(node);
     } catch (error) {
+      if (isSlowed(node, conditions()) && (await cluster.state(node)) === 'running') return;
       if (spared.has(node)) throw error;
       if (!distrusted.has(node)) await restart(node, version);
     }

@@ -5,7 +5,7 @@
  * is left, the fault is *masked*: not confirmed, and no evidence against it either.
  */
 import { linkName, type Cluster, type Link, type NodeState } from '../../harness/cluster/cluster.ts';
-import { effectOf, type Condition } from '../../harness/cluster/condition.ts';
+import { effectOf, isSlowed, type Condition } from '../../harness/cluster/condition.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth, silentLinks } from '../../harness/cluster/probe.ts';
 import { settleAll } from '../../harness/base/settle.ts';
@@ -90,11 +90,6 @@ export async function observationOf(
   const others = ledger.conditions().filter((condition) => condition !== own);
   const isExplained = isSlowed(node, others) || isInOutage(node, ledger);
   return sight === undefined && isExplained ? undefined : false;
-}
-
-/** Whether these conditions slow down everything that the node does, so that answers may come too late. */
-function isSlowed(node: NodeId, conditions: readonly Condition[]): boolean {
-  return effectOf('pace', node, conditions) > 0 || effectOf('processors', node, conditions) < 1;
 }
 
 /**

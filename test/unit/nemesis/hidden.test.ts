@@ -92,6 +92,19 @@ describe('faults that others hide', () => {
     assert.deepEqual(told(await fault.confirm()), SEEN);
   });
 
+  it('should not fail a restart that a known fault slows beyond the time for a start', async () => {
+    for (const isKnown of [true, false]) {
+      const cluster = await started();
+      const ledger = createLedger(cluster);
+      if (isKnown) await begin(ledger, 'slow-node', 'all', 1, FOR_EVER);
+      else await cluster.processors.slow('n1', FOR_EVER.busyMs);
+      await cluster.kill('n1');
+      const restarted = ledger.restart('n1');
+      await (isKnown ? restarted : assert.rejects(restarted, /n1 did not start: it took longer/));
+      assert.equal(await cluster.state('n1'), 'running');
+    }
+  });
+
   it('should not mistake a slow node for one that is cut off from its clients', async () => {
     for (const isCut of [true, false]) {
       const cluster = await startedNumb();
