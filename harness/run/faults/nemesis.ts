@@ -130,6 +130,8 @@ export class Nemesis {
 
   /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */
   async perform(f: string, id: number): Promise<NemesisOutcome> {
+    const probed = this.#inForce.get(id)?.probed;
+    if (probed !== undefined) await probed;
     this.#steps++;
     try {
       return f.startsWith('start-') ? await this.#start(id) : await this.#stop(id);
@@ -245,7 +247,6 @@ export class Nemesis {
   async #stop(id: number): Promise<NemesisOutcome> {
     const held = this.#inForce.get(id);
     if (held === undefined) return { value: 'nothing to heal' };
-    if (held.probed !== undefined) await held.probed;
     const wasArmed = held.fault.conclude !== undefined;
     if (!held.record.confirmed) await (wasArmed ? conclude(held) : this.#lookOnce(held));
     const { confirmed, evidence } = await healTwice(held.fault);

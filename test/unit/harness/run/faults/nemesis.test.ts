@@ -131,7 +131,8 @@ describe('nemesis', () => {
       await nemesis.perform('start-kill', 0);
       assert.deepEqual(nemesis.probing, ['kill']);
       if (isOvertaken) await nemesis.perform('stop-partition', 1);
-      const ended = new Promise<void>((resolve) => nemesis.listen(resolve));
+      // The fault's own end waits for the probe, so it does not come between.
+      const ended = nemesis.perform('stop-kill', 0);
       probe.resolve({ confirmed, evidence: 'looked' });
       await ended;
       const [record] = nemesis.records;
