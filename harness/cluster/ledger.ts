@@ -192,7 +192,7 @@ interface DiskTracker {
   revive(nodes: readonly NodeId[]): Promise<readonly NodeId[]>;
 }
 
-function trackDisks(cluster: Cluster, tracker: NodeTracker, { conditions }: ConditionTracker): DiskTracker {
+function trackDisks(cluster: Cluster, tracker: NodeTracker, imposed: ConditionTracker): DiskTracker {
   const distrusted = new Marks();
   /** Nodes whose disk was broken at some time since they last started. */
   const shaken = new Set<NodeId>();
@@ -204,7 +204,7 @@ function trackDisks(cluster: Cluster, tracker: NodeTracker, { conditions }: Cond
       await cluster.restart(node, version);
       if (spared.has(node)) shaken.delete(node);
     } catch (error) {
-      if (isSlowed(node, conditions()) && (await cluster.state(node)) === 'running') return;
+      if (isSlowed(node, imposed.conditions()) && (await cluster.state(node)) === 'running') return;
       if (spared.has(node)) throw error;
       if (!distrusted.has(node)) await restart(node, version);
     }
