@@ -20,7 +20,7 @@ import {
   type RequestHandler,
 } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { RaftNode } from '../raft/raft.ts';
+import { Reconfiguration } from '../raft/reconfiguration.ts';
 import type { Storage } from '../raft/storage.ts';
 import type { Outcome, Query, StateMachine } from '../lib/replicated-log/state-machine.ts';
 import type { Store } from './store.ts';
@@ -33,7 +33,7 @@ export function firstMembers({ id, peers, spares }: NodeContext): NodeId[] {
   return [id, ...peers].filter((node) => !spares.includes(node)).toSorted(inOrder);
 }
 
-export class Group extends RaftNode {
+export class Group extends Reconfiguration {
   readonly #store: Store;
   #isBusy = false;
 

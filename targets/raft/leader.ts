@@ -10,7 +10,7 @@ import { Follower } from './follower.ts';
 import type { Entry } from './log.ts';
 import type { AppendReject, AppendReply, SnapshotReply } from './messages.ts';
 import { Progress } from './progress.ts';
-import { checkChange, mostVoters } from './rules.ts';
+import { mostVoters } from './rules.ts';
 
 /**
  * A leader steps down when no majority has answered for this many of the longest election timeouts. Safety
@@ -108,13 +108,6 @@ export abstract class Leader extends Follower {
     const index = this.log.lastIndex + 1;
     const { term } = this;
     always(this.role === 'leader', 'only a leader creates entries');
-    if (content.members !== undefined) {
-      always(
-        this.applied.term === term && this.applied.index >= this.log.membersIndex,
-        'a change of members follows the commitment of the last one, and of an entry of this term',
-      );
-      checkChange(this.log.members, content.members);
-    }
     this.storage.saveEntries(index, [{ term, ...content }]);
     if (content.members !== undefined) this.followMembers();
     this.context.failPoint('leader-appended');

@@ -1,10 +1,33 @@
 /**
  * The Raft node as a program that a cluster can run. Broken variants use `raftProgram` with their own class.
  */
-import type { NodeContext, NodeProgram } from '../../harness/node/program.ts';
+import type { NodeContext, NodeProgram, RequestHandler } from '../../harness/node/program.ts';
+import { storeHandlers } from '../lib/replicated-log/requests.ts';
+import { SessionStore } from '../lib/replicated-log/sessions.ts';
+import type { StateMachine } from '../lib/replicated-log/state-machine.ts';
 import { ofVoters, type Members } from './members.ts';
-import { RaftNode, type RaftNodeClass } from './raft.ts';
+import type { RaftNodeClass } from './raft.ts';
+import { Reconfiguration } from './reconfiguration.ts';
 import { Storage } from './storage.ts';
+
+/** The key-value store on Raft. Broken variants extend it. */
+export class StoreNode extends Reconfiguration {
+  protected override createMachine(): StateMachine {
+    return new SessionStore(this.options.maxSessions, this.options.maxStoreBytes);
+  }
+
+  /** The requests of the store, and those of Raft itself. */
+  protected override clientHandlers(): Readonly<Record<string, RequestHandler>> {
+    return {
+      ...storeHandlers({
+        propose: (command) => this.propose(command),
+        read: (query) => this.read(query),
+      }),
+      transfer: ({ to }) => this.transferLeadership(to),
+      members: (body) => this.changeMembers(body),
+    };
+  }
+}
 
 export function raftProgram(Node: RaftNodeClass): NodeProgram {
   return {
@@ -21,4 +44,4 @@ function firstMembers({ id, peers, spares }: NodeContext): Members {
   return ofVoters([id, ...peers].filter((node) => !spares.includes(node)).toSorted());
 }
 
-export const node: NodeProgram = raftProgram(RaftNode);
+export const node: NodeProgram = raftProgram(StoreNode);

@@ -1,12 +1,12 @@
 /**
- * The complete Raft node: requests from clients (chapter 6), leadership transfer on request (section 3.10),
+ * A Raft node with fixed members: requests from clients (chapter 6), leadership transfer on request (section 3.10),
  * and the dispatch of incoming messages.
  */
 import type { Json } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
 import { Backlog } from '../lib/backlog.ts';
-import { storeHandlers, type Waiting } from '../lib/replicated-log/requests.ts';
+import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
 import { malformed } from '../lib/requests.ts';
 import { withinLimits } from '../lib/sizes.ts';
@@ -27,8 +27,7 @@ interface Transfer {
  */
 const RESTLESS_MS = 4000;
 
-/** A Raft node. Broken variants extend it. */
-export class RaftNode extends Reads {
+export abstract class RaftNode extends Reads {
   /** Clients that wait for a command to be applied, by log index. */
   private readonly proposals = new Map<number, Waiting>();
   private readonly backlog = new Backlog();
@@ -53,17 +52,8 @@ export class RaftNode extends Reads {
     this.startElectionTimer();
   }
 
-  /** Requests of clients: those of the state machine, and those of Raft itself. */
-  protected clientHandlers(): Readonly<Record<string, RequestHandler>> {
-    return {
-      ...storeHandlers({
-        propose: (command) => this.propose(command),
-        read: (query) => this.read(query),
-      }),
-      transfer: ({ to }) => this.transferLeadership(to),
-      members: (body) => this.changeMembers(body),
-    };
-  }
+  /** The requests that clients can send. */
+  protected abstract clientHandlers(): Readonly<Record<string, RequestHandler>>;
 
   private receive(from: NodeId, message: Json): void {
     if (!isMessage(message) || !this.context.peers.includes(from)) {
@@ -159,7 +149,6 @@ export class RaftNode extends Reads {
 
   /** Hands over to any other voter when the tenure is over. */
   protected override leaderTicked(): void {
-    super.leaderTicked();
     const { id, clock, random } = this.context;
     const { tenureMs } = this.options;
     const now = clock.monotonic();
@@ -187,7 +176,7 @@ export class RaftNode extends Reads {
    * tells it to start an election at once. Resolves when this server hears from the successor as the leader. Gives up
    * after the longest election timeout.
    */
-  private transferLeadership(to: Json | undefined): Promise<Json> {
+  protected transferLeadership(to: Json | undefined): Promise<Json> {
     this.requireLeadership();
     const others = this.log.members.voters.filter((voter) => voter !== this.context.id);
     const successor = others.find((peer) => peer === to);

@@ -3,9 +3,10 @@
  * 6.4.1). A lease costs no messages, but relies on clocks that run at about the same rate.
  */
 import { always } from '../../harness/node/assertions.ts';
+import type { Refusal } from '../../harness/node/program.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import type { Outcome, Query } from '../lib/replicated-log/state-machine.ts';
-import { Reconfiguration } from './reconfiguration.ts';
+import { Leader } from './leader.ts';
 
 /**
  * The lease lasts this share of the shortest election timeout. The rest allows for clocks with different
@@ -13,8 +14,14 @@ import { Reconfiguration } from './reconfiguration.ts';
  */
 const LEASE_SHARE = 0.9;
 
-export abstract class Reads extends Reconfiguration {
+export abstract class Reads extends Leader {
   private readonly reads = new ReadQueue();
+
+  /** Throws `notLeader` unless this server leads. */
+  protected abstract requireLeadership(): void;
+
+  /** The refusal for a client that should ask the leader. */
+  protected abstract notLeader(): Refusal;
 
   /**
    * Reads a state that holds every command committed before the read arrived. A later round of messages
@@ -76,7 +83,6 @@ export abstract class Reads extends Reconfiguration {
    * next round.
    */
   protected override leaderAdvanced(): void {
-    super.leaderAdvanced();
     if (this.reads.isEmpty) return;
     const confirmed = this.confirmedRound();
     this.reads.answer(this.machine, confirmed, this.applied.index);
@@ -88,7 +94,7 @@ export abstract class Reads extends Reconfiguration {
     this.reads.rejectAll(this.notLeader());
   }
 
-  override status(): ReturnType<Reconfiguration['status']> {
+  override status(): ReturnType<Leader['status']> {
     const status = Object.assign(super.status(), { noopIndex: this.noopIndex });
     if (!this.options.leaseReads) return status;
     return Object.assign(status, {

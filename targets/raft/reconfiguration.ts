@@ -4,13 +4,14 @@
  * voter steps down when that change is committed (section 4.2.2). A new leader completes a joint consensus
  * that its predecessor started.
  */
-import { rarely } from '../../harness/node/assertions.ts';
+import { always, rarely } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Outcome } from '../lib/replicated-log/state-machine.ts';
-import { Leader } from './leader.ts';
 import { changed, changeOf, promoted, settled, type Members } from './members.ts';
+import { RaftNode } from './raft.ts';
+import { checkChange } from './rules.ts';
 
 /**
  * The leader gives up on a learner that has not caught up after this many of the longest election timeouts.
@@ -28,14 +29,8 @@ interface Change extends Waiting {
   round: { readonly target: number; readonly since: number };
 }
 
-export abstract class Reconfiguration extends Leader {
+export abstract class Reconfiguration extends RaftNode {
   private change: Change | null = null;
-
-  /** Throws `notLeader` unless this server leads. */
-  protected abstract requireLeadership(): void;
-
-  /** The refusal for a client that should ask the leader. */
-  protected abstract notLeader(): Refusal;
 
   /** Carries out a client's request. Resolves with the members when the change is committed. */
   protected changeMembers(body: Json): Promise<Outcome> {
@@ -71,7 +66,16 @@ export abstract class Reconfiguration extends Leader {
   private beginChange(next: Members): void {
     const isJoint = rarely('change one server by joint consensus');
     const joint = isJoint ? changed(this.log.members, { voters: next.voters }) : undefined;
-    this.append({ command: null, members: joint ?? next });
+    this.appendMembers(joint ?? next);
+  }
+
+  private appendMembers(members: Members): void {
+    always(
+      this.applied.term === this.term && this.applied.index >= this.log.membersIndex,
+      'a change of members follows the commitment of the last one, and of an entry of this term',
+    );
+    checkChange(this.log.members, members);
+    this.append({ command: null, members });
   }
 
   private isNoVoter(node: NodeId): boolean {
@@ -82,12 +86,17 @@ export abstract class Reconfiguration extends Leader {
     return { ok: true, value: this.log.members };
   }
 
-  /** Takes the next step of a change once the last one is committed. */
   protected override leaderAdvanced(): void {
+    this.advanceChange();
+    super.leaderAdvanced();
+  }
+
+  /** Takes the next step of a change once the last one is committed. */
+  private advanceChange(): void {
     if (this.role !== 'leader' || !this.mayChangeMembers()) return;
     const { members } = this.log;
     if (members.outgoing.length > 0) {
-      this.append({ command: null, members: settled(members) });
+      this.appendMembers(settled(members));
       return;
     }
     const promote = this.change?.promote ?? null;
@@ -118,16 +127,18 @@ export abstract class Reconfiguration extends Leader {
 
   protected override leaderTicked(): void {
     this.leaderAdvanced();
-    if (this.change === null || this.context.clock.monotonic() < this.change.deadline) return;
-    this.change.reject(new Error('the change of membership did not come to its end in time; it may yet'));
-    this.change = null;
+    if (this.change !== null && this.context.clock.monotonic() >= this.change.deadline) {
+      this.change.reject(new Error('the change of membership did not come to its end in time; it may yet'));
+      this.change = null;
+    }
+    super.leaderTicked();
   }
 
   protected override leadershipLost(): void {
-    super.leadershipLost();
     this.change?.reject(
       new Error('leadership was lost before the change was committed; it may or may not be'),
     );
     this.change = null;
+    super.leadershipLost();
   }
 }

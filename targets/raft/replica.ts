@@ -3,9 +3,9 @@
  * committed entries.
  *
  * A Raft node is built in layers, each a class that extends the one before: Replica (state, chapter 3),
- * Election, Follower and Leader (the two sides of log replication), Reconfiguration (membership), Reads, and
- * RaftNode (clients). Each layer handles its own messages. A broken variant overrides one method of any
- * layer.
+ * Election, Follower and Leader (the two sides of log replication), Reads, RaftNode (clients), Reconfiguration
+ * (membership), and StoreNode (the key-value store). Each layer handles its own messages. A service extends the last
+ * layer that it needs. A broken variant overrides one method of any layer.
  *
  * Section numbers in this folder refer to Diego Ongaro's dissertation, "Consensus: Bridging Theory and
  * Practice" (2014).
@@ -15,7 +15,6 @@ import type { Json } from '../../harness/base/json.ts';
 import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
 import { AuditedMachine } from '../lib/replicated-log/audit.ts';
-import { SessionStore } from '../lib/replicated-log/sessions.ts';
 import { compactionDue } from '../lib/replicated-log/snapshots.ts';
 import type { Command, Outcome, StateMachine } from '../lib/replicated-log/state-machine.ts';
 import type { RaftLog } from './log.ts';
@@ -67,13 +66,8 @@ export abstract class Replica {
     if (storage.snapshot !== null) this.restoreSnapshot();
   }
 
-  /**
-   * The state machine that the log replicates. A subclass can replace it. Called in the constructor, so it
-   * can use only `options`.
-   */
-  protected createMachine(): StateMachine {
-    return new SessionStore(this.options.maxSessions, this.options.maxStoreBytes);
-  }
+  /** The state machine that the log replicates. Called in the constructor, so it can use only `options`. */
+  protected abstract createMachine(): StateMachine;
 
   /** Voters and learners, by the latest log entry that sets them. */
   protected get electorate(): Electorate {

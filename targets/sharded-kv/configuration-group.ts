@@ -8,14 +8,14 @@
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
-import { RaftNode } from '../raft/raft.ts';
+import { Reconfiguration } from '../raft/reconfiguration.ts';
 import type { Outcome, StateMachine } from '../lib/replicated-log/state-machine.ts';
 import { malformed } from '../lib/requests.ts';
 import { firstConfiguration, type Move } from './configuration.ts';
 import { ConfigurationMachine } from './configuration-machine.ts';
 import type { GroupContext } from './group.ts';
 
-export class ConfigurationGroup extends RaftNode {
+export class ConfigurationGroup extends Reconfiguration {
   declare protected readonly context: GroupContext;
   /** Set by `createMachine`, which runs before field initializers. `declare` keeps it from being overwritten. */
   declare private decided: ConfigurationMachine;
@@ -116,7 +116,7 @@ export class ConfigurationGroup extends RaftNode {
     }
   }
 
-  override status(): ReturnType<RaftNode['status']> {
+  override status(): ReturnType<Reconfiguration['status']> {
     return Object.assign(super.status(), { membership: this.membership });
   }
 

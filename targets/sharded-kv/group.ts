@@ -5,7 +5,7 @@
  */
 import { rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { RaftNode } from '../raft/raft.ts';
+import { Reconfiguration } from '../raft/reconfiguration.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
 import type { Exchange, GroupState, Notice, Roster } from './exchange.ts';
 import type { ShardedOptions } from './options.ts';
@@ -19,7 +19,7 @@ export interface GroupContext extends NodeContext {
   readonly sharding: ShardedOptions;
 }
 
-export abstract class Group extends RaftNode {
+export abstract class Group extends Reconfiguration {
   declare protected readonly context: GroupContext;
   /** Commands of this leader that are not committed yet. */
   private readonly ordered = new Set<string>();

@@ -83,6 +83,11 @@ export class MasterReplica extends RaftNode {
     return { ...(this.#master?.status() as Record<string, Json> | undefined), ...super.status() };
   }
 
+  /** Clients reach the master through `handle`. */
+  protected override clientHandlers(): Record<string, never> {
+    return {};
+  }
+
   protected override createMachine(): StateMachine {
     return new MetadataMachine();
   }

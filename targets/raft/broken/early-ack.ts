@@ -5,10 +5,9 @@
  * Section 3.5: an entry is committed once a majority has stored it. An entry that only the leader has is lost
  * with the leader, although the client was told that it succeeded.
  */
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class EarlyAck extends RaftNode {
+class EarlyAck extends StoreNode {
   protected override replicatedIndex(): number {
     return this.log.lastIndex;
   }

@@ -5,10 +5,9 @@
  * changes", raft-dev, July 2015). Two successive leaders can both start from the same old configuration, and
  * each change it by one server. The two resulting configurations can have majorities without a common server.
  */
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class EarlyChange extends RaftNode {
+class EarlyChange extends StoreNode {
   protected override mayChangeMembers(): boolean {
     return this.log.membersIndex <= this.commitIndex;
   }

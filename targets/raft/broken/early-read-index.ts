@@ -5,10 +5,9 @@
  * until it commits an entry of its own term. Until then its commit index can lag behind the writes that its
  * predecessor acknowledged. Reads are stale then, even if a majority confirms the leader.
  */
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class EarlyReadIndex extends RaftNode {
+class EarlyReadIndex extends StoreNode {
   protected override readIndex(): number {
     return this.commitIndex;
   }

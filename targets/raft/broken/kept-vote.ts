@@ -6,10 +6,9 @@
  * has voted for itself or for a server that is down, no candidate can win again.
  */
 import type { NodeId } from '../../../harness/node/program.ts';
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class KeptVote extends RaftNode {
+class KeptVote extends StoreNode {
   protected override enterTerm(term: number, vote: NodeId | null): void {
     super.enterTerm(term, vote ?? this.vote);
   }

@@ -5,10 +5,9 @@
  * waits for its own no-op, because its commit index may lag. Without these steps reads can be stale.
  */
 import type { Outcome, Query } from '../../lib/replicated-log/state-machine.ts';
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class LocalReads extends RaftNode {
+class LocalReads extends StoreNode {
   protected override read(query: Query): Promise<Outcome> {
     this.requireLeadership();
     return Promise.resolve(this.machine.read(query));

@@ -7,13 +7,12 @@
  */
 import type { NodeId } from '../../../harness/node/program.ts';
 import type { AppendReject } from '../messages.ts';
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
 /** Lower than every log index, so it never matches the index that the leader is probing. */
 const LONG_AGO = -1;
 
-class NoBackUp extends RaftNode {
+class NoBackUp extends StoreNode {
   protected override onAppendReject(from: NodeId, reject: AppendReject): void {
     super.onAppendReject(from, { ...reject, previousIndex: LONG_AGO });
   }

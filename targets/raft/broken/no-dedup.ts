@@ -5,10 +5,9 @@
  * committed. Without the session table the command takes effect twice.
  */
 import type { Command, Outcome } from '../../lib/replicated-log/state-machine.ts';
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class NoDedup extends RaftNode {
+class NoDedup extends StoreNode {
   protected override applyCommand(index: number, command: Command | null): Outcome {
     return super.applyCommand(
       index,

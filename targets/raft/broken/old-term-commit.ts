@@ -5,10 +5,9 @@
  * majority and still be overwritten by a server whose last entry has a later term. The failure needs several
  * leaders in turn, each cut off or killed at the right moment. That is why most tests miss it.
  */
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 
-class OldTermCommit extends RaftNode {
+class OldTermCommit extends StoreNode {
   protected override mayCommit(): boolean {
     return true;
   }

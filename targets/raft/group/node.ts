@@ -7,15 +7,14 @@ import { isOnce } from '../../lib/replicated-log/operations.ts';
 import { SessionMachine } from '../../lib/replicated-log/sessions.ts';
 import type { StateMachine } from '../../lib/replicated-log/state-machine.ts';
 import { malformed } from '../../lib/requests.ts';
-import { raftProgram } from '../node.ts';
-import { RaftNode } from '../raft.ts';
+import { raftProgram, StoreNode } from '../node.ts';
 import { MachineService, requireMachine, type Machine } from './machine.ts';
 
 /** The node program of a group that replicates this machine. Each of its functions becomes a request. */
 export function raftNode<State>(machine: Machine<State>): NodeProgram {
   requireMachine(machine);
 
-  class GroupNode extends RaftNode {
+  class GroupNode extends StoreNode {
     protected override createMachine(): StateMachine {
       return new SessionMachine(this.options.maxSessions, new MachineService(machine));
     }

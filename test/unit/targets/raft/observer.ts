@@ -4,8 +4,7 @@
  */
 import type { NodeId, NodeProgram } from '../../../../harness/node/program.ts';
 import type { Entry } from '../../../../targets/raft/log.ts';
-import { raftProgram } from '../../../../targets/raft/node.ts';
-import { RaftNode } from '../../../../targets/raft/raft.ts';
+import { raftProgram, StoreNode } from '../../../../targets/raft/node.ts';
 import type { Command, Outcome } from '../../../../targets/lib/replicated-log/state-machine.ts';
 import type { Fabric } from '../../../support/targets/fabric.ts';
 
@@ -24,7 +23,7 @@ export class Observer {
   readonly #applied = new Map<number, string>();
   readonly #nodes = new Map<NodeId, Watched>();
 
-  constructor(Node: typeof RaftNode = RaftNode) {
+  constructor(Node: typeof StoreNode = StoreNode) {
     const watch = (node: Watched): unknown => this.#nodes.set(node.id, node);
     const applied = (node: Watched, index: number, command: Command | null): void => {
       const what = JSON.stringify({ term: node.termOf(index), command });

@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import type { Json } from '../../../../harness/base/json.ts';
-import { RaftNode } from '../../../../targets/raft/raft.ts';
+import { StoreNode } from '../../../../targets/raft/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 import { pastAssertions } from '../../../support/targets/past-assertions.ts';
 import { Observer } from './observer.ts';
 
 /** Omits step 1 of section 6.4, although the commit index of a new leader may lag. */
-class ReadsAtCommitIndex extends RaftNode {
+class ReadsAtCommitIndex extends StoreNode {
   protected override readIndex(): number {
     return this.commitIndex;
   }
@@ -20,7 +20,7 @@ class ReadsAtCommitIndex extends RaftNode {
  * A new leader whose heartbeats arrive but whose entries do not. It leads, but cannot know which entries are
  * committed.
  */
-async function readBeforeNoop(Node: typeof RaftNode): Promise<{ early: Json; late: Json }> {
+async function readBeforeNoop(Node: typeof StoreNode): Promise<{ early: Json; late: Json }> {
   const fabric = await Fabric.up({ nodes: 3, program: new Observer(Node).program });
   const old = await fabric.leader();
   const [unaware = '', other = ''] = fabric.others(old);
@@ -75,7 +75,7 @@ describe('raft clients', () => {
   });
 
   it('should make a read wait for the no-op of a new leader', async () => {
-    assert.deepEqual(await readBeforeNoop(RaftNode), { early: 'nothing', late: 1 });
+    assert.deepEqual(await readBeforeNoop(StoreNode), { early: 'nothing', late: 1 });
   });
 
   it('should read stale values without that rule', () =>

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Entry } from '../../../../targets/raft/log.ts';
-import { RaftNode } from '../../../../targets/raft/raft.ts';
+import { StoreNode } from '../../../../targets/raft/node.ts';
 import { encodeRecord } from '../../../../targets/lib/storage/record.ts';
 import { LOG_FILE } from '../../../../targets/raft/storage.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
@@ -86,7 +86,7 @@ function setLog(fabric: Fabric, id: string, term: number, entries: readonly Entr
 }
 
 /** The mistake of figure 3.7: an entry counts as committed once a majority has it, whatever its term. */
-class CountsOldTerms extends RaftNode {
+class CountsOldTerms extends StoreNode {
   protected override mayCommit(): boolean {
     return true;
   }
@@ -96,7 +96,7 @@ class CountsOldTerms extends RaftNode {
  * Figure 3.7 up to (c): an entry of term 2 is on a majority, and the leader of term 4 has an entry of its own
  * that reaches no follower.
  */
-async function figure37(Node: typeof RaftNode, ownEntryPasses: boolean) {
+async function figure37(Node: typeof StoreNode, ownEntryPasses: boolean) {
   const observer = new Observer(Node);
   const fabric = new Fabric({ nodes: 5, program: observer.program, options: { maxBatch: 1 } });
   const logs = { n1: [1, 2], n2: [1, 2], n3: [1], n4: [1], n5: [1, 3] };
@@ -137,7 +137,7 @@ async function settle(fabric: Fabric, observer: Observer): Promise<readonly stri
 
 describe('raft commitment (figure 3.7)', () => {
   it('should not commit an entry of an earlier term by counting replicas', async () => {
-    const { commitIndex, successor, second, problems } = await figure37(RaftNode, false);
+    const { commitIndex, successor, second, problems } = await figure37(StoreNode, false);
     assert.equal(commitIndex, 0);
     assert.deepEqual(
       [successor, second],
@@ -148,7 +148,7 @@ describe('raft commitment (figure 3.7)', () => {
   });
 
   it("should commit it together with an entry of the leader's own term, and never lose it then", async () => {
-    const { commitIndex, successor, second, problems } = await figure37(RaftNode, true);
+    const { commitIndex, successor, second, problems } = await figure37(StoreNode, true);
     assert.equal(commitIndex, 3);
     assert.deepEqual([successor, second], ['n3', 2], 'figure 3.7 (d2)');
     assert.deepEqual(problems, []);
