@@ -103,7 +103,10 @@ export class Ledger {
     const { keepJobs, keepDeadLetters, queueBytes } = this.#limits;
     if (this.counts.done + this.counts.cancelled > keepJobs) return this.#finished.pop();
     if (this.counts.dead > keepDeadLetters) return this.#dead.pop();
-    return this.#bytes.ended > queueBytes ? (this.#finished.pop() ?? this.#dead.pop()) : undefined;
+    if (this.#bytes.ended <= queueBytes) return undefined;
+    // The latest result stays. Otherwise dead letters that fill the room would let no client read a result again.
+    const isLatest = this.counts.done + this.counts.cancelled <= 1;
+    return (isLatest ? this.#dead.pop() : undefined) ?? this.#finished.pop();
   }
 
   #uncount(job: Job): void {

@@ -172,6 +172,21 @@ describe("the scheduler's state machine", () => {
     assert.deepEqual(states(), { b: 'done', 'tick@1970-01-01T00:00:01.000Z': 'ready' });
   });
 
+  it('should keep the latest result though dead letters fill the room, and forget earlier results first', () => {
+    const { ask, work, states } = queueOf({ queueBytes: 2500 });
+    const end = (id: string, how: string, length: number) => {
+      ask('submit', { id, input: 'x'.repeat(length), attemptsMax: 1 });
+      work(how);
+    };
+    end('old', 'fail', 600);
+    end('new', 'fail', 600);
+    assert.deepEqual(states(), { old: 'dead', new: 'dead' });
+    end('a', 'ack', 300);
+    assert.deepEqual(states(), { new: 'dead', a: 'done' });
+    end('b', 'ack', 300);
+    assert.deepEqual(states(), { new: 'dead', b: 'done' });
+  });
+
   it('should keep open jobs within their room while their attempts fail', () => {
     const [queueBytes, attemptsMax, error] = [30_000, 20, 'x'.repeat(1000)];
     const { ask } = queueOf({ queueBytes }, false);
