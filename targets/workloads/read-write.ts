@@ -39,13 +39,16 @@ const FUNCTIONS = ['read', 'read', 'write', 'write', 'delete'];
 const BRIEFLY = { operations: 40, processes: 10 };
 /** Large values take time, so only one key in `every` gets them. Its first writes have these sizes. */
 const LARGE = { every: 32, bytes: [VALUE_BYTES_MAX + 1, 1_500_000] };
+/** One write in this many is nested, so that it shows if a store compares values by identity. */
+const NESTED_EVERY = 4;
 
 function withDeletes(key: number): Generator {
   const sizes = key % LARGE.every === 1 ? LARGE.bytes : [];
   return fromFunction((index, { random }) => {
     if (index < sizes.length) return { f: 'write', value: large(`${key}/${index}`, sizes[index]) };
     const f = index === 0 ? 'write' : random.pick(FUNCTIONS);
-    return { f, value: f === 'write' ? index : null };
+    if (f !== 'write') return { f, value: null };
+    return { f, value: index % NESTED_EVERY === 0 ? { written: [index] } : index };
   });
 }
 

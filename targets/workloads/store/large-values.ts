@@ -125,6 +125,9 @@ export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): W
 export const largeValues = largeValuesUnder((index) => `large ${index}`);
 
 /** The large values compete in two instances only, because the chosen ones stay for ever. */
+/** The size of a text inside a nested proposal. */
+const PART_BYTES = 5000;
+
 export const largeProposals: Workload = {
   ...consensus,
   name: 'large-proposals',
@@ -138,7 +141,10 @@ export const largeProposals: Workload = {
           key: keys[at % 2],
           value: large(`${name}/${at}`, bytes),
         })),
-        after: keys.map((key) => ({ f: 'read', key, value: null })),
+        after: [
+          ...keys.map((key) => ({ f: 'read', key, value: null })),
+          { f: 'propose', key: `${name}/nested`, value: { parts: [large(`${name}/part`, PART_BYTES)] } },
+        ],
       };
     }),
 };
