@@ -8,6 +8,7 @@ import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { files, pieces } from '../workloads/files.ts';
 import { archive, records } from '../workloads/records.ts';
 import { RULE_FIELDS } from '../raft/invariants.ts';
+import { raftSearchOptions } from '../raft/options.ts';
 import { client } from './client.ts';
 import { DEFAULTS, SEARCHED } from './settings.ts';
 
@@ -44,11 +45,9 @@ export default defineTarget({
   },
   searchOptions: {
     ...SEARCHED,
-    snapshotThreshold: { least: 4, most: 64 },
-    snapshotTrailing: { least: 0, most: 8 },
-    snapshotChunk: { oneOf: [500, 2000, 8000] },
+    ...raftSearchOptions(),
+    // One file operation makes several entries.
     maxBatch: { least: 2, most: 32 },
-    maxInflight: { least: 1, most: 4 },
   },
   upOptions: {
     ...DEFAULTS,

@@ -6,6 +6,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { noneForgets } from '../lib/witness.ts';
+import { LOG_RANGES } from '../lib/replicated-log/options.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { fastClient } from './client.ts';
 import { DEFAULTS } from './options.ts';
@@ -22,6 +23,7 @@ export default defineTarget({
   options: { snapshotThreshold: 500, snapshotTrailing: 100 },
   upOptions: { ...DEFAULTS },
   searchOptions: {
+    ...LOG_RANGES,
     fastRounds: { oneOf: [true, true, false] },
     uncoordinated: { oneOf: [true] },
     electionTimeoutMs: {
@@ -38,11 +40,6 @@ export default defineTarget({
     restMs: { oneOf: [100, 1000] },
     patienceMs: { oneOf: [300, 1000] },
     maxOutcomes: { least: 1, most: 64 },
-    snapshotThreshold: { least: 4, most: 200 },
-    snapshotTrailing: { least: 0, most: 50 },
-    snapshotChunk: { least: 256, most: 16_384 },
-    maxBatch: { least: 1, most: 16 },
-    gatherMs: { least: 1, most: 50 },
     maxSessions: { oneOf: [8, 16, 32] },
   },
   unrecorded: ['witnessed', 'promised', 'lastSlot'],

@@ -18,6 +18,7 @@ import {
 } from '../lib/claims.ts';
 import { readWrite, readWriteDelete } from '../workloads/read-write.ts';
 import { RULE_FIELDS } from '../raft/invariants.ts';
+import { raftSearchOptions } from '../raft/options.ts';
 import { locate } from './locate.ts';
 import { membership } from './membership.ts';
 
@@ -30,13 +31,13 @@ export default defineTarget({
   nodes: 5,
   mayMiss: minorityOfOwners,
   searchOptions: {
+    ...raftSearchOptions(),
     keysPerPage: { least: 1, most: 16 },
     keysAtOnce: { least: 1, most: 16 },
     // The group's log has only a few entries for each change of members.
     snapshotThreshold: { least: 1, most: 8 },
     snapshotTrailing: { least: 0, most: 4 },
     snapshotChunk: { least: 16, most: 128 },
-    maxBatch: { least: 1, most: 4 },
   },
   client: registerClient,
   membership,

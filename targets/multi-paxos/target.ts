@@ -7,6 +7,7 @@ import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { logClient } from '../lib/replicated-log/client.ts';
 import { noneForgets } from '../lib/witness.ts';
+import { LOG_RANGES } from '../lib/replicated-log/options.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { DEFAULTS } from './options.ts';
 
@@ -22,6 +23,7 @@ export default defineTarget({
   options: { snapshotThreshold: 500, snapshotTrailing: 100 },
   upOptions: { ...DEFAULTS },
   searchOptions: {
+    ...LOG_RANGES,
     readLeases: { oneOf: [true] },
     electionTimeoutMs: {
       oneOf: [
@@ -30,12 +32,7 @@ export default defineTarget({
       ],
     },
     heartbeatMs: { oneOf: [50, 120] },
-    snapshotThreshold: { least: 4, most: 200 },
-    snapshotTrailing: { least: 0, most: 50 },
-    snapshotChunk: { least: 256, most: 16_384 },
-    maxBatch: { least: 1, most: 16 },
     maxInflight: { least: 1, most: 16 },
-    gatherMs: { least: 1, most: 50 },
     maxSessions: { oneOf: [8, 16, 32] },
   },
   unrecorded: ['witnessed', 'leased'],

@@ -5,7 +5,7 @@
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { OptionRange } from '../../harness/run/search-options.ts';
 import { flag, natural, optionsOf } from '../lib/options.ts';
-import { LOG_DEFAULTS, LOG_SETTINGS, type LogOptions } from '../lib/replicated-log/options.ts';
+import { LOG_DEFAULTS, LOG_RANGES, LOG_SETTINGS, type LogOptions } from '../lib/replicated-log/options.ts';
 
 export interface RaftOptions extends LogOptions {
   /**
@@ -21,13 +21,8 @@ export const DEFAULTS: RaftOptions = { ...LOG_DEFAULTS, leaseReads: false, tenur
 
 /** The ranges that suit any service on Raft. Whether it copes with few sessions or short tenures is its own matter. */
 const RANGES: Readonly<Partial<Record<keyof RaftOptions, OptionRange>>> = {
-  snapshotThreshold: { least: 4, most: 64 },
-  snapshotTrailing: { least: 0, most: 16 },
-  // Each chunk takes a round trip, so much shorter ones would keep a follower behind for seconds.
-  snapshotChunk: { least: 512, most: 8192 },
-  maxBatch: { least: 1, most: 16 },
+  ...LOG_RANGES,
   maxInflight: { least: 1, most: 8 },
-  gatherMs: { least: 1, most: 20 },
   leaseReads: { oneOf: [true] },
 };
 

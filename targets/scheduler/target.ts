@@ -7,6 +7,7 @@ import { defineTarget, type Happenings, type Need } from '../../harness/run/targ
 import { logged, noNodeFails, progressOf, safe, succeeded, variantsBeside } from '../lib/claims.ts';
 import { jobControl, jobs } from '../workloads/jobs.ts';
 import { RULE_FIELDS } from '../raft/invariants.ts';
+import { raftSearchOptions } from '../raft/options.ts';
 import { client } from './client.ts';
 import type { Digest } from './machine.ts';
 import { DEFAULTS } from './options.ts';
@@ -64,11 +65,11 @@ export default defineTarget({
   },
   upOptions: DEFAULTS,
   searchOptions: {
+    ...raftSearchOptions(),
+    // The queue has many commands, and a large state.
     snapshotThreshold: { least: 30, most: 500 },
-    snapshotTrailing: { least: 0, most: 50 },
     snapshotChunk: { least: 4000, most: 30_000 },
     maxBatch: { least: 2, most: 32 },
-    maxInflight: { least: 1, most: 4 },
     // A client must see its job done before the queue forgets it.
     keepJobs: { least: 8, most: 100 },
     keepDeadLetters: { least: 1, most: 20 },

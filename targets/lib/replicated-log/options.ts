@@ -1,4 +1,5 @@
 /** The options that all replicated logs share. Their defaults suit a local cluster. */
+import type { OptionRange } from '../../../harness/run/search-options.ts';
 import { count, natural, positive, range, type Setting } from '../options.ts';
 
 /** With up to six bytes for each character, a chunk of this length still fits into a message. */
@@ -42,6 +43,16 @@ export const LOG_DEFAULTS: LogOptions = {
   maxSessions: 1024,
   maxStoreBytes: STORE_BYTES_DEFAULT,
 };
+
+/** What a search draws for any log. */
+export const LOG_RANGES = {
+  snapshotThreshold: { least: 4, most: 64 },
+  snapshotTrailing: { least: 0, most: 16 },
+  // Each chunk takes a round trip, so much shorter ones would keep a follower behind for seconds.
+  snapshotChunk: { least: 512, most: 8192 },
+  maxBatch: { least: 1, most: 16 },
+  gatherMs: { least: 1, most: 20 },
+} satisfies Partial<Record<keyof LogOptions, OptionRange>>;
 
 export const LOG_SETTINGS: Readonly<Record<keyof LogOptions, Setting>> = {
   electionTimeoutMs: range,
