@@ -13,7 +13,7 @@
 import { equal, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeStatus } from '../../harness/node/program.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { DurableState, markOf } from '../lib/storage/durable-state.ts';
 import { AppliedWrites, type Origin } from './applied-writes.ts';
 import type { Changed, Changes, Joined, Members, Row, ServerRequest, Update } from './messages.ts';
 import { changedServers, firstMembers } from './members.ts';
@@ -66,7 +66,7 @@ export class Store {
 
   /** Returns a function that tells whether everything so far has reached the disk. */
   mark(): () => boolean {
-    return this.#log.mark();
+    return markOf(this.#log);
   }
 
   status(): NodeStatus {

@@ -5,7 +5,7 @@
 import { equal } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { DurableState, markOf } from '../lib/storage/durable-state.ts';
 import { eraOf } from './dots.ts';
 import { hasSpread, nameOf, piecesOf, without, type Join, type Versions } from './versions.ts';
 
@@ -66,7 +66,7 @@ export class Hints {
 
   /** Returns a function that tells whether everything so far has reached the disk. */
   mark(): () => boolean {
-    return this.#state.mark();
+    return markOf(this.#state);
   }
 
   /** Whether any hinted version was made before this era. */

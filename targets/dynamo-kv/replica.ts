@@ -7,7 +7,7 @@ import { equal, type Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { HashRing } from '../lib/rings/ring.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { DurableState, markOf } from '../lib/storage/durable-state.ts';
 import { eraOf, has } from './dots.ts';
 import { MerkleTree } from './merkle-tree.ts';
 import type { DynamoOptions } from './options.ts';
@@ -201,7 +201,7 @@ export class Replica {
 
   /** Returns a function that tells whether everything so far has reached the disk. */
   mark(): () => boolean {
-    return this.#state.mark();
+    return markOf(this.#state);
   }
 
   protected isForgotten({ dot, isTombstone = false }: Version): boolean {

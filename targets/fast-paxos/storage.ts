@@ -9,7 +9,7 @@ import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/b
 import { always } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
-import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
+import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
 import { natural } from '../lib/replicated-log/messages.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
@@ -26,7 +26,7 @@ type Choice = readonly [slot: number, entry: Entry | null];
 export class Storage {
   /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
-  readonly #journal: Journal;
+  readonly #journal: SnapshotJournal;
   #promised: Ballot = NO_BALLOT;
   /** Votes in slots that are not released yet. */
   readonly #votes = new Map<number, Vote>();
@@ -40,9 +40,9 @@ export class Storage {
   #durablePromise: Ballot;
   readonly #unsynced = new Set<Vote>();
 
-  private constructor(disk: NodeDisk, { records, snapshot, tornBytes }: JournalContents) {
+  private constructor(disk: NodeDisk, { records, snapshot, tornBytes }: SnapshotContents) {
     this.tornBytes = tornBytes;
-    this.#journal = new Journal(disk, FILES, () => this.#checkedImage(disk));
+    this.#journal = new SnapshotJournal(disk, FILES, () => this.#checkedImage(disk));
     for (const record of records) this.#replay(record);
     this.#snapshot = snapshotIn(SNAPSHOT_FILE, snapshot);
     const index = this.#snapshot?.index ?? 0;
@@ -59,7 +59,7 @@ export class Storage {
 
   /** Reads the disk. Throws a CorruptFileError for damage that a crash cannot cause. */
   static async open(disk: NodeDisk): Promise<Storage> {
-    const storage = new Storage(disk, await readJournal(disk, FILES));
+    const storage = new Storage(disk, await readWithSnapshot(disk, FILES));
     await storage.#journal.rewrite();
     return storage;
   }

@@ -9,7 +9,7 @@ import { OWNERS } from '../abd-register/owners.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { logPlacement } from '../lib/rings/placement-log.ts';
 import { HashRing } from '../lib/rings/ring.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { DurableState, markOf } from '../lib/storage/durable-state.ts';
 import { isSame, isView, type View } from './views.ts';
 
 const FILE = 'view';
@@ -80,7 +80,7 @@ export class Placement {
 
   /** Returns a function that tells whether the view of this moment has reached the disk. */
   mark(): () => boolean {
-    return this.#state.mark();
+    return markOf(this.#state);
   }
 
   /** Resolves when this view is on disk. */

@@ -10,7 +10,7 @@ import type { Json } from '../../harness/base/json.ts';
 import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { DurableState } from '../lib/storage/durable-state.ts';
+import { DurableState, markOf } from '../lib/storage/durable-state.ts';
 
 /** The balancer that changes the list of members. */
 export const REGISTRAR: NodeId = 'n1';
@@ -52,7 +52,7 @@ export class MemberList {
 
   /** Returns a function that tells whether the list that is the newest now has reached the disk. */
   mark(): () => boolean {
-    return this.#state.mark();
+    return markOf(this.#state);
   }
 
   /** Keeps the list if it is newer. Resolves when the newest list is durable. */

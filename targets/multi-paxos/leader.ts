@@ -8,6 +8,7 @@
  */
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
+import { reachedByQuorum } from '../lib/replicated-log/configuration.ts';
 import { REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
 import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
 import { bytesOf } from '../lib/sizes.ts';
@@ -268,7 +269,7 @@ export abstract class Leader extends Candidate {
   /** The last round that a majority answered. */
   protected confirmedRound(): number {
     const { id } = this.context;
-    return this.configuration.reachedByQuorum((voter) =>
+    return reachedByQuorum(this.configuration, (voter) =>
       voter === id ? this.round : (this.peers.get(voter)?.round ?? 0),
     );
   }

@@ -10,7 +10,7 @@ import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/b
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
-import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
+import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
 import { SlotLog, type Accepted } from './log.ts';
@@ -32,7 +32,7 @@ export class Storage {
   readonly log: SlotLog;
   /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
-  readonly #journal: Journal;
+  readonly #journal: SnapshotJournal;
   #promised: Ballot;
   #snapshot: Snapshot | null;
   /** What has reached the disk and what has not, for assertions. */
@@ -40,7 +40,7 @@ export class Storage {
   readonly #unsynced = new Set<Accepted>();
 
   private constructor(disk: NodeDisk, recovered: Recovered) {
-    this.#journal = new Journal(disk, FILES, () => this.#checkedImage());
+    this.#journal = new SnapshotJournal(disk, FILES, () => this.#checkedImage());
     this.log = recovered.log;
     this.tornBytes = recovered.tornBytes;
     this.#promised = recovered.promised;
@@ -50,7 +50,7 @@ export class Storage {
 
   /** Reads the disk. Throws a CorruptFileError for damage that a crash cannot cause. */
   static async open(disk: NodeDisk): Promise<Storage> {
-    const storage = new Storage(disk, recover(await readJournal(disk, FILES)));
+    const storage = new Storage(disk, recover(await readWithSnapshot(disk, FILES)));
     await storage.#journal.rewrite();
     return storage;
   }
@@ -129,7 +129,7 @@ function entriesRecord(from: number, entries: readonly Accepted[]): JsonObject {
   return { type: 'entries', from, entries };
 }
 
-function recover({ records, snapshot: saved, tornBytes }: JournalContents): Recovered {
+function recover({ records, snapshot: saved, tornBytes }: SnapshotContents): Recovered {
   const log = new SlotLog();
   let promised = NO_BALLOT;
   for (const record of records) promised = replay(record, log) ?? promised;

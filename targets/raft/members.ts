@@ -11,7 +11,7 @@
  */
 import { type Json, isJsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
-import { Configuration } from '../lib/replicated-log/configuration.ts';
+import { Configuration, reachedByQuorum } from '../lib/replicated-log/configuration.ts';
 
 /** The members that a log entry or a snapshot sets. */
 export type Members = {
@@ -119,9 +119,9 @@ export class Electorate {
 
   /** The highest value that a majority has reached, or 0. `valueOf` returns how far one voter is. */
   reachedByQuorum(valueOf: (voter: NodeId) => number): number {
-    const reached = this.#incoming.reachedByQuorum(valueOf);
+    const reached = reachedByQuorum(this.#incoming, valueOf);
     return this.#outgoing === undefined
       ? reached
-      : Math.min(reached, this.#outgoing.reachedByQuorum(valueOf));
+      : Math.min(reached, reachedByQuorum(this.#outgoing, valueOf));
   }
 }

@@ -9,7 +9,7 @@
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
-import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
+import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
 import { RaftLog, type Entry } from './log.ts';
 import { isMembers, type Members } from './members.ts';
@@ -45,13 +45,13 @@ export class Storage {
   readonly log: RaftLog;
   /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
-  readonly #journal: Journal;
+  readonly #journal: SnapshotJournal;
   #hardState: HardState;
   #snapshot: Snapshot | null;
   #durable: Durable;
 
   private constructor(disk: NodeDisk, recovered: Recovered) {
-    this.#journal = new Journal(disk, FILES, () => this.#image());
+    this.#journal = new SnapshotJournal(disk, FILES, () => this.#image());
     this.log = recovered.log;
     this.tornBytes = recovered.tornBytes;
     this.#hardState = recovered.hardState;
@@ -64,7 +64,7 @@ export class Storage {
    * that a crash cannot cause.
    */
   static async open(disk: NodeDisk, firstMembers: Members): Promise<Storage> {
-    const storage = new Storage(disk, recover(await readJournal(disk, FILES), firstMembers));
+    const storage = new Storage(disk, recover(await readWithSnapshot(disk, FILES), firstMembers));
     await storage.#journal.rewrite();
     return storage;
   }
@@ -145,7 +145,10 @@ function entriesRecord(from: number, entries: readonly Entry[]): JsonObject {
   return { type: 'entries', from, entries };
 }
 
-function recover({ records, snapshot: saved, tornBytes }: JournalContents, firstMembers: Members): Recovered {
+function recover(
+  { records, snapshot: saved, tornBytes }: SnapshotContents,
+  firstMembers: Members,
+): Recovered {
   const log = new RaftLog(firstMembers);
   let hardState: HardState = { term: 0, vote: null };
   for (const record of records) hardState = replay(record, log) ?? hardState;

@@ -75,19 +75,20 @@ export class DurableState {
     return this.#journal.synced >= records;
   }
 
-  /** Returns a function that tells whether the records made before this call are on disk. */
-  mark(): () => boolean {
-    const { recorded } = this;
-    return () => this.hasSynced(recorded);
-  }
-
   /** Resolves when all records so far are durable. If a write fails it never resolves, and the node ends. */
   durable(): Promise<void> {
     return new Promise((resolve) => this.#journal.whenDurable(resolve));
   }
 }
 
-/** As a method, this would be in every program with durable state, and searches would list it as never reached. */
+// As methods, the following would be in every program with durable state, and searches would list them as unreached.
+
+/** Returns a function that tells whether the records made before this call are on disk. */
+export function markOf(state: DurableState): () => boolean {
+  const { recorded } = state;
+  return () => state.hasSynced(recorded);
+}
+
 export function assertSynced(state: DurableState, records: number): void {
   always(state.hasSynced(records), 'an answer leaves only after what it says is on disk');
 }

@@ -1,13 +1,9 @@
 /**
- * A replica's files: a journal of records, and the latest snapshot, which replaces the records before it. The
- * replica gives the records their meaning.
+ * A replica's journal of records. The replica gives the records their meaning. snapshot-journal.ts adds a snapshot.
  *
  * A single writer writes records in order and in the background. Messages that depend on a record are sent
  * from `whenDurable`. So the protocol code stays synchronous (no state can change between a decision and the
  * message about it), and all records that arrive during one fsync share the next (group commit).
- *
- * Compaction replaces the snapshot first and the journal second, each atomically. A crash between the two
- * leaves a journal that overlaps the snapshot; recovery must accept that.
  *
  * Write errors are not handled: after a failed fsync the content of the disk is unknown (Rebello et al., "Can
  * Applications Recover from fsync Failures?", ATC 2020). The rejection stays unhandled and ends the process.
@@ -15,7 +11,7 @@
 import type { Json } from '../../../harness/base/json.ts';
 import { always } from '../../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../../harness/node/program.ts';
-import { CorruptFileError, decodeRecords, encodeRecord, RecordWriter } from './record.ts';
+import { CorruptFileError, decodeRecords, RecordWriter } from './record.ts';
 
 export interface JournalFiles {
   readonly log: string;
@@ -25,8 +21,8 @@ export interface JournalFiles {
 /** What the disk held when the node started. */
 export interface JournalContents {
   readonly records: readonly Json[];
-  /** The record in the snapshot file; null without a snapshot. */
-  readonly snapshot: Json;
+  /** The content of the snapshot file, if there is one. */
+  readonly saved: Uint8Array | undefined;
   /** Length of a torn write at the end of the journal, which recovery drops. */
   readonly tornBytes: number;
 }
@@ -35,24 +31,15 @@ export interface JournalContents {
 export async function readJournal(disk: NodeDisk, files: JournalFiles): Promise<JournalContents> {
   const [log, saved] = [await disk.read(files.log), await disk.read(files.snapshot)];
   const { records, tornBytes } = decodeRecords(files.log, log ?? new Uint8Array());
-  const snapshot = saved === undefined ? null : onlyRecord(files.snapshot, saved);
-  if (snapshot !== null && log === undefined) {
+  if (saved !== undefined && log === undefined) {
     throw new CorruptFileError(files.log, 'it is missing, though there is a snapshot');
   }
-  return { records, snapshot, tornBytes };
-}
-
-function onlyRecord(file: string, bytes: Uint8Array): Json {
-  const { records, tornBytes } = decodeRecords(file, bytes);
-  if (tornBytes > 0 || records.length === 0) {
-    throw new CorruptFileError(file, 'it ends before its record does');
-  }
-  return records[0];
+  return { records, saved, tornBytes };
 }
 
 export class Journal {
-  readonly #disk: NodeDisk;
-  readonly #files: JournalFiles;
+  protected readonly disk: NodeDisk;
+  protected readonly files: JournalFiles;
   /** Returns the records of a new journal that holds the replica's current state. */
   readonly #image: () => Iterable<Json>;
   /** Records not yet passed to the disk. */
@@ -60,7 +47,6 @@ export class Journal {
   /** The records that a crash could still lose, and the number of those before them. */
   readonly #unsynced: Json[] = [];
   #synced = 0;
-  #snapshot: Json = null;
   /** Whether the journal should be replaced by a shorter one. */
   #isLong = false;
   /** Callbacks that wait until all records so far are durable. */
@@ -70,8 +56,8 @@ export class Journal {
   #bytes = { image: 0, appended: 0 };
 
   constructor(disk: NodeDisk, files: JournalFiles, image: () => Iterable<Json>) {
-    this.#disk = disk;
-    this.#files = files;
+    this.disk = disk;
+    this.files = files;
     this.#image = image;
   }
 
@@ -84,7 +70,7 @@ export class Journal {
     const image = new RecordWriter();
     for (const record of this.#image()) image.add(record);
     this.#bytes = { image: image.bytes.length, appended: 0 };
-    return this.#syncedBy(this.#disk.replace(this.#files.log, image.bytes));
+    return this.#syncedBy(this.disk.replace(this.files.log, image.bytes));
   }
 
   record(record: Json): void {
@@ -93,13 +79,7 @@ export class Journal {
     void this.#write();
   }
 
-  /** Replaces the snapshot, then the journal by one with the replica's current state. */
-  compact(snapshot: Json): void {
-    this.#snapshot = snapshot;
-    void this.#write();
-  }
-
-  /** Replaces the journal by one with the replica's current state, without a snapshot. */
+  /** Replaces the journal by one with the replica's current state. */
   shorten(): void {
     this.#isLong = true;
     void this.#write();
@@ -138,10 +118,9 @@ export class Journal {
     // Lets the caller finish first, so that all its records share one fsync.
     await Promise.resolve();
     while (this.#hasWork()) {
-      const compacted = this.#snapshot !== null || this.#isLong;
+      for (let write = this.writeAhead(); write !== undefined; write = this.writeAhead()) await write;
+      const compacted = this.#isLong;
       this.#isLong = false;
-      // A newer snapshot can arrive during the write, and the journal on disk must never be ahead of the snapshot.
-      while (this.#snapshot !== null) await this.#writeSnapshot(this.#snapshot);
       const durable = this.#waiting;
       this.#waiting = [];
       if (compacted) await this.rewrite();
@@ -153,19 +132,19 @@ export class Journal {
 
   #hasWork(): boolean {
     const { length } = this.#unwritten.bytes;
-    return this.#snapshot !== null || this.#isLong || length > 0 || this.#waiting.length > 0;
+    return this.#isLong || length > 0 || this.#waiting.length > 0;
   }
 
-  #writeSnapshot(snapshot: Json): Promise<void> {
-    this.#snapshot = null;
-    return this.#disk.replace(this.#files.snapshot, encodeRecord(snapshot));
+  /** Starts the next write that must end before the journal's own. Undefined if there is none. */
+  protected writeAhead(): Promise<void> | undefined {
+    return undefined;
   }
 
   #append(): Promise<void> {
     this.#bytes.appended += this.#unwritten.bytes.length;
-    this.#disk.append(this.#files.log, this.#unwritten.bytes);
+    this.disk.append(this.files.log, this.#unwritten.bytes);
     this.#unwritten.clear();
-    return this.#syncedBy(this.#disk.sync(this.#files.log));
+    return this.#syncedBy(this.disk.sync(this.files.log));
   }
 
   /** Counts all records so far as durable once this write has ended. The caller gets its error. */

@@ -162,10 +162,8 @@ export const mistakes: readonly Mistake[] = [
     patch: [
       {
         file: 'targets/lib/storage/journal.ts',
-        find: '      while (this.#snapshot !== null) await this.#writeSnapshot(this.#snapshot);\n',
-        replace:
-          '      if (this.#snapshot !== null) await this.rewrite();\n' +
-          '      while (this.#snapshot !== null) await this.#writeSnapshot(this.#snapshot);\n',
+        find: '      for (let write = this.writeAhead();',
+        replace: '      if (this.#isLong) await this.rewrite();\n      for (let write = this.writeAhead();',
       },
     ],
     witness: '--nemesis crash-point,power,restart-storm',
