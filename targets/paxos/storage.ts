@@ -109,7 +109,7 @@ export class Storage {
 
   #checkedImage(disk: NodeDisk): Json[] {
     const records = [...this.#image()];
-    const restored = new Storage(disk, { records, snapshot: null, tornBytes: 0 }, this.#journalBytes);
+    const restored = new Storage(disk, { records, saved: undefined, tornBytes: 0 }, this.#journalBytes);
     const isSame = [...this.#acceptances].every(([instance, own]) =>
       equal({ ...own }, { ...restored.at(instance) }),
     );
