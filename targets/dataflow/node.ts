@@ -1,6 +1,6 @@
 /** A node of the dataflow engine, for the example jobs or for those of a user's module. */
 import type { NodeProgram } from '../../harness/node/program.ts';
-import { examples } from '../lib/batch-jobs/index.ts';
+import { dataflowExamples } from '../lib/batch-jobs/index.ts';
 import { batchNode, type JobModule, type Replacements } from '../batch/node.ts';
 import { dataflow } from './flow.ts';
 
@@ -8,4 +8,4 @@ export function dataflowNode(jobs: JobModule, replaced?: Replacements): NodeProg
   return batchNode('dataflow', dataflow, jobs, replaced);
 }
 
-export const node: NodeProgram = dataflowNode(examples);
+export const node: NodeProgram = dataflowNode(dataflowExamples);

@@ -1,6 +1,6 @@
 /** A node of the MapReduce engine, for the example jobs or for those of a user's module. */
 import type { NodeProgram } from '../../harness/node/program.ts';
-import { examples } from '../lib/batch-jobs/index.ts';
+import { mapReduceExamples } from '../lib/batch-jobs/index.ts';
 import { batchNode, type JobModule, type Replacements } from '../batch/node.ts';
 import { mapReduce } from './rounds.ts';
 
@@ -8,4 +8,4 @@ export function mapReduceNode(jobs: JobModule, replaced?: Replacements): NodePro
   return batchNode('mapreduce', mapReduce, jobs, replaced);
 }
 
-export const node: NodeProgram = mapReduceNode(examples);
+export const node: NodeProgram = mapReduceNode(mapReduceExamples);

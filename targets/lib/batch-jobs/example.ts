@@ -5,14 +5,18 @@
 import type { SequentialJob } from '../../../checkers/computation/batch-flaws.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Random } from '../../../harness/base/random.ts';
-import type { DataflowJob, MapReduceJob } from './api.ts';
+import type { AnyRound, DataflowJob, MapReduceJob } from './api.ts';
 
 const VOCABULARY = 20_000;
 const SYLLABLES = 'ba de fi go ku la me ni po ru sa te vi wo zu an el ir'.split(' ');
 
-export type Example = (DataflowJob | (DataflowJob & MapReduceJob)) &
+/** The part of an example that an engine runs. */
+export type Driver<Job> = Job & { readonly parameters: readonly string[] };
+export type RoundsDriver = Driver<Exclude<MapReduceJob, AnyRound>>;
+export type FlowDriver = Driver<Exclude<DataflowJob, AnyRound>>;
+
+export type Example = Driver<DataflowJob | (DataflowJob & MapReduceJob)> &
   SequentialJob & {
-    readonly parameters: readonly string[];
     /** Makes this many lines of input. */
     generate(random: Random, lines: number): Iterable<string>;
   };

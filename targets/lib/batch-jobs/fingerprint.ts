@@ -4,7 +4,7 @@
  */
 import { fnv1a } from '../../../harness/base/fnv.ts';
 import type { Pair } from './api.ts';
-import { fieldsOf, sentence, zipf, type Example } from './example.ts';
+import { fieldsOf, sentence, zipf, type Example, type FlowDriver, type RoundsDriver } from './example.ts';
 
 type State = readonly [lines: number, hash: number];
 
@@ -25,14 +25,23 @@ function finish(key: string, [lines, hash]: State): string[] {
   return [`${key} ${lines} ${hash.toString(16)}`];
 }
 
-export const fingerprint: Example = {
+export const fingerprintRounds: RoundsDriver = {
   parameters: [],
   mapreduce: ({ input, run }) => run(input, { map: keyed, start, fold, finish }),
+};
+
+export const fingerprintFlow: FlowDriver = {
+  parameters: [],
   dataflow: ({ input }) =>
     input
       .flatMap(keyed)
       .foldByKey(start, fold)
       .flatMap(([key, state]) => finish(key, state)),
+};
+
+export const fingerprint: Example = {
+  ...fingerprintRounds,
+  ...fingerprintFlow,
   ordered: false,
   sequential(input) {
     const states = new Map<string, State>();

@@ -4,7 +4,15 @@
  * of both kinds meet in one sort.
  */
 import type { Accumulator, Key, Pair } from './api.ts';
-import { counted, sentence, wordsOf, zipf, type Example } from './example.ts';
+import {
+  counted,
+  sentence,
+  wordsOf,
+  zipf,
+  type Example,
+  type FlowDriver,
+  type RoundsDriver,
+} from './example.ts';
 import { rangePartitioner } from './keys.ts';
 
 type Uses = Pair<Key, number[]>;
@@ -21,7 +29,7 @@ function usesIn(words: Accumulator): (line: string) => Iterable<Pair<Key, number
   };
 }
 
-export const frequent: Example = {
+export const frequentRounds: RoundsDriver = {
   parameters: [],
   mapreduce({ input, partitions, accumulator, read, run }) {
     const words = accumulator('words');
@@ -34,6 +42,10 @@ export const frequent: Example = {
       reduce: (key, [lengths]) => [lineOf([key, lengths])],
     });
   },
+};
+
+export const frequentFlow: FlowDriver = {
+  parameters: [],
   dataflow({ input, accumulator }) {
     const words = accumulator('words');
     const groups = input.flatMap(usesIn(words)).groupByKey().cache();
@@ -44,6 +56,11 @@ export const frequent: Example = {
       .sortByKey()
       .map(lineOf);
   },
+};
+
+export const frequent: Example = {
+  ...frequentRounds,
+  ...frequentFlow,
   ordered: true,
   sequential(input) {
     const uses = [...input].flatMap((line) =>

@@ -1,13 +1,18 @@
 /** An inverted index. It is a single MapReduce round, so both engines run it without a driver. */
-import { fieldsOf, sentence, type Example } from './example.ts';
+import type { Round } from './api.ts';
+import { fieldsOf, sentence, type Driver, type Example } from './example.ts';
 
-export const invertedIndex: Example = {
+export const invertedIndexRound: Driver<Round<string, string>> = {
   parameters: [],
   map(line) {
     const [document, ...words] = fieldsOf(line);
     return [...new Set(words)].map((word) => [word, document]);
   },
   reduce: (word: string, documents: string[]) => [`${word} ${[...new Set(documents)].join(' ')}`],
+};
+
+export const invertedIndex: Example = {
+  ...invertedIndexRound,
   ordered: false,
   sequential(input) {
     const index = new Map<string, Set<string>>();

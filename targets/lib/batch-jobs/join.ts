@@ -1,6 +1,6 @@
 /** An inner join of two tables. The first word of a line names its table, and the second is the key. */
 import type { Pair } from './api.ts';
-import { sentence, wordsOf, type Example } from './example.ts';
+import { sentence, wordsOf, type Example, type FlowDriver, type RoundsDriver } from './example.ts';
 
 type Table = 'left' | 'right';
 
@@ -27,18 +27,27 @@ function joinLines(lines: readonly string[]): string[] {
     .flatMap(([key, left]) => (rights.get(key) ?? []).map(([, right]) => `${key} ${left} ${right}`));
 }
 
-export const join: Example = {
+export const joinRounds: RoundsDriver = {
   parameters: [],
   mapreduce: ({ input, run }) =>
     run<string, string>(input, {
       map: (line) => rowIn(line).map(({ key }) => [key, line]),
       reduce: (_, lines) => joinLines(lines),
     }),
+};
+
+export const joinFlow: FlowDriver = {
+  parameters: [],
   dataflow: ({ input }) =>
     input
       .flatMap((line) => rowsOf('left', line))
       .join(input.flatMap((line) => rowsOf('right', line)))
       .map(([key, [left, right]]) => `${key} ${left} ${right}`),
+};
+
+export const join: Example = {
+  ...joinRounds,
+  ...joinFlow,
   ordered: false,
   sequential: (input) => ({ lines: joinLines([...input]), counters: {} }),
   *generate(random, lines) {

@@ -7,7 +7,7 @@
  */
 import { equal, type JsonObject } from '../../../harness/base/json.ts';
 import type { Files, Pair } from './api.ts';
-import { counted, countIn, wordsOf, type Example } from './example.ts';
+import { counted, countIn, wordsOf, type Example, type FlowDriver, type RoundsDriver } from './example.ts';
 
 type Point = readonly number[];
 /** The points that are nearest to a centre. `distance` is the squared distance of the farthest from that centre. */
@@ -93,8 +93,10 @@ function improve(parameters: JsonObject, pass: (centres: readonly Point[]) => re
   }
 }
 
-export const kMeans: Example = {
-  parameters: ['k', 'iterations'],
+const PARAMETERS = ['k', 'iterations'];
+
+export const kMeansRounds: RoundsDriver = {
+  parameters: PARAMETERS,
   mapreduce({ input, parameters, accumulator, run, read }) {
     const lines = accumulator('lines');
     let last: Files = [];
@@ -116,6 +118,10 @@ export const kMeans: Example = {
       partitions: 1,
     });
   },
+};
+
+export const kMeansFlow: FlowDriver = {
+  parameters: PARAMETERS,
   dataflow({ input, parameters, accumulator, broadcast }) {
     const lines = accumulator('lines');
     let points = input.flatMap((line) => (lines.add(), pointsIn(line)));
@@ -130,6 +136,11 @@ export const kMeans: Example = {
     });
     return last.map(lineOf);
   },
+};
+
+export const kMeans: Example = {
+  ...kMeansRounds,
+  ...kMeansFlow,
   ordered: false,
   sequential(input, parameters) {
     const lines = [...input];

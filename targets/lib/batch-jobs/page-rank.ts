@@ -3,7 +3,17 @@
  * and write the links each time. The dataflow engine keeps them in memory, and shuffles only ranks.
  */
 import type { Pair } from './api.ts';
-import { add, counted, countIn, fieldsOf, wordAt, zipf, type Example } from './example.ts';
+import {
+  add,
+  counted,
+  countIn,
+  fieldsOf,
+  wordAt,
+  zipf,
+  type Example,
+  type FlowDriver,
+  type RoundsDriver,
+} from './example.ts';
 
 /** The initial rank of every page. */
 const ONE = 10_000;
@@ -47,8 +57,10 @@ function merge(a: Mail, b: Mail): Mail {
   return [rank + more, ...lists, ...others];
 }
 
-export const pageRank: Example = {
-  parameters: ['iterations'],
+const PARAMETERS = ['iterations'];
+
+export const pageRankRounds: RoundsDriver = {
+  parameters: PARAMETERS,
   mapreduce({ input, parameters, accumulator, run }) {
     const lines = accumulator('lines');
     const first = (line: string): Pair<string, Mail>[] => {
@@ -72,6 +84,10 @@ export const pageRank: Example = {
     }
     return files;
   },
+};
+
+export const pageRankFlow: FlowDriver = {
+  parameters: PARAMETERS,
   dataflow({ input, parameters, accumulator }) {
     const lines = accumulator('lines');
     const parse = (line: string): Pair<string, string[]>[] => {
@@ -86,6 +102,11 @@ export const pageRank: Example = {
     }
     return sent.reduceByKey(add).map(([page, received]) => `${page} ${rankOf(received)}`);
   },
+};
+
+export const pageRank: Example = {
+  ...pageRankRounds,
+  ...pageRankFlow,
   ordered: false,
   sequential(input, parameters) {
     const lines = [...input];

@@ -4,7 +4,7 @@
  */
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Pair } from './api.ts';
-import { counted, countIn, fieldsOf, wordAt, type Example } from './example.ts';
+import { counted, countIn, fieldsOf, wordAt, type Example, type FlowDriver } from './example.ts';
 
 const STEPS_PER_CHECKPOINT = 2;
 /** A generated page has fewer links than this. */
@@ -19,7 +19,7 @@ function linksIn(line: string): Pair<string, string>[] {
   return links.map((link) => [page, link]);
 }
 
-export const reachable: Example = {
+export const reachableFlow: FlowDriver = {
   parameters: ['sources', 'iterations'],
   dataflow({ input, parameters, accumulator }) {
     const { sources, iterations } = settingsIn(parameters);
@@ -35,6 +35,10 @@ export const reachable: Example = {
     }
     return reached;
   },
+};
+
+export const reachable: Example = {
+  ...reachableFlow,
   ordered: false,
   sequential(input, parameters) {
     const { sources, iterations } = settingsIn(parameters);

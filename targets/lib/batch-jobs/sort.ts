@@ -1,10 +1,10 @@
 /** A distributed sort, like TeraSort: a sample of the lines gives each partition a range. */
 import { rangePartitioner } from './keys.ts';
-import { sentence, type Example } from './example.ts';
+import { sentence, type Example, type FlowDriver, type RoundsDriver } from './example.ts';
 
 const SAMPLE_PER_PARTITION = 50;
 
-export const sort: Example = {
+export const sortRounds: RoundsDriver = {
   parameters: [],
   mapreduce: ({ input, partitions, read, run }) =>
     run(input, {
@@ -12,11 +12,20 @@ export const sort: Example = {
       partition: rangePartitioner(read(input, SAMPLE_PER_PARTITION * partitions), partitions),
       reduce: (line: string, copies) => copies.map(() => line),
     }),
+};
+
+export const sortFlow: FlowDriver = {
+  parameters: [],
   dataflow: ({ input }) =>
     input
       .map((line) => [line, 0])
       .sortByKey()
       .map(([line]) => line),
+};
+
+export const sort: Example = {
+  ...sortRounds,
+  ...sortFlow,
   ordered: true,
   sequential: (input) => ({ lines: [...input].sort(), counters: {} }),
   *generate(random, lines) {

@@ -1,6 +1,14 @@
 /** Word count. The combiner makes the shuffle as small as the vocabulary. */
 import type { JobContext, Pair } from './api.ts';
-import { add, counted, sentence, wordsOf, type Example } from './example.ts';
+import {
+  add,
+  counted,
+  sentence,
+  wordsOf,
+  type Example,
+  type FlowDriver,
+  type RoundsDriver,
+} from './example.ts';
 
 function occurrences({ accumulator }: JobContext): (line: string) => Pair<string, number>[] {
   const lines = accumulator('lines');
@@ -10,7 +18,7 @@ function occurrences({ accumulator }: JobContext): (line: string) => Pair<string
   };
 }
 
-export const wordCount: Example = {
+export const wordCountRounds: RoundsDriver = {
   parameters: [],
   mapreduce: (rounds) =>
     rounds.run(rounds.input, {
@@ -18,11 +26,20 @@ export const wordCount: Example = {
       combine: add,
       reduce: (word, counts) => [`${word} ${counts.reduce(add)}`],
     }),
+};
+
+export const wordCountFlow: FlowDriver = {
+  parameters: [],
   dataflow: (flow) =>
     flow.input
       .flatMap(occurrences(flow))
       .reduceByKey(add)
       .map(([word, count]) => `${word} ${count}`),
+};
+
+export const wordCount: Example = {
+  ...wordCountRounds,
+  ...wordCountFlow,
   ordered: false,
   sequential(input) {
     const counts = new Map<string, number>();

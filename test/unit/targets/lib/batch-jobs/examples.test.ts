@@ -1,7 +1,11 @@
 /** The sequential programs judge both engines. Here they are judged by results that are easy to work out. */
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { examples } from '../../../../../targets/lib/batch-jobs/index.ts';
+import {
+  dataflowExamples,
+  examples,
+  mapReduceExamples,
+} from '../../../../../targets/lib/batch-jobs/index.ts';
 
 const CASES = {
   'word-count': [['a b a', '', ' b a '], {}, ['a 3', 'b 2']],
@@ -67,4 +71,16 @@ describe('the sequential programs of the example jobs', () => {
       assert.throws(() => examples[name].sequential(bad.split('\n'), {}), cause);
     });
   }
+});
+
+describe("the example jobs of each engine's nodes", () => {
+  for (const [driver, jobs] of Object.entries({ mapreduce: mapReduceExamples, dataflow: dataflowExamples }))
+    it(`should be all that ${driver} can run, each under its own name`, () => {
+      const programsOf = (all) =>
+        Object.entries<object>(all).flatMap(([name, job]) => {
+          const program = job[driver] ?? job['map'];
+          return program === undefined ? [] : [[name, program, job['parameters']]];
+        });
+      assert.deepEqual(programsOf(jobs), programsOf(examples));
+    });
 });
