@@ -46,7 +46,6 @@ export default defineTarget({
   searchOptions: {
     ...SEARCHED,
     ...raftSearchOptions(),
-    // One file operation makes several entries.
     maxBatch: { least: 2, most: 32 },
   },
   upOptions: {
