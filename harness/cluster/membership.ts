@@ -19,6 +19,8 @@ export interface MembershipView {
 export interface MembershipChange {
   readonly change: 'add' | 'remove';
   readonly node: NodeId;
+  /** With `add`: a member that the target may remove in the same step. If it does not, a `remove` follows. */
+  readonly inPlaceOf?: NodeId;
 }
 
 /** Reads and changes the members of a target. */

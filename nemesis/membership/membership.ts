@@ -7,6 +7,7 @@
  */
 import { z } from 'zod';
 import type { Confirmation, Fault, FaultLedger, FaultPlan } from '../../harness/cluster/fault.ts';
+import type { MembershipChange } from '../../harness/cluster/membership.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { defineFamily } from '../common/family.ts';
 import { MembershipChanges, mayBeHindered } from './membership-changes.ts';
@@ -15,14 +16,19 @@ import { drawRivals, RIVAL_CHANGES, rivalChanges } from './rival-changes.ts';
 /** This kind has parameters of its own. */
 const RIVALS = 'rival-changes';
 
-/** The node that leaves; null for the leader, and for a join. */
-const LEAVER = z.strictObject({ node: z.string().nullable() });
+const LEAVER = z.strictObject({
+  /** The node that leaves; null for the leader, and for a join. */
+  node: z.string().nullable(),
+  /** The target may replace the node in one step. */
+  atOnce: z.boolean().exactOptional(),
+});
 
 interface Swap {
   readonly comes?: NodeId | undefined;
   readonly goes?: NodeId | undefined;
   /** Whether the leaving node dies first and is removed only then. */
   readonly dies: boolean;
+  readonly atOnce?: boolean;
 }
 
 class Swapping {
@@ -46,7 +52,7 @@ class Swapping {
     if (comes !== undefined) await this.#start(comes);
     const leaves = dies ? {} : { then: () => this.#shutDown(goes ?? '') };
     this.#changes = new MembershipChanges(this.#ledger, [
-      ...(comes === undefined ? [] : [{ change: { change: 'add', node: comes } as const }]),
+      ...(comes === undefined ? [] : [{ change: this.#adding(comes, goes) }]),
       ...(goes === undefined ? [] : [{ change: { change: 'remove', node: goes } as const, ...leaves }]),
     ]);
   }
@@ -61,7 +67,7 @@ class Swapping {
     }
     const leaves = { then: () => this.#shutDown(comes ?? '') };
     this.#changes = new MembershipChanges(this.#ledger, [
-      ...(goes === undefined ? [] : [{ change: { change: 'add', node: goes } as const }]),
+      ...(goes === undefined ? [] : [{ change: this.#adding(goes, comes) }]),
       ...(comes === undefined ? [] : [{ change: { change: 'remove', node: comes } as const, ...leaves }]),
     ]);
     await this.#changes.settled(() => this.isHindered());
@@ -86,6 +92,11 @@ class Swapping {
   isHindered(): Promise<boolean> {
     const { goes, dies } = this.#swap;
     return mayBeHindered(this.#ledger, dies && goes !== undefined ? [goes] : []);
+  }
+
+  #adding(node: NodeId, inPlaceOf: NodeId | undefined): MembershipChange {
+    const isOneStep = this.#swap.atOnce === true && inPlaceOf !== undefined;
+    return { change: 'add', node, ...(isOneStep && { inPlaceOf }) };
   }
 
   async #start(node: NodeId): Promise<void> {
@@ -143,6 +154,7 @@ async function leaverOf(node: NodeId | null, ledger: FaultLedger): Promise<{ nod
 export const membership = defineFamily({
   name: 'membership',
   intervalMsMin: 3000,
+  searchShare: 0.3,
   summary: 'nodes join the cluster, leave it, or replace a dead one',
   kinds: {
     join: 'a node that was not there is added, and later removed',
@@ -167,7 +179,9 @@ export const membership = defineFamily({
 
   draw(kind, nodes, random) {
     if (kind === RIVALS) return drawRivals(nodes, random);
-    return { node: kind.endsWith('-leader') || kind === 'join' ? null : random.pick(nodes) };
+    const node = kind.endsWith('-leader') || kind === 'join' ? null : random.pick(nodes);
+    const atOnce = kind.startsWith('replace') && random.fork('at once').chance(0.5);
+    return { node, ...(atOnce && { atOnce }) };
   },
 
   async aim({ kind, parameters }, ledger) {
@@ -180,7 +194,7 @@ export const membership = defineFamily({
     const named = (node: NodeId | null): FaultPlan => ({
       family: 'membership',
       kind: action,
-      parameters: { node },
+      parameters: { ...parameters, node },
     });
     if (action === 'join')
       return faultOf(ledger, { comes, dies: false }, `${comes ?? ''} joins`, named(null));
@@ -191,7 +205,7 @@ export const membership = defineFamily({
       ? faultOf(ledger, { goes, dies: false }, `${goes} leaves`, named(goes))
       : faultOf(
           ledger,
-          { comes, goes, dies: true },
+          { comes, goes, dies: true, atOnce: parameters.atOnce === true },
           `${goes} dies, ${comes ?? ''} takes its place`,
           named(goes),
         );

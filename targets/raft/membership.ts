@@ -19,5 +19,10 @@ export const membership: Membership = {
     const epoch = Number(membersIndex);
     return { members: voters, pending: outgoing.length > 0 || epoch > Number(commitIndex), epoch };
   },
-  request: (cluster, at, { change, node }) => cluster.call(at, 'members', { [change]: node }, CHANGE_MS),
+  async request(cluster, at, { change, node, inPlaceOf }) {
+    const view = inPlaceOf === undefined ? undefined : await membership.view(cluster, at);
+    if (view === undefined) return cluster.call(at, 'members', { [change]: node }, CHANGE_MS);
+    const voters = [...view.members.filter((member) => member !== inPlaceOf && member !== node), node];
+    return cluster.call(at, 'members', { voters }, CHANGE_MS);
+  },
 };
