@@ -1,10 +1,9 @@
 /**
- * One simulated node, across restarts: its disk, log and clock, its current incarnation if any, and the clients that
- * wait for its answers.
+ * One simulated node, across restarts: its disk, log and clock, and its current incarnation if any.
  */
 import { inspect } from 'node:util';
 import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
-import { equal, received, type Json, type JsonObject } from '../../base/json.ts';
+import { received, type Json, type JsonObject } from '../../base/json.ts';
 import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
 import { NodeAssertions, type RarePaths } from '../../node/assertions.ts';
 import { lineOf } from '../../node/log.ts';
@@ -20,13 +19,14 @@ import { WallClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
 import { isInEventOf } from './guard/guard.ts';
+import { Pace } from './guard/pace.ts';
 import { Incarnation } from './incarnation.ts';
 import type { Parcel, Receiver, SimNetwork } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
-import type { SimEntry } from './observer.ts';
+import { isSameStatus, type SimEntry } from './observer.ts';
 import { drawMs, type Distribution, type SimSettings } from './options.ts';
-import { Pace } from './pace.ts';
 import { EventLoop, type Cause } from './event-loop.ts';
+import { Visits } from './visits.ts';
 import { EVENT, type Settle, type World } from './world.ts';
 
 /** Timeout for a program to start. */
@@ -49,14 +49,6 @@ export interface SimNodePlan {
   readonly rarePaths?: RarePaths | undefined;
 }
 
-/** A request that has arrived. `done` is called once, with the outcome. */
-interface PendingRequest {
-  readonly id: number;
-  /** Whether the answer is on its way. */
-  isAnswered: boolean;
-  done(reply: Reply): void;
-}
-
 type LifecycleChange = Extract<SimEntry, { readonly what: 'life' }>['change'];
 
 export class SimNode implements Receiver, Culprit {
@@ -72,10 +64,7 @@ export class SimNode implements Receiver, Culprit {
   /** Draws how late the node's timers fire. */
   readonly #lateness: MomentRandom;
   readonly #entries: JsonObject[] = [];
-  readonly #pendingRequests = new Set<PendingRequest>();
-  /** Answers that are still on their way after a death in an ambush. */
-  readonly #outliving = new Set<PendingRequest>();
-  #visits = 0;
+  readonly #visits: Visits;
   readonly #clock: WallClock;
   readonly #loop: EventLoop;
   #pace = new Pace();
@@ -105,6 +94,8 @@ export class SimNode implements Receiver, Culprit {
     this.#lateness = plan.world.place(`lateness/${plan.id}`);
     this.disk = new SimDisk({ node: plan.id, world: plan.world, settings: plan.settings });
     this.#assertions = this.#newAssertions();
+    const { latencyMs } = plan.settings;
+    this.#visits = new Visits({ world: plan.world, subject: this.subject, random: this.#random, latencyMs });
     this.#clock = new WallClock(plan.world);
     this.#loop = new EventLoop({
       world: plan.world,
@@ -272,11 +263,7 @@ export class SimNode implements Receiver, Culprit {
     this.#loop.forget();
     this.disk.crash(byPowerFailure);
     network.breakOff(this.id);
-    for (const pending of this.#pendingRequests) {
-      const reply: Reply = { kind: 'lost', error: `${this.id} broke the connection` };
-      this.#answer(reply, () => pending.done(reply));
-    }
-    this.#pendingRequests.clear();
+    this.#visits.breakOff();
     this.#startFailed?.(reason);
     this.#startFailed = undefined;
   }
@@ -349,7 +336,7 @@ export class SimNode implements Receiver, Culprit {
     if (this.#keepPace() === undefined) runFor(this, code);
   }
 
-  /** Counts the node's actions. If they exceed the rate limit (pace.ts), ends the node and returns the error. */
+  /** Counts the node's actions. If they exceed the rate limit (guard/pace.ts), ends the node and returns the error. */
   #keepPace(): Error | undefined {
     const exceeded = this.#pace.exceeds(this.now);
     if (exceeded === undefined) return undefined;
@@ -382,36 +369,13 @@ export class SimNode implements Receiver, Culprit {
       done({ kind: 'refused', error: `${this.id} is down`, details: {}, unreachable: true });
       return;
     }
-    const pending: PendingRequest = { id: this.#visits++, isAnswered: false, done };
-    this.#pendingRequests.add(pending);
+    const visit = this.#visits.add(path, done);
     this.perform('io', () => {
-      const { world } = this.#plan;
-      if (world.observer !== undefined)
-        world.note({ time: world.now, what: 'request', id: pending.id, node: this.id, path, body });
-      void incarnation.answer(path, body).then((reply) => this.#reply(pending, path, reply));
+      this.#visits.begin(visit, body);
+      void incarnation.answer(path, body).then((reply) => {
+        if (this.#visits.answer(visit, reply) && reply.kind === 'answer') this.#moments?.answered(path);
+      });
     });
-  }
-
-  /** Sends the answer. If the node is killed before it has arrived, the answer is lost with the connection. */
-  #reply(pending: PendingRequest, path: string, reply: Reply): void {
-    const { world } = this.#plan;
-    if (!this.#pendingRequests.has(pending)) return;
-    if (world.observer !== undefined) {
-      const { kind } = reply;
-      const answer = reply.kind === 'answer' ? reply.body : reply.error;
-      world.note({ time: world.now, what: 'reply', id: pending.id, node: this.id, path, kind, answer });
-    }
-    pending.isAnswered = true;
-    this.#answer(reply, () => {
-      if (this.#pendingRequests.delete(pending) || this.#outliving.delete(pending)) pending.done(reply);
-    });
-    if (reply.kind === 'answer') this.#moments?.answered(path);
-  }
-
-  #answer(reply: Reply, arrive: () => void): void {
-    const { world, settings } = this.#plan;
-    const travelMs = drawMs(settings.latencyMs, this.#random.here());
-    world.after(travelMs, EVENT.reply, arrive, this.subject, reply);
   }
 
   /** The status comes from the program's own code. */
@@ -483,9 +447,7 @@ export class SimNode implements Receiver, Culprit {
   #dieAfter(moment: string, torn: boolean): void {
     const laid = this.#laid;
     this.#laid = undefined;
-    for (const pending of this.#pendingRequests) {
-      if (pending.isAnswered && this.#pendingRequests.delete(pending)) this.#outliving.add(pending);
-    }
+    this.#visits.spareAnswered();
     this.#incarnation?.log.info(DIED_AT_MOMENT, { moment });
     this.#die(`it died just after it ${moment}`, torn);
     this.#report = () => {
@@ -504,16 +466,4 @@ export class SimNode implements Receiver, Culprit {
   #notStarted(seen: string): Error {
     return notStarted({ node: this.id, seen, log: this.log, isFirst: this.#incarnations === 1 });
   }
-}
-
-/** Compares field by field, because this runs after every event of an observed node and the status seldom changes. */
-function isSameStatus(status: NodeStatus, before: NodeStatus | undefined): boolean {
-  if (before === undefined) return false;
-  for (const name in status) if (!isSameField(status[name], before[name])) return false;
-  for (const name in before) if (status[name] === undefined) return false;
-  return true;
-}
-
-function isSameField(value: Json | undefined, before: Json | undefined): boolean {
-  return value === before || (value !== undefined && before !== undefined && equal(value, before));
 }

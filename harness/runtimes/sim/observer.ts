@@ -3,7 +3,7 @@
  * Traces and the search for new behaviours use it. An observer draws no random numbers and changes nothing, so a run is
  * the same with and without one.
  */
-import type { Json } from '../../base/json.ts';
+import { equal, type Json } from '../../base/json.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 
 /** Why a message does not arrive. */
@@ -86,4 +86,16 @@ export type SimEntry = { readonly time: number } &
 /** Entries share their messages with the simulation, so an observer must copy what it wants to keep. */
 export interface SimObserver {
   note(entry: SimEntry): void;
+}
+
+/** Compares field by field, because this runs after every event of an observed node and the status seldom changes. */
+export function isSameStatus(status: NodeStatus, before: NodeStatus | undefined): boolean {
+  if (before === undefined) return false;
+  for (const name in status) if (!isSameField(status[name], before[name])) return false;
+  for (const name in before) if (status[name] === undefined) return false;
+  return true;
+}
+
+function isSameField(value: Json | undefined, before: Json | undefined): boolean {
+  return value === before || (value !== undefined && before !== undefined && equal(value, before));
 }

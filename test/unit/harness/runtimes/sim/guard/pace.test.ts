@@ -1,7 +1,7 @@
 /** The number of steps that a node may take in a span of simulated time. */
 import assert from 'node:assert/strict';
-import { Pace } from '../../../../../harness/runtimes/sim/pace.ts';
-import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
+import { Pace } from '../../../../../../harness/runtimes/sim/guard/pace.ts';
+import { NANOS_PER_MS } from '../../../../../../harness/base/time.ts';
 
 /** The verdict after this number of steps, `apart` nanoseconds from each other. */
 function verdictOn(things: number, apart: number): string | undefined {

@@ -3,7 +3,7 @@
  * message with two. Each of its events ends, but virtual time hardly passes, so the run would never finish. No real
  * node does as much as the limits allow, so a node that exceeds them is ended like a crashed one.
  */
-import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../base/time.ts';
+import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../../base/time.ts';
 
 /** Maximum events and messages in a window of this length. A node that was paused handles thousands at once. */
 const LIMITS = [
