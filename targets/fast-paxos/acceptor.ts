@@ -297,8 +297,9 @@ export abstract class Acceptor extends Learner {
    * entry is harmless, fills that slot, and brings all acceptors back in step.
    */
   #catchUp(entry: Entry): void {
-    if (this.any === null) return;
-    for (const { votes } of this.open.values()) {
+    if (this.any === null || this.#hasVoted(entry, this.any)) return;
+    for (const { slot, votes } of this.open.values()) {
+      if (slot < this.#free) continue;
       for (const vote of votes.values()) if (vote.entry.id === entry.id) this.#voteAlike(vote);
     }
   }
