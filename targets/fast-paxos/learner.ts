@@ -6,8 +6,8 @@
  *
  * A learner that is behind fetches entries from other nodes, or a snapshot if the entries are compacted.
  *
- * A node is built in layers, each a class that extends the one before: Learner, Acceptor, Coordinator,
- * FastPaxosNode (clients). A broken variant overrides one method of any layer.
+ * A node is built in layers, each a class that extends the one before: Learner, Acceptor, Proposer,
+ * Coordinator, FastPaxosNode (clients). A broken variant overrides one method of any layer.
  */
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
