@@ -2,6 +2,7 @@
  * Describes mistakes in a user's target together with the line to fix. An error has a stack that names the line. A
  * function that returned a wrong value leaves no stack, so the debugger is asked where the function is defined.
  */
+import type { Session } from 'node:inspector';
 import { inspect } from 'node:util';
 import { UsageError, messageOf } from './errors.ts';
 import { type CodePlace, placeName, sourceOf, userPlaceIn } from './stack.ts';
@@ -14,7 +15,7 @@ const SLIPS: ReadonlySet<string> = new Set(['RangeError', 'ReferenceError', 'Syn
 
 /** Cache of `atFunction`. */
 const known = new WeakMap<object, string>();
-/** The URLs of the scripts that the debugger has listed, by id. */
+/** The URLs of the scripts that the inspector has listed, by id. */
 const scripts = new Map<string, string>();
 
 /**
@@ -56,15 +57,13 @@ export function givenWords(value: unknown): string {
 }
 
 /**
- * Asks the debugger, the only way to find out where a function is defined. The debugger needs a tenth of a second to
- * list all scripts, so it lists them only when a script is new.
+ * Asks the inspector, the only way to find out where a function is defined. It needs a tenth of a second to list the
+ * scripts, so it lists them only when a script is new.
  */
 function placeOf(code: object): CodePlace | undefined {
-  const { Session } = process.getBuiltinModule('node:inspector');
-  const session = new Session();
+  const session = new (process.getBuiltinModule('node:inspector').Session)();
   let place: CodePlace | undefined;
   session.connect();
-  session.on('Debugger.scriptParsed', ({ params }) => scripts.set(params.scriptId, params.url));
   Reflect.set(globalThis, SUBJECT, code);
   try {
     // The session delivers each answer before `post` returns.
@@ -78,7 +77,7 @@ function placeOf(code: object): CodePlace | undefined {
             | { readonly scriptId: string; readonly lineNumber: number; readonly columnNumber: number }
             | undefined;
           if (location === undefined) return;
-          if (!scripts.has(location.scriptId)) session.post('Debugger.enable');
+          if (!scripts.has(location.scriptId)) listScripts(session, location.scriptId);
           const script = scripts.get(location.scriptId);
           if (script?.startsWith('file:') === true) place = { function: '', ...sourceOf(script, location) };
         },
@@ -89,4 +88,17 @@ function placeOf(code: object): CodePlace | undefined {
     session.disconnect();
   }
   return place;
+}
+
+/**
+ * The profiler lists only scripts whose functions have run, and the debugger lists all. The debugger is the last
+ * resort, because V8 optimises no promise in a process that has ever enabled it.
+ */
+function listScripts(session: Session, wanted: string): void {
+  session.post('Profiler.getBestEffortCoverage', (error, coverage) => {
+    if (error === null) for (const { scriptId, url } of coverage.result) scripts.set(scriptId, url);
+  });
+  if (scripts.has(wanted)) return;
+  session.on('Debugger.scriptParsed', ({ params }) => scripts.set(params.scriptId, params.url));
+  session.post('Debugger.enable');
 }
