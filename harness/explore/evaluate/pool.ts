@@ -317,13 +317,17 @@ class Member {
  */
 function v8Flags(heapMib: number): string[] {
   const limit = `--max-old-space-size=${heapMib}`;
-  if (Number.parseInt(process.versions.node) > NEWEST_TUNED_NODE) return [limit];
+  const major = Number.parseInt(process.versions.node);
+  if (major > NEWEST_TUNED_NODE) return [limit];
   return [
     limit,
     `--initial-old-space-size=${Math.ceil(Math.min(heapMib, HEAP_MIB) / 8)}`,
     '--retain-maps-for-n-gc=50',
     '--no-flush-bytecode',
     '--no-lazy-feedback-allocation',
+    // Otherwise a `for…in` loop that meets numbers as names is optimised and discarded for ever.
+    // Node.js 22 lacks this flag.
+    ...(major >= 24 ? ['--no-enable-enumerated-keyed-access-bytecode'] : []),
   ];
 }
 
