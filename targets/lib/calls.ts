@@ -9,8 +9,12 @@ import { isJsonObject, received, type Json, type JsonObject } from '../../harnes
 import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeTimers } from '../../harness/node/program.ts';
 
-/** Time after which a request without an answer is sent again. It doubles each time, to spare a node that is slow. */
-const AGAIN_MS = { first: 100, longest: 1000 };
+/**
+ * Time after which a request without an answer is sent again. It doubles each time, to spare a node that is slow. With
+ * both numbers in one object, V8 discards the optimised code of `#call` again and again.
+ */
+const FIRST_AGAIN_MS = 100;
+const LONGEST_AGAIN_MS = 1000;
 /** A large transfer is not repeated before it could have arrived at this rate. Early copies would only slow it down. */
 const BYTES_PER_MS = 1000;
 /** A copy that is sent within this time often arrives while the receiver still works on the request. */
@@ -82,7 +86,7 @@ export class Calls {
     const id = `${this.incarnation}/${++this.#count}`;
     const deadline = clock.monotonic() + timeoutMs;
     const travelMs = ((bytes?.length ?? 0) + answerBytes) / BYTES_PER_MS;
-    let againMs = AGAIN_MS.first;
+    let againMs = FIRST_AGAIN_MS;
     let cancel = (): void => undefined;
     const settle: typeof done = (...answer) => {
       cancel();
@@ -97,7 +101,7 @@ export class Calls {
       }
       this.#send(to, { id, request }, bytes);
       cancel = timers.after(Math.min(leftMs, againMs + travelMs), send);
-      againMs = Math.min(2 * againMs, AGAIN_MS.longest);
+      againMs = Math.min(2 * againMs, LONGEST_AGAIN_MS);
     };
     always(!this.#open.has(id), 'no two open calls have the same id');
     this.#open.set(id, settle);
