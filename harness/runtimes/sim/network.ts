@@ -36,8 +36,9 @@ interface Transit {
   /** Whether the receiver will find damage and break the connection. */
   readonly damaged: boolean;
   lost: boolean;
-  /** Its size on a real link, computed on demand. */
-  size: number | undefined;
+  /** Its size on a real link. The exact size is costly, so this is an upper bound until it `isMeasured`. */
+  bytes: number;
+  isMeasured: boolean;
   /** Its place in `Transits`. */
   isListed: boolean;
   older: Transit | undefined;
@@ -47,6 +48,8 @@ interface Transit {
 /** The parcels on a link, as a linked list. A Set would hash every parcel, and rebuild its table all the time. */
 class Transits {
   size = 0;
+  /** The sum of their `bytes`. */
+  bytes = 0;
   oldest: Transit | undefined;
   #newest: Transit | undefined;
 
@@ -57,6 +60,7 @@ class Transits {
     else this.#newest.newer = transit;
     this.#newest = transit;
     this.size++;
+    this.bytes += transit.bytes;
   }
 
   /** Returns false if the parcel is not on the link. */
@@ -70,7 +74,15 @@ class Transits {
     transit.isListed = false;
     transit.older = transit.newer = undefined;
     this.size--;
+    this.bytes -= transit.bytes;
     return true;
+  }
+
+  /** Makes `bytes` exact. */
+  measure(): void {
+    this.bytes = 0;
+    for (let transit = this.oldest; transit !== undefined; transit = transit.newer)
+      this.bytes += measured(transit);
   }
 }
 
@@ -91,8 +103,6 @@ interface SimLink {
   readonly delays: ReadonlyMap<number, number>;
   /** Oldest first; includes parcels that wait at a paused node. */
   readonly transits: Transits;
-  /** An upper bound for the total size of `transits`. Exact sizes are costly, and computed only when it gets large. */
-  bytesAtMost: number;
 }
 
 export class SimNetwork {
@@ -124,7 +134,6 @@ export class SimNetwork {
         sent: 0,
         delays: delaysOf(settings, from, to),
         transits: new Transits(),
-        bytesAtMost: 0,
       });
       this.#links.set(from, new Map(others.map((to) => [to, link(to)])));
     }
@@ -277,20 +286,19 @@ export class SimNetwork {
 
   /** Sends one copy of the parcel. */
   #depart(link: SimLink, parcel: Parcel, damaged: boolean): Transit {
+    const copy = copyOf(parcel);
     const transit: Transit = {
       id: this.#transits++,
-      parcel: copyOf(parcel),
+      parcel: copy,
       damaged,
       lost: false,
-      size: undefined,
+      bytes: frameSizeOf(copy, textBytesAtMost),
+      isMeasured: false,
       isListed: false,
       older: undefined,
       newer: undefined,
     };
-    const bytesAtMost = frameSizeOf(transit.parcel, textBytesAtMost);
-    if (bytesAtMost > FRAME_BYTES_MAX)
-      requireFitting((transit.size = frameSizeOf(transit.parcel, textBytes)));
-    link.bytesAtMost += bytesAtMost;
+    if (transit.bytes > FRAME_BYTES_MAX) requireFitting(measured(transit));
     if (this.#world.observer !== undefined && 'message' in parcel)
       this.#world.note({
         time: this.#world.now,
@@ -307,7 +315,8 @@ export class SimNetwork {
     link.transits.add(transit);
     // As on real links (harness/node/network/peer-link.ts), the newest messages are kept, since they are most useful.
     if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link, 'overflow');
-    if (link.bytesAtMost > QUEUE_MAX.bytes) this.#limitBytes(link);
+    if (link.transits.bytes > QUEUE_MAX.bytes) link.transits.measure();
+    while (link.transits.bytes > QUEUE_MAX.bytes) this.#loseOldest(link, 'overflow');
     const arrive = (): void => {
       if (!transit.lost) this.#arrive(link, transit);
     };
@@ -369,16 +378,6 @@ export class SimNetwork {
     while (link.transits.size > 0) this.#loseOldest(link, why);
   }
 
-  #limitBytes(link: SimLink): void {
-    const total = (): number => {
-      let bytes = 0;
-      for (let transit = link.transits.oldest; transit !== undefined; transit = transit.newer)
-        bytes += transit.size ??= frameSizeOf(transit.parcel, textBytes);
-      return bytes;
-    };
-    while ((link.bytesAtMost = total()) > QUEUE_MAX.bytes) this.#loseOldest(link, 'overflow');
-  }
-
   #loseOldest(link: SimLink, why: LossReason): void {
     const { oldest } = link.transits;
     if (oldest === undefined) return;
@@ -414,6 +413,12 @@ function copyOf(parcel: Parcel): Parcel {
 
 function frameSizeOf(parcel: Parcel, measure: (value: Json) => number): number {
   return 'probe' in parcel ? frameSize(measure(parcel)) : frameSize(measure(parcel.message), parcel.bytes);
+}
+
+function measured(transit: Transit): number {
+  if (!transit.isMeasured) transit.bytes = frameSizeOf(transit.parcel, textBytes);
+  transit.isMeasured = true;
+  return transit.bytes;
 }
 
 /** The size that counts on a link with a limited rate. */
