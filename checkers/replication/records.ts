@@ -88,18 +88,27 @@ export const recordIntegrity: Checker = {
   },
 };
 
-/** Checks the reads of one file. A missed record is not looked for again, so a read costs about its length. */
+/**
+ * Checks the reads of one file. A missed record is not looked for again. Most reads begin with the whole text of the
+ * read before, and then only the records since that read need a look.
+ */
 function follow(calls: readonly Call[]): { missed: Missed[]; unread: Placed[] } {
   const expected = new Set<Placed>();
   const missed: Missed[] = [];
   const unread: Placed[] = [];
+  let before = '';
   for (const { call, isReturn } of moments(calls)) {
     if (!hasAnswer(call)) continue;
     if (isReturn && call.invoke.f === 'append') unread.push(placedBy(call));
     if (isReturn || call.invoke.f !== 'read') continue;
-    for (const record of unread.splice(0)) expected.add(record);
+    const added = unread.splice(0);
+    for (const record of added) expected.add(record);
     const text = textOf(call.completion);
-    for (const record of expected) {
+    // V8 compares two strings much faster than `startsWith` does.
+    const head = text.slice(0, before.length);
+    const doubted = head === before ? added : expected;
+    before = text;
+    for (const record of doubted) {
       if (text.startsWith(record.value, record.offset)) continue;
       missed.push({ ...record, read: call });
       expected.delete(record);
