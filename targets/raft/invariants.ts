@@ -106,12 +106,16 @@ const RULES: Readonly<Record<string, Rule>> = {
 export function raftInvariants(
   replicasOf: (status: NodeStatus) => readonly NodeStatus[] = (status) => [status],
 ): Record<string, Invariant> {
+  // One look gives the same statuses to every rule, so they are grouped once.
+  let last: { readonly statuses: object; readonly groups: Group[] } | undefined;
   const groupsOf = (statuses: Parameters<Invariant>[0]): Group[] => {
+    if (last?.statuses === statuses) return last.groups;
     const groups: Map<NodeId, Status>[] = [];
     for (const id in statuses)
       replicasOf(statuses[id]).forEach((replica, at) => {
         if ('durableIndex' in replica) (groups[at] ??= new Map()).set(id, replica as unknown as Status);
       });
+    last = { statuses, groups };
     return groups;
   };
   return Object.fromEntries(
