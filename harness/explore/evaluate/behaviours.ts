@@ -19,6 +19,7 @@ const OFTEN = [1, 4, 32];
 const ERROR_LENGTH = 24;
 
 export class Behaviours implements SimObserver {
+  readonly rolesOnly = true;
   readonly #counts = new Map<string, number>();
   /** Types of the messages under way. */
   readonly #types = new Map<number, string>();

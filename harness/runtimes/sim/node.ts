@@ -383,10 +383,14 @@ export class SimNode implements Receiver, Culprit {
 
   /** Tells the observer of a changed status. */
   readonly #noteState = (): void => {
-    const status = this.#incarnation?.status;
-    if (status === undefined || isSameStatus(status, this.#stateSeen)) return;
+    const { world } = this.#plan;
+    const whole = this.#incarnation?.status;
+    if (whole === undefined) return;
+    const status =
+      world.observer?.rolesOnly === true ? { role: whole.role ?? '', epoch: whole.epoch ?? 0 } : whole;
+    if (isSameStatus(status, this.#stateSeen)) return;
     this.#stateSeen = received(status as Json) as NodeStatus;
-    this.#plan.world.note({ time: this.now, what: 'state', node: this.id, status });
+    world.note({ time: this.now, what: 'state', node: this.id, status });
   };
 
   #noteChange(change: LifecycleChange, reason?: string): void {

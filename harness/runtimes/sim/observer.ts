@@ -85,6 +85,8 @@ export type SimEntry = { readonly time: number } &
 
 /** Entries share their messages with the simulation, so an observer must copy what it wants to keep. */
 export interface SimObserver {
+  /** If true, a `state` has only role and epoch. Comparing and copying whole statuses slows a run down. */
+  readonly rolesOnly?: boolean;
   note(entry: SimEntry): void;
 }
 
