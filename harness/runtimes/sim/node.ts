@@ -1,6 +1,4 @@
-/**
- * One simulated node, across restarts: its disk, log and clock, and its current incarnation if any.
- */
+/** One simulated node, across restarts: its disk, log and clock, and its current incarnation if any. */
 import { inspect } from 'node:util';
 import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
 import { received, type Json, type JsonObject } from '../../base/json.ts';

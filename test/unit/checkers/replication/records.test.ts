@@ -16,6 +16,11 @@ describe('record-append', () => {
     for (const text of ['', 'b\na', 'a\nb\n']) assert.equal(valid(append('a\n', 2), read(text)), false, text);
   });
 
+  it('should look for a new record in a read that extends the one before', () => {
+    const upTo = (text) => valid(append('a\n', 0), read('a\n'), append('b\n', 2), read(text));
+    assert.deepEqual(['a\nb\n', 'a\nc\n', 'a\n', 'c\nb\n'].map(upTo), [true, false, false, false]);
+  });
+
   it('should let only a concurrent read miss a record', () => {
     const [begin, end] = read('');
     assert.equal(valid([begin], append('a\n', 0), [end], read('a\n')), true);
