@@ -1,6 +1,6 @@
 /**
  * Describes mistakes in a user's target together with the line to fix. An error has a stack that names the line. A
- * function that returned a wrong value leaves no stack, so the debugger is asked where the function is defined.
+ * function that returned a wrong value leaves no stack, so the inspector is asked where the function is defined.
  */
 import type { Session } from 'node:inspector';
 import { inspect } from 'node:util';
@@ -92,7 +92,7 @@ function placeOf(code: object): CodePlace | undefined {
 
 /**
  * The profiler lists only scripts whose functions have run, and the debugger lists all. The debugger is the last
- * resort, because V8 optimises no promise in a process that has ever enabled it.
+ * resort, because promises stay slower in a process that has ever enabled it.
  */
 function listScripts(session: Session, wanted: string): void {
   session.post('Profiler.getBestEffortCoverage', (error, coverage) => {

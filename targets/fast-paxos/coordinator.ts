@@ -8,6 +8,8 @@
  * round i + 1, which is classic, so phase 2 can begin at once. If there are too few votes for that, the
  * coordinator suggests the value to acceptors that have not voted. If that does not help either, it starts a
  * new ballot with a new phase 1.
+ *
+ * proposer.ts sends the proposals, and round-choice.ts decides when a fast round begins and ends.
  */
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
