@@ -180,8 +180,9 @@ export const membership = defineFamily({
   draw(kind, nodes, random) {
     if (kind === RIVALS) return drawRivals(nodes, random);
     const node = kind.endsWith('-leader') || kind === 'join' ? null : random.pick(nodes);
-    const atOnce = kind.startsWith('replace') && random.fork('at once').chance(0.5);
-    return { node, ...(atOnce && { atOnce }) };
+    const isAtOnce = kind.startsWith('replace') && random.fork('at once').chance(0.5);
+    const leaver: z.infer<typeof LEAVER> = isAtOnce ? { node, atOnce: true } : { node };
+    return leaver;
   },
 
   async aim({ kind, parameters }, ledger) {
