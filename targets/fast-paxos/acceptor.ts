@@ -14,7 +14,7 @@ import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/fl
 import { bytesOf, isLarge } from '../lib/sizes.ts';
 import { nextPiece } from '../lib/replicated-log/promises.ts';
 import type { Entry } from './entry.ts';
-import { Learner, votesIn, type OpenSlot } from './learner.ts';
+import { Learner, votesIn, WINDOW_SLOTS, type OpenSlot } from './learner.ts';
 import type { Accept, Chosen, Heartbeat, Prepare, Suggest } from './messages.ts';
 import { isCollision, tally } from './quorums.ts';
 import type { Storage } from './storage.ts';
@@ -178,9 +178,11 @@ export abstract class Acceptor extends Learner {
   protected voteFast({ entry, delays }: Pending): void {
     const { any } = this;
     if (any === null || any.ballot !== this.storage.promised || this.#hasVoted(entry, any)) return;
+    if (this.isQueued(entry)) return;
     const openBytes = (): number => this.storage.votes.reduce((sum, vote) => sum + bytesOf(vote.entry), 0);
     if (isLarge(entry) && openBytes() >= INFLIGHT_BYTES_MAX) return;
     while (!this.#isFree(this.#free, any)) this.#free += 1;
+    if (this.#free > this.applied + WINDOW_SLOTS) return;
     const round = { ballot: any.ballot, step: FAST_STEP, fast: true };
     this.vote({ slot: this.#free, round, entry, delays: delays + 1 });
   }

@@ -17,7 +17,7 @@ import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { transferMs } from '../lib/replicated-log/flow.ts';
 import { PartialPromises } from '../lib/replicated-log/promises.ts';
 import { delaysOf } from './acceptor.ts';
-import { votesIn, type OpenSlot } from './learner.ts';
+import { CATCH_UP_MS, votesIn, type OpenSlot } from './learner.ts';
 import type { Heard, PromiseReply, Reject } from './messages.ts';
 import { Proposer, type Candidacy } from './proposer.ts';
 import { highestRound, isCollision, tally } from './quorums.ts';
@@ -28,6 +28,8 @@ import { FAST_STEP, FOUND_STEP, type Round } from './votes.ts';
 const STUCK_FACTOR = 5;
 /** A coordinator takes the rare path to a new ballot only after this time, so that it still makes progress. */
 const SETTLED_MS = 1000;
+/** A node that is far behind leaves the elections to others for this many of the longest election timeouts. */
+const DEFERRED_TIMEOUTS = 5;
 
 export abstract class Coordinator extends Proposer {
   readonly #choice = new RoundChoice(this.options, this.quorums);
@@ -37,7 +39,16 @@ export abstract class Coordinator extends Proposer {
 
   /** Becomes a candidate. If an earlier attempt got neither enough answers nor a rejection, it reuses that ballot. */
   protected stand(): void {
-    if (this.candidacy === null) this.#beginBallot();
+    if (this.candidacy === null && !this.#defers()) this.#beginBallot();
+  }
+
+  /**
+   * True if another node should coordinate. Nodes fetch what they miss from the coordinator, so one that is far behind
+   * keeps all of them from applying entries. The wait is limited, because the node that is ahead may have died.
+   */
+  #defers(): boolean {
+    const [, longestMs] = this.options.electionTimeoutMs;
+    return this.isFarBehind && this.now() - this.heardMoreAt < DEFERRED_TIMEOUTS * longestMs;
   }
 
   /**
@@ -64,7 +75,10 @@ export abstract class Coordinator extends Proposer {
 
   protected onReject({ ballot, promised }: Reject): void {
     this.#highest = Math.max(this.#highest, promised);
-    if (this.candidacy?.ballot !== ballot) return;
+    if (this.candidacy?.ballot === ballot) this.#resign();
+  }
+
+  #resign(): void {
     this.ballotRaised();
     this.electionTimer.reset();
   }
@@ -104,7 +118,7 @@ export abstract class Coordinator extends Proposer {
     const replies = [...candidacy.promises.values()];
     const base = Math.max(candidacy.base, this.applied, ...replies.map(({ applied }) => applied));
     const votes = replies.flatMap((reply) => reply.votes.filter(({ slot }) => slot > base));
-    const last = Math.max(base, ...votes.map(({ slot }) => slot));
+    const last = votes.reduce((highest, { slot }) => Math.max(highest, slot), base);
     const bySlot = Map.groupBy(votes, ({ slot }) => slot);
     always(2 * replies.length > this.nodes.length, 'a coordinator has the promises of a majority');
     sometimes(base > this.applied, 'a new coordinator lacks chosen slots');
@@ -182,6 +196,12 @@ export abstract class Coordinator extends Proposer {
     const givesUp = this.now() - this.#ledSince > SETTLED_MS && rarely('begin a new ballot');
     if (givesUp || this.#mustLeaveFastRound(candidacy) || this.#isStuck(candidacy)) {
       this.#beginBallot();
+      return;
+    }
+    // Each term leaves time to catch up, because this node may be the only one that reaches a majority.
+    if (this.now() - this.#ledSince > CATCH_UP_MS && this.#defers()) {
+      this.context.log.info('resigned', { applied: this.applied });
+      this.#resign();
       return;
     }
     this.#heartbeat(candidacy);

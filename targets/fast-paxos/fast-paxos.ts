@@ -219,6 +219,7 @@ export class FastPaxosNode extends Coordinator {
     for (const [id, request] of this.pending) {
       if (request.deadline <= now) {
         this.pending.delete(id);
+        this.withdraw(request.entry);
         for (const { reject } of request.waiting) reject(new Error('not applied in time; it may be later'));
       } else if (now - request.sentAt > this.options.resendMs)
         this.#route(

@@ -32,6 +32,16 @@ import { choosableValue, quorumsOf, type Quorums } from './quorums.ts';
 import type { Storage } from './storage.ts';
 import { compareRounds, FAST_STEP, kindOf, sameEntry, type Kind, type Round, type Vote } from './votes.ts';
 
+/**
+ * A node gives new entries only slots that are at most this far beyond its applied ones. So a slot that is not chosen
+ * cannot make the open slots pile up, and a new coordinator has at most this many to complete.
+ */
+export const WINDOW_SLOTS = 1024;
+/** A node is far behind if it needs longer than this to reach a slot that another node has applied. */
+export const CATCH_UP_MS = 1000;
+/** A node gives up a partly received snapshot if no chunk arrives for this many times `resendMs`. */
+const SILENT_RESENDS = 4;
+
 /** A slot whose chosen entry this node does not know. */
 export interface OpenSlot {
   readonly slot: number;
@@ -70,7 +80,13 @@ export abstract class Learner {
   protected heardMoreAt = -Infinity;
   /** The decisions of chosen slots that wait for an earlier slot before they are applied. */
   readonly #decisions = new Map<number, Decision>();
+  /** The ids of the entries in those slots, each with its slot. */
+  readonly #queued = new Map<string, number>();
+  /** A slot that another node has applied, and when this node heard of it. It stays until this node has applied it. */
+  #goal = { slot: 0, since: 0 };
   readonly #incoming = new IncomingSnapshot();
+  /** The node that sent the last chunk of an unfinished snapshot, and when. */
+  #lastChunk: { readonly from: NodeId; readonly at: number } | null = null;
   #fetchedAt = -Infinity;
   /** The size of the queries since the last snapshot. They fill the log as commands do. */
   #queriedBytes = 0;
@@ -180,6 +196,16 @@ export abstract class Learner {
     return slot <= this.applied || this.storage.chosenAt(slot) !== undefined;
   }
 
+  /** True if the entry is chosen and waits for an earlier slot. Another slot would not get it applied sooner. */
+  protected isQueued({ id }: Entry): boolean {
+    return this.#queued.has(id);
+  }
+
+  /** True if this node was still short of its goal when it last heard of a node that is ahead. */
+  protected get isFarBehind(): boolean {
+    return this.applied < this.#goal.slot && this.heardMoreAt - this.#goal.since > CATCH_UP_MS;
+  }
+
   protected onVoted(from: NodeId, { votes }: Voted): void {
     for (const vote of votes) if (!this.isChosen(vote.slot)) this.count(from, vote);
   }
@@ -229,6 +255,7 @@ export abstract class Learner {
     }
     this.storage.choose(slot, entry);
     this.open.delete(slot);
+    this.#queued.set(entry.id, slot);
     if (decision !== undefined) this.#decisions.set(slot, decision);
     this.slotChosen(slot, entry, decision?.kind);
     this.applyChosen();
@@ -240,6 +267,7 @@ export abstract class Learner {
       this.applied += 1;
       this.storage.release(this.applied);
       this.open.delete(this.applied);
+      this.#queued.delete(entry.id);
       const outcome = this.#apply(this.applied, entry);
       sometimes(this.recent.has(entry.id), 'an entry is chosen in two slots');
       if (entry.id !== NO_OP.id && !this.recent.has(entry.id)) this.recent.set(entry.id, { outcome });
@@ -264,7 +292,15 @@ export abstract class Learner {
   protected heardOf(from: NodeId, applied: number): void {
     if (applied <= this.applied) return;
     this.heardMoreAt = this.now();
-    if (this.now() - this.#fetchedAt >= this.options.resendMs) this.#fetch(from);
+    if (this.applied >= this.#goal.slot) this.#goal = { slot: applied, since: this.now() };
+    if (this.now() - this.#fetchedAt >= this.options.resendMs) this.#fetch(this.#snapshotSender() ?? from);
+  }
+
+  /** The node whose snapshot is arriving. A fetch from another node would discard the chunks so far. */
+  #snapshotSender(): NodeId | undefined {
+    const last = this.#lastChunk;
+    const isRecent = last !== null && this.now() - last.at < SILENT_RESENDS * this.options.resendMs;
+    return isRecent ? last.from : undefined;
   }
 
   #fetch(from: NodeId): void {
@@ -304,10 +340,11 @@ export abstract class Learner {
   }
 
   protected onSnapshotChunk(from: NodeId, chunk: SnapshotChunk): void {
-    if (chunk.index <= this.applied) return;
+    if (chunk.index <= this.applied || from !== (this.#snapshotSender() ?? from)) return;
     const whole = this.#incoming.add(from, chunk);
     if (whole === 'misplaced') return;
     sometimes(whole !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
+    this.#lastChunk = whole === 'unfinished' ? { from, at: this.now() } : null;
     if (whole === 'unfinished') this.#fetch(from);
     else this.#install(whole);
   }
@@ -320,6 +357,7 @@ export abstract class Learner {
     this.#restoreSnapshot();
     for (const known of [this.open, this.#decisions])
       for (const slot of known.keys()) if (slot <= index) known.delete(slot);
+    for (const [id, slot] of this.#queued) if (slot <= index) this.#queued.delete(id);
     this.context.log.info('snapshot-installed', { index });
     this.slotsCovered(index);
     this.#fetchedAt = -Infinity;

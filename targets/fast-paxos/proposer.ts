@@ -12,6 +12,7 @@ import type { PartialPromises } from '../lib/replicated-log/promises.ts';
 import { bytesOf } from '../lib/sizes.ts';
 import { Acceptor } from './acceptor.ts';
 import type { Entry } from './entry.ts';
+import { WINDOW_SLOTS } from './learner.ts';
 import type { Accepted, PromiseReply } from './messages.ts';
 import { CLASSIC_STEP, compareRounds, FAST_STEP, sameEntry, type Kind, type Vote } from './votes.ts';
 
@@ -81,9 +82,14 @@ export abstract class Proposer extends Acceptor {
    * unanswered, share a message.
    */
   protected assign(entry: Entry, delays: number): void {
-    if (!this.assigns || this.#isProposed(entry)) return;
+    if (!this.assigns || this.isQueued(entry) || this.#isProposed(entry)) return;
     this.#unassigned.set(entry.id, { entry, delays });
     this.#planAssignment();
+  }
+
+  /** Gives the entry no slot, unless it has one already. */
+  protected withdraw({ id }: Entry): void {
+    this.#unassigned.delete(id);
   }
 
   #planAssignment(): void {
@@ -100,12 +106,17 @@ export abstract class Proposer extends Acceptor {
 
   #mayAssign(now: number): boolean {
     // Spares the sum below, which measures every open proposal.
-    if (this.#unassigned.size === 0) return false;
+    if (this.#unassigned.size === 0 || this.#room() <= 0) return false;
     const inflight = this.proposals.size === 0 ? 0 : 1;
     let bytes = 0;
     for (const { vote } of this.proposals.values()) bytes += bytesOf(vote.entry);
     const pipeline = { inflight, bytes, waiting: this.#unassigned.size, sentAt: this.#assignedAt };
     return mayFollow(pipeline, { ...this.options, maxInflight: Infinity }, now);
+  }
+
+  /** The number of free slots in the window. */
+  #room(): number {
+    return this.candidacy === null ? 0 : this.applied + WINDOW_SLOTS + 1 - this.candidacy.next;
   }
 
   #gather(): void {
@@ -122,7 +133,8 @@ export abstract class Proposer extends Acceptor {
     if (candidacy === null) return;
     this.#assignedAt = this.now();
     const round = { ballot: candidacy.ballot, step: CLASSIC_STEP, fast: false };
-    const some = batchOf([...this.#unassigned.values()].slice(0, this.options.maxBatch)).entries;
+    const count = Math.min(this.options.maxBatch, this.#room());
+    const some = batchOf([...this.#unassigned.values()].slice(0, count)).entries;
     for (const { entry } of some) this.#unassigned.delete(entry.id);
     this.propose(some.map((own, offset) => ({ ...own, slot: candidacy.next + offset, round })));
     candidacy.next += some.length;
