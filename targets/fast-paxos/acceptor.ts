@@ -172,8 +172,9 @@ export abstract class Acceptor extends Learner {
   }
 
   /**
-   * Votes for the entry in the next free slot. Does nothing outside a fast round, or if this acceptor has already voted
-   * for the entry. Every vote goes to all nodes, so a large entry waits while many bytes are in open slots.
+   * Votes for the entry in the next free slot. Does nothing outside a fast round, or if the entry has a vote of this
+   * acceptor or is chosen. The entry waits while the window is full. Every vote goes to all nodes, so a large entry
+   * also waits while many bytes are in open slots.
    */
   protected voteFast({ entry, delays }: Pending): void {
     const { any } = this;

@@ -9,6 +9,8 @@
  * coordinator suggests the value to acceptors that have not voted. If that does not help either, it starts a
  * new ballot with a new phase 1.
  *
+ * A coordinator that is far behind resigns, so that a node with the missing entries takes over.
+ *
  * proposer.ts sends the proposals, and round-choice.ts decides when a fast round begins and ends.
  */
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -28,8 +30,6 @@ import { FAST_STEP, FOUND_STEP, type Round } from './votes.ts';
 const STUCK_FACTOR = 5;
 /** A coordinator takes the rare path to a new ballot only after this time, so that it still makes progress. */
 const SETTLED_MS = 1000;
-/** A node that is far behind leaves the elections to others for this many of the longest election timeouts. */
-const DEFERRED_TIMEOUTS = 5;
 
 export abstract class Coordinator extends Proposer {
   readonly #choice = new RoundChoice(this.options, this.quorums);
@@ -44,11 +44,12 @@ export abstract class Coordinator extends Proposer {
 
   /**
    * True if another node should coordinate. Nodes fetch what they miss from the coordinator, so one that is far behind
-   * keeps all of them from applying entries. The wait is limited, because the node that is ahead may have died.
+   * keeps all of them from applying entries. The node that is ahead may have died, so the wait lasts only for two
+   * elections and the short term of another node that is far behind.
    */
   #defers(): boolean {
     const [, longestMs] = this.options.electionTimeoutMs;
-    return this.isFarBehind && this.now() - this.heardMoreAt < DEFERRED_TIMEOUTS * longestMs;
+    return this.isFarBehind && this.now() - this.heardMoreAt < 2 * longestMs + CATCH_UP_MS;
   }
 
   /**

@@ -34,7 +34,7 @@ import { compareRounds, FAST_STEP, kindOf, sameEntry, type Kind, type Round, typ
 
 /**
  * A node gives new entries only slots that are at most this far beyond its applied ones. So a slot that is not chosen
- * cannot make the open slots pile up, and a new coordinator has at most this many to complete.
+ * cannot make later ones pile up.
  */
 export const WINDOW_SLOTS = 1024;
 /** A node is far behind if it needs longer than this to reach a slot that another node has applied. */
@@ -82,7 +82,7 @@ export abstract class Learner {
   readonly #decisions = new Map<number, Decision>();
   /** The ids of the entries in those slots, each with its slot. */
   readonly #queued = new Map<string, number>();
-  /** A slot that another node has applied, and when this node heard of it. It stays until this node has applied it. */
+  /** A slot that another node has applied, and when this node heard of it. It measures how far behind this node is. */
   #goal = { slot: 0, since: 0 };
   readonly #incoming = new IncomingSnapshot();
   /** The node that sent the last chunk of an unfinished snapshot, and when. */
@@ -291,8 +291,10 @@ export abstract class Learner {
   /** Fetches missing entries if the other node has applied more, unless an earlier fetch may still be answered. */
   protected heardOf(from: NodeId, applied: number): void {
     if (applied <= this.applied) return;
+    // After a silence, the node that set the goal may be gone.
+    const isStale = this.now() - this.heardMoreAt > CATCH_UP_MS;
+    if (isStale || this.applied >= this.#goal.slot) this.#goal = { slot: applied, since: this.now() };
     this.heardMoreAt = this.now();
-    if (this.applied >= this.#goal.slot) this.#goal = { slot: applied, since: this.now() };
     if (this.now() - this.#fetchedAt >= this.options.resendMs) this.#fetch(this.#snapshotSender() ?? from);
   }
 
