@@ -325,8 +325,8 @@ class Drive {
   #work(): Generator {
     const { plan, workload, operations } = this.#request;
     if (operations !== undefined) return scriptGenerator(operations);
-    const { concurrency, habits } = plan;
-    const options = { concurrency, contention: habits?.contention, keyLife: habits?.keyLife };
+    const { concurrency, timeLimitMs, habits } = plan;
+    const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
     const work = generatorOf(workload, 'generator', options);
     const paced = plan.rate === undefined ? work : rate(plan.rate, work);
     return habits === undefined ? paced : withHabits(habits, paced);

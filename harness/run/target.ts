@@ -18,6 +18,8 @@ import type { OptionRanges } from './search-options.ts';
 export interface WorkloadOptions {
   /** Client threads. */
   readonly concurrency: number;
+  /** The planned time of the clients' work. Stalls can prolong it. */
+  readonly timeLimitMs?: number | undefined;
   /**
    * A search asks for this multiple of the usual number of clients on one key, lock or account. Keep it within what
    * the checkers can decide. Absent: as usual.

@@ -4,8 +4,8 @@
  * the store must refuse.
  *
  * Every second burst is a flood: it is larger than a message may be, and makes a list grow too large. Every replica
- * encodes each byte many times. So the first flood comes after 20 s, which spares the short runs of a search, and all
- * large values are soon deleted.
+ * encodes each byte many times. So only a run that is planned for more than 20 s has floods, which spares the runs of a
+ * search even if stalls prolong them. All large values are soon deleted.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { Invocation } from '../../../harness/client/client.ts';
@@ -21,7 +21,7 @@ import {
   timeLimit,
   type Generator,
 } from '../../../harness/generator/index.ts';
-import type { Workload } from '../../../harness/run/target.ts';
+import type { Workload, WorkloadOptions } from '../../../harness/run/target.ts';
 import { large } from '../../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../../lib/sizes.ts';
 import { consensus } from '../consensus.ts';
@@ -52,7 +52,7 @@ const each = (operations: readonly Invocation[]): Generator => fromFunction((ind
 type BurstOf = (name: number, sizes: Sizes) => { burst: Invocation[]; after: Invocation[] };
 
 /** Alternates bursts with reads and updates of small values. `f` is the function that updates. */
-function inBursts(f: string, burstOf: BurstOf): Generator {
+function inBursts(f: string, { timeLimitMs = Infinity }: WorkloadOptions, burstOf: BurstOf): Generator {
   const small = defer(({ time }) =>
     fromFunction((index, { random }) => {
       const key = `${time}/${Math.floor(index / SMALL.keys / SMALL.operations)}/${random.int(SMALL.keys)}`;
@@ -72,7 +72,7 @@ function inBursts(f: string, burstOf: BurstOf): Generator {
     });
   return sequence(
     defer(({ random }) => timeLimit(random.between(...FIRST_MS), small)),
-    cycle(sequence(round(USUAL), round(FLOOD))),
+    cycle(sequence(round(USUAL), round(timeLimitMs > BETWEEN_MS ? FLOOD : USUAL))),
   );
 }
 
@@ -117,7 +117,7 @@ export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): W
     operations: { read, write, append, delete: '{ key } removes the value' },
     mayFail: ['append', 'delete'],
     searchOptions: { [`${prefix}snapshotChunk`]: CHUNKS },
-    generator: () => inBursts('write', burstOf),
+    generator: (options) => inBursts('write', options, burstOf),
     finalGenerator: ({ keys }) => sequence(readEveryKey(keys), lastly),
   };
 }
@@ -132,8 +132,8 @@ export const largeProposals: Workload = {
   ...consensus,
   name: 'large-proposals',
   summary: 'bursts of proposals of up to 2 MB among small ones; each instance chooses one proposed value',
-  generator: () =>
-    inBursts('propose', (name, { written }) => {
+  generator: (options) =>
+    inBursts('propose', options, (name, { written }) => {
       const keys = [`${name}/one`, `${name}/other`];
       return {
         burst: written.map((bytes, at) => ({
