@@ -69,7 +69,8 @@ export default defineTarget({
     // The queue has many commands, and a large state.
     snapshotThreshold: { least: 30, most: 500 },
     snapshotChunk: { least: 4000, most: 30_000 },
-    maxBatch: { least: 2, most: 32 },
+    // One round trip may carry a single batch. With fewer commands, 50 clients on a slow network would mostly time out.
+    maxBatch: { least: 8, most: 32 },
     // A client must see its job done before the queue forgets it.
     keepJobs: { least: 8, most: 100 },
     keepDeadLetters: { least: 1, most: 20 },
