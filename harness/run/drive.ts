@@ -43,7 +43,7 @@ import { type ScheduledOperation, generatorOf, scriptGenerator } from './operati
 import type { Target, Workload } from './target.ts';
 import { Triggers } from './faults/triggers.ts';
 
-/** Time limit for all final operations together. */
+/** Default time limit for all final operations together. */
 const FINAL_LIMIT_MS = 15_000;
 /** Time that a change of members gets to finish after all faults are healed. */
 const SETTLE_LIMIT_MS = 10_000;
@@ -391,7 +391,7 @@ class Drive {
     const final = generatorOf(workload, 'finalGenerator', { concurrency: plan.concurrency, keys, nodes });
     if (final === undefined) return;
     observer.phase('final operations on the healed cluster');
-    await this.#interpret(timeLimit(FINAL_LIMIT_MS, clients(final)));
+    await this.#interpret(timeLimit(workload.finalLimitMs ?? FINAL_LIMIT_MS, clients(final)));
   }
 
   async #interpret(generator: Generator): Promise<void> {

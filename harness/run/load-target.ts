@@ -87,6 +87,7 @@ const shape = z.object({
       z.object({
         name: z.string(),
         generator: FUNCTION,
+        finalLimitMs: z.number().positive().optional(),
         mayFail: z.array(z.string()).optional(),
         searchOptions: optionRangesShape.optional(),
         checkers: z.array(z.object({ name: z.string() })),

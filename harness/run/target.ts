@@ -42,11 +42,13 @@ export interface Workload {
   generator(options: WorkloadOptions): Generator;
   /**
    * Operations after all faults are healed, such as a read of each of the `keys` that the test used, or on each of the
-   * `nodes`. They may take 15 s.
+   * `nodes`. They may take `finalLimitMs`.
    */
   finalGenerator?(
     options: WorkloadOptions & { readonly keys: readonly Json[]; readonly nodes?: readonly NodeId[] },
   ): Generator;
+  /** Time limit for all final operations together. Default: 15 s. Raise it if they wait for work that has piled up. */
+  readonly finalLimitMs?: number;
   /**
    * Operations that prove progress. Each is retried on any client until it succeeds; when all have succeeded, the
    * majority that was left alone has made progress (harness/run/progress.ts). Begin with a change, which reads may

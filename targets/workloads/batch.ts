@@ -89,6 +89,8 @@ export const batch: Workload = {
   },
   // The newest jobs come first, because their results may not have been read yet.
   finalGenerator: ({ keys }) => readEveryKey(keys.toReversed(), () => delay(GAP_MS, RESULTS)),
+  // Each client can leave a job running. On a slow network, a cluster ends only one or two in a second.
+  finalLimitMs: 60_000,
   checkers: [batchResult(examples, JOBS_KEPT)],
 };
 

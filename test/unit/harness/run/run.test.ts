@@ -13,6 +13,7 @@ import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
 import type { RunObserver } from '../../../../harness/run/drive.ts';
 import type { Reporter, RunRecord } from '../../../../harness/store/reporter.ts';
 import type { TestPlan } from '../../../../harness/store/results.ts';
+import { op, sequence, sleep } from '../../../../harness/generator/index.ts';
 import { runTest } from '../../../../harness/run/run.ts';
 import { faults, kill } from '../../../../nemesis/index.ts';
 import target from '../../../fixtures/targets/checked-target.ts';
@@ -87,6 +88,18 @@ describe('runTest', () => {
     for (const file of ['test.json', 'history.jsonl', 'results.json', 'faults.json', 'harness.log'])
       assert.ok(existsSync(join(directory, file)), file);
   });
+
+  for (const [finalLimitMs, count] of [
+    [undefined, 1],
+    [20, 0],
+  ] as const) {
+    it(`should begin ${count} late final reads with the limit ${finalLimitMs ?? 'the default'}`, async () => {
+      const finalGenerator = () => sequence(sleep(100), op('read', 'late'));
+      const workload = { ...target.workloads[0], finalGenerator, finalLimitMs };
+      const { history } = await run({ workload });
+      assert.equal(history.filter(({ type, value }) => type === 'invoke' && value === 'late').length, count);
+    });
+  }
 
   it('should write the faults that happened as a schedule', async () => {
     const given = { family: 'kill', kind: 'one', trigger: { operations: 5 }, lastsMs: 100 };
