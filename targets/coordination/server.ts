@@ -74,7 +74,9 @@ export class CoordinationServer extends RaftNode {
   }
 
   private async endSession(f: 'close-session' | 'expire-session', session: number): Promise<Outcome> {
-    const outcome = await this.propose({ f, session });
+    const outcome = await (f === 'expire-session'
+      ? this.proposeOwn({ f, session })
+      : this.propose({ f, session }));
     this.sessions.ended(session);
     this.promises.arrivals.delete(session);
     return outcome;

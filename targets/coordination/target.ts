@@ -56,6 +56,9 @@ export default defineTarget({
     snapshotThreshold: { least: 1, most: 16 },
     snapshotTrailing: { least: 0, most: 2 },
     snapshotChunk: { least: 256, most: 2048 },
+    // One round trip may carry a single batch. With fewer commands, 50 clients on a slow network would take so long to
+    // open sessions and to leave their lines that a lock would seem stuck.
+    maxBatch: { least: 4, most: 16 },
     // Each leader gives a session its full timeout, so a tenure must be longer than that.
     tenureMs: { least: 1500, most: 4000 },
   },

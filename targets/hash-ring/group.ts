@@ -117,7 +117,7 @@ export class Group extends Reconfiguration {
       (next ?? []).every((node) => this.log.members.voters.includes(node)),
       'only voters become members',
     );
-    return this.propose({ f: 'replace', epoch, members, next });
+    return this.proposeOwn({ f: 'replace', epoch, members, next });
   }
 
   async #changeVoters(): Promise<void> {

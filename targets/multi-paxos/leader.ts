@@ -57,7 +57,7 @@ const HEARTBEAT = { commands: [], delays: 0 };
 
 export abstract class Leader extends Candidate {
   /** Commands of clients that have no slot yet. */
-  private waiting: { readonly command: Command; readonly client: Client }[] = [];
+  protected waiting: { readonly command: Command; readonly client: Client }[] = [];
   /** Proposed batches not yet known to be chosen, by first slot and in the order of slots. */
   private batches = new Map<number, Batch>();
   private peers: ReadonlyMap<NodeId, Peer> = new Map();

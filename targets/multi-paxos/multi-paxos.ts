@@ -6,6 +6,7 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
 import { DecisionLog } from '../lib/replicated-log/decisions.ts';
 import { Backlog } from '../lib/backlog.ts';
+import { requireRoom } from '../lib/replicated-log/pipeline.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import { storeHandlers } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome, Query } from '../lib/replicated-log/state-machine.ts';
@@ -83,6 +84,7 @@ export class PaxosNode extends Leader {
   /** Proposes a command. Resolves when it is chosen and applied. */
   private command(command: Command): Promise<Outcome> {
     this.requireLeadership();
+    requireRoom(this.proposals.size + this.waiting.length, this.options);
     const cameAt = this.context.clock.monotonic();
     return this.backlog.admit(
       command,

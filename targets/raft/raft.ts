@@ -6,6 +6,7 @@ import type { Json } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
 import { Backlog } from '../lib/backlog.ts';
+import { requireRoom } from '../lib/replicated-log/pipeline.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command, Outcome } from '../lib/replicated-log/state-machine.ts';
 import { malformed } from '../lib/requests.ts';
@@ -107,10 +108,20 @@ export abstract class RaftNode extends Reads {
   }
 
   /**
-   * Puts a command in the log. Resolves when it is committed and applied (section 6.3). Throws a Refusal at once,
-   * also on a leader, if it is busy or hands over.
+   * Puts a client's command in the log. Resolves when it is committed and applied (section 6.3). Throws a Refusal at
+   * once, also on a leader, if it is busy or hands over.
    */
   protected propose(command: Command): Promise<Outcome> {
+    this.requireLeadership();
+    requireRoom(this.proposals.size, this.options);
+    return this.proposeOwn(command);
+  }
+
+  /**
+   * Like `propose`, for a command that the service needs for its own progress. Clients could take all the room for
+   * ever, so only the limit on bytes applies. The caller must not repeat the command without end while it waits.
+   */
+  protected proposeOwn(command: Command): Promise<Outcome> {
     this.requireLeadership();
     if (this.transfer !== null)
       throw new Refusal('leadership is being handed over', { leader: this.transfer.to });

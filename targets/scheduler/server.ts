@@ -3,8 +3,7 @@
  * committed, so a deposed leader hands out nothing. The leader also moves the queue's time on while no client does.
  */
 import type { Json } from '../../harness/base/json.ts';
-import { sometimes } from '../../harness/node/assertions.ts';
-import { Refusal, type NodeStatus, type RequestHandler } from '../../harness/node/program.ts';
+import type { NodeStatus, RequestHandler } from '../../harness/node/program.ts';
 import { RaftNode } from '../raft/raft.ts';
 import { natural } from '../lib/options.ts';
 import type { Outcome } from '../lib/replicated-log/state-machine.ts';
@@ -12,9 +11,6 @@ import { QueueClock } from './clock.ts';
 import type { QueueCommand } from './commands.ts';
 import type { QueueQuery, Summary } from './machine.ts';
 import { COMMANDS, parsed, QUERIES } from './requests.ts';
-
-/** The log takes the commands for this many round trips to a follower: those under way, and the next ones. */
-const ROUND_TRIPS_MAX = 2;
 
 export abstract class QueueServer extends RaftNode {
   /** The functions that a job can name. */
@@ -38,21 +34,9 @@ export abstract class QueueServer extends RaftNode {
 
   private async execute(command: QueueCommand): Promise<Outcome> {
     this.requireLeadership();
-    this.requireRoom();
     const outcome = await this.propose({ ...command, time: this.clock.now(this.summary().moment.time) });
     this.context.failPoint(`after-${command.f}`);
     return outcome;
-  }
-
-  /**
-   * Clients and workers repeat a request whose answer is late, and each copy is a new entry. Behind a long line of
-   * entries every answer is late, so the copies alone could keep the line growing for ever.
-   */
-  private requireRoom(): void {
-    const waiting = this.log.lastIndex - this.commitIndex;
-    const isBusy = waiting >= ROUND_TRIPS_MAX * this.options.maxInflight * this.options.maxBatch;
-    sometimes(isBusy, 'the log of the queue has no room for a command');
-    if (isBusy) throw new Refusal(`busy: ${waiting} commands wait for a majority; try again`);
   }
 
   protected override leaderTicked(): void {

@@ -110,7 +110,7 @@ export class ConfigurationGroup extends Reconfiguration {
     });
     this.movedAt = this.context.clock.monotonic();
     try {
-      await this.propose({ f: 'move', epoch, moves });
+      await this.proposeOwn({ f: 'move', epoch, moves });
     } catch {
       // Leadership is lost, or is being handed over. The next leader decides what to move.
     }

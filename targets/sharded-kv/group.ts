@@ -69,7 +69,7 @@ export abstract class Group extends Reconfiguration {
   protected order(name: string, command: Command): void {
     if (this.ordered.has(name) && !rarely('order a step twice')) return;
     this.ordered.add(name);
-    void this.attempt(() => this.propose(command)).then(() => this.ordered.delete(name));
+    void this.attempt(() => this.proposeOwn(command)).then(() => this.ordered.delete(name));
   }
 
   /** A step that fails is taken again later: notices are repeated until all groups are done. */
