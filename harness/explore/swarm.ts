@@ -7,8 +7,8 @@
  * of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft paper;
  * among all families, a hundred runs do not.
  *
- * The search is not guided by the behaviours it has seen. Scenarios near a run that showed something new find broken
- * variants no sooner than fresh ones, because nearly every early run shows something new.
+ * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
+ * often than fresh ones (`npm run bench -- steering`), and a seed alone would not repeat them.
  */
 import {
   parseSettings,

@@ -22,7 +22,7 @@ import type { Mistake } from '../../mutants/catalogue/mistake.ts';
 import { plant } from '../../mutants/catalogue/patch.ts';
 import type { Benchmark, Measurement } from '../benchmark.ts';
 
-/** Mistakes that fail few runs, in targets whose runs are cheap. */
+/** Mistakes that fail few runs. */
 const MISTAKES = [
   'raft-overwritten-members-kept',
   'multi-paxos-evicted-session-reopened',
@@ -32,7 +32,7 @@ const MISTAKES = [
   'vote-after-lost-locks',
   'successor-skips-pre-commit',
 ];
-const RUNS_EACH = 80;
+const RUNS_EACH = 60;
 const WAYS = ['fresh', 'assertions', 'coverage'] as const;
 
 type Way = (typeof WAYS)[number];
