@@ -3,7 +3,7 @@
  * of faults, workloads or bad networks. A feature that is always there hides bugs that show only without it, and two
  * features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012).
  *
- * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A fifth
+ * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A tenth
  * of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft paper;
  * among all families, a hundred runs do not.
  *
@@ -59,8 +59,8 @@ const OTHERS = [0, 1, 1, 2, 2, 4, 8];
 const FEW = 4;
 /** The probability that a run includes one rare family, and the limit on the sum over all rare families. */
 const RARELY = { each: 0.1, all: 0.4 };
-/** Share of the runs with one sequence of faults and nothing else. */
-const ALONE = 0.2;
+/** Share of the runs with one sequence of faults and nothing else. For a target without a leader they are wasted. */
+const ALONE = 0.1;
 /** Among runs with partitions, the share whose partitions are chosen to cover a goal (covering.ts). */
 const COVERED = 0.5;
 /** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */
