@@ -68,8 +68,6 @@ const settings = z.strictObject({
 /** The settings apply while no fault is in force; faults come on top. */
 export type SimSettings = Readonly<z.infer<typeof settings>>;
 
-export type MessageDelay = SimSettings['delays'][number];
-
 /** Parses settings from a plan or a file, and fills in defaults. Throws a UsageError that begins with `name`. */
 export function parseSettings(changes: Json | undefined, name = 'simulator settings'): SimSettings {
   const result = settings.safeParse(changes ?? {});
