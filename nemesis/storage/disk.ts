@@ -16,8 +16,11 @@ import { defineNodeFamily, drawWhole } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
 
 const ANSWER_MS = 3000;
-/** After this many probes, an error must have shown. */
-const TRIES = 10;
+/**
+ * After this many probes, an error should have shown. At the lowest error rate, a disk whose reads fail passes the
+ * first number in one of ten cases. So a look after a miss takes the second, which it passes in one of a million.
+ */
+const TRIES = { first: 10, afterMiss: 62 };
 /**
  * This many probes must succeed after the fault. At the lowest error rate, a disk that still fails passes them all in
  * one of 100 cases.
@@ -61,19 +64,19 @@ interface Expected {
   readonly others: readonly Condition[];
 }
 
-async function askWitness(node: NodeId, expected: Expected): Promise<DiskState> {
-  const state = await askOnce(node, expected);
+async function askWitness(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
+  const state = await askOnce(node, expected, tries);
   // An error of another fault hides the error of this one.
   return state === 'well' && mayMissItsFiles(node, expected.others) ? 'masked' : state;
 }
 
-async function askOnce(node: NodeId, expected: Expected): Promise<DiskState> {
+async function askOnce(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
   const { trouble, ledger } = expected;
   if (trouble.slowMs !== undefined) {
     if (await isSlow(node, expected)) return 'faulty';
     return (await ledger.cluster.state(node)) === 'running' ? 'well' : 'masked';
   }
-  for (let tries = 0; tries < TRIES; tries++) {
+  for (let tried = 0; tried < tries; tried++) {
     const probe = await probeDisk(ledger.cluster, node, ANSWER_MS);
     if (probe === undefined) return silentWitness(node, ledger);
     if (errorsOf(trouble).some((code) => probe.error?.includes(code))) return 'faulty';
@@ -109,8 +112,12 @@ async function isWell(node: NodeId, expected: Expected): Promise<boolean> {
   return expected.trouble.slowMs === undefined || !(await isSlow(node, expected));
 }
 
-async function confirmTrouble(nodes: readonly NodeId[], expected: Expected): Promise<Confirmation> {
-  const witnesses = await Promise.all(nodes.map((node) => askWitness(node, expected)));
+async function confirmTrouble(
+  nodes: readonly NodeId[],
+  expected: Expected,
+  tries: number,
+): Promise<Confirmation> {
+  const witnesses = await Promise.all(nodes.map((node) => askWitness(node, expected, tries)));
   const count = (which: DiskState): number => witnesses.filter((state) => state === which).length;
   const found = `${count('faulty')} of ${nodes.length} nodes found their disk ${describe(expected.trouble)}`;
   const evidence = `${found}, ${count('died')} died of it`;
@@ -166,6 +173,7 @@ export const disk = defineNodeFamily({
     };
     // A slow disk kills no node.
     const hold = trouble.slowMs === undefined ? holdDistrusted(nodes, ledger, true) : undefined;
+    let tries = TRIES.first;
     return {
       description: `disk of ${nodes.join(' ')} ${describe(trouble)}`,
       nodes,
@@ -174,7 +182,11 @@ export const disk = defineNodeFamily({
         hold?.take();
         await ledger.impose(condition);
       },
-      confirm: () => confirmTrouble(nodes, expect()),
+      async confirm() {
+        const seen = await confirmTrouble(nodes, expect(), tries);
+        if (trouble.failing !== undefined && !seen.confirmed && seen.masked !== true) tries = TRIES.afterMiss;
+        return seen;
+      },
       async heal() {
         await ledger.lift(condition);
         hold?.letGo();

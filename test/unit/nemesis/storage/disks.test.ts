@@ -34,6 +34,25 @@ describe('faults of disks', () => {
     assert.deepEqual(await statesOf(cluster), ['running', 'running', 'running']);
   });
 
+  it('should find rare read errors at the look after a miss, and none on a disk that is well', async () => {
+    const cluster = await started();
+    const ledger = createLedger(cluster);
+    const rare = { ...ALL, trouble: { failing: 0.2, failingOn: ['read'] } };
+    let misses = 0;
+    for (let turn = 0; turn < 40; turn++) {
+      const fault = await begin(ledger, 'disk', 'failing-reads', 1, rare);
+      if (!(await fault.confirm()).confirmed) {
+        misses++;
+        for (let look = 0; look < 3; look++) assert.equal((await fault.confirm()).confirmed, true);
+      }
+      await fault.heal();
+    }
+    assert.ok(misses > 0);
+    const fault = await begin(ledger, 'disk', 'failing-reads', 1, rare);
+    await cluster.disks.break('n1', {});
+    for (let look = 0; look < 2; look++) assert.equal((await fault.confirm()).confirmed, false);
+  });
+
   it('should restart a node that was paused and meets the disk error only when it resumes', async () => {
     const cluster = await started(RESTLESS);
     const ledger = createLedger(cluster);
