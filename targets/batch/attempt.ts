@@ -36,6 +36,8 @@ export interface WorkerParts extends InputParts, Pick<NodeContext, 'log'> {
   readonly interrupted: Set<string>;
   /** Whether the master has said that the job is over. */
   hasEnded(): boolean;
+  /** Called for each file that the task writes before its end. */
+  wrote(): void;
 }
 
 export class Attempt {
@@ -85,7 +87,10 @@ export class Attempt {
         if (this.#pauses === 1 && rarely('lose a paused task')) this.#forget();
         if (this.#worker.hasEnded()) throw new Lost('the job has ended');
         if ('read' in step) given.push(await this.#inputs.read(step.read));
-        else await this.#write(step.write, blocks);
+        else {
+          await this.#write(step.write, blocks);
+          this.#worker.wrote();
+        }
       } else if (step.missing === 'state') throw new Lost('the thread of the paused task has ended');
       else if (step.missing === 'replay') replay = await this.#replay();
       else for (const input of step.missing) given.push(await this.#inputs.read(input));

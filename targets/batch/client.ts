@@ -7,6 +7,7 @@ import { completionOf, type ClientFactory, type Completion } from '../../harness
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import { messageOf } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
+import type { NodeId } from '../../harness/node/program.ts';
 import { callWhenUp } from '../lib/call-when-up.ts';
 import { client as filesClient } from '../dfs/client.ts';
 import { RemoteFiles } from '../dfs/remote.ts';
@@ -18,11 +19,17 @@ import type { JobStatus } from './protocol.ts';
 /** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one advances. */
 const BACKLOG_MS = 5000;
 
+/** No task of the workloads writes this many files. One that does is taken to be in an endless loop. */
+const WRITES_MAX = 2000;
+
 const UPLOAD_TRIES = 5;
 
 const OWN = ['submit', 'result', 'drain', 'cancel', 'events'];
 
-type Call = (path: string, body: JsonObject) => Promise<Reply>;
+/** Asks the master, unless it is given another node. */
+type Call = (path: string, body: JsonObject, node?: NodeId) => Promise<Reply>;
+
+type MasterStatus = { running: string[]; oldestStage: number; oldestAttempts: Record<string, NodeId> };
 
 type Page = { cursor: string; events: { event: string; job: string; state: string }[] };
 
@@ -37,7 +44,8 @@ export const client: ClientFactory = (context) => {
       const { f, key, value } = invocation;
       if (!OWN.includes(f)) return files.invoke(invocation, timeoutMs);
       const deadline = context.now() + timeoutMs;
-      const call: Call = (path, body) => callWhenUp(context, master, path, body, deadline - context.now());
+      const call: Call = (path, body, node = master) =>
+        callWhenUp(context, node, path, body, deadline - context.now());
       const id = key as string;
       try {
         if (f === 'drain') return { type: 'ok', value: await drain(call, timeoutMs / 2), node: master };
@@ -134,10 +142,13 @@ function outputOf(id: string): string {
 }
 
 /**
- * A drain returns null if no job is running. No fixed wait fits all jobs, because the backlog grows with the number of
- * clients, and a job can have many stages. The master runs the oldest job first. So after a while it is enough that
- * this job ends or begins a new stage, and the drain returns the jobs that are left. Otherwise it throws. A stuck job
- * is still found, because it becomes the oldest and stays so.
+ * A drain returns null if no job is running. No fixed wait fits all jobs: the backlog grows with the number of clients,
+ * a job can have many stages, and a task with little memory writes hundreds of files. The master runs the oldest job
+ * first. So after a while it is enough that this job advances, and the drain returns the jobs that are left. Otherwise
+ * it throws. A stuck job is still found, because it becomes the oldest and stays so.
+ *
+ * A job advances if it ends, if it begins a new stage, or if one attempt lasts for the whole wait and writes further
+ * files. New attempts do not count, because a job that goes in circles has them too.
  */
 function drainer(now: () => number): (call: Call, waitMs: number) => Promise<JsonObject | null> {
   let since: number | undefined;
@@ -145,18 +156,40 @@ function drainer(now: () => number): (call: Call, waitMs: number) => Promise<Jso
   return async (call, waitMs) => {
     since ??= now();
     const isLate = now() - since >= BACKLOG_MS;
-    const reply = await call('_/status', {});
-    if (reply.kind !== 'answer') throw new Error(reply.error);
-    const { running, oldestStage: stage } = reply.body as { running: string[]; oldestStage: number };
+    const status = (await answerOf(call, '_/status', {})) as MasterStatus;
+    const { running, oldestStage: stage } = status;
     if (running.length === 0) return null;
     const [id, ...left] = running;
     const hasAdvanced = seen?.id === id && stage > seen.stage;
     seen = { id, stage };
     if (isLate && hasAdvanced) return { left: running };
-    const oldest = isLate ? await call('job', { id, waitMs }) : undefined;
-    if (oldest?.kind === 'answer' && (oldest.body as JobStatus).state !== 'running') return { left };
+    if (isLate) {
+      const [before, oldest] = await Promise.all([writesOf(call, status), call('job', { id, waitMs })]);
+      if (oldest.kind === 'answer' && (oldest.body as JobStatus).state !== 'running') return { left };
+      if (oldest.kind === 'answer' && (await hasWrittenSince(call, before))) return { left: running };
+    }
     throw new Error(`${id} is running`);
   };
+}
+
+/** How many files the attempts of the oldest job have written. Attempts that the master has given up are left out. */
+async function writesOf(call: Call, { oldestAttempts }: MasterStatus): Promise<Map<string, number>> {
+  const workers = [...new Set(Object.values(oldestAttempts))];
+  const replies = await Promise.all(workers.map((worker) => call('_/status', {}, worker)));
+  const all = replies.flatMap((reply) =>
+    reply.kind === 'answer'
+      ? Object.entries((reply.body as { writes?: Record<string, number> }).writes ?? {})
+      : [],
+  );
+  return new Map(all.filter(([attempt]) => attempt in oldestAttempts));
+}
+
+async function hasWrittenSince(call: Call, before: ReadonlyMap<string, number>): Promise<boolean> {
+  if (before.size === 0) return false;
+  const after = await writesOf(call, (await answerOf(call, '_/status', {})) as MasterStatus);
+  return [...after].some(
+    ([attempt, writes]) => writes > (before.get(attempt) ?? Infinity) && writes <= WRITES_MAX,
+  );
 }
 
 function statesIn({ events }: Page, id: string): string[] {

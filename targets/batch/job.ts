@@ -77,6 +77,10 @@ export class Job {
     });
   }
 
+  get attempts(): Record<string, NodeId> {
+    return this.#stages.attempts;
+  }
+
   recover(change: JobChange): void {
     this.changes.push(change);
     if ('result' in change) this.#results.push(change.result);

@@ -107,6 +107,7 @@ export class Master {
       epoch: this.#epoch,
       running: [...this.#running.keys()],
       oldestStage: this.#running.values().next().value?.stage ?? null,
+      oldestAttempts: this.#running.values().next().value?.attempts ?? {},
       accepted: this.#newestDurable,
       workers,
     };

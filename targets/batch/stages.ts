@@ -52,6 +52,11 @@ export class Stages {
     this.#announce = announce;
   }
 
+  /** The worker of each attempt that can still commit, by the attempt's name. */
+  get attempts(): Record<string, NodeId> {
+    return Object.fromEntries(Array.from(this.#running.values(), ({ name, worker }) => [name, worker]));
+  }
+
   /** Resolves with the result of the plan's last stage. */
   run(plan: readonly StagePlan[]): Promise<ActionResult | Failure> {
     this.#plan = plan;

@@ -30,6 +30,8 @@ export class Worker {
   readonly #parts: Parts;
   readonly #calls: Calls;
   readonly #jobs = new Map<number, LocalJob>();
+  /** How many files each running attempt has written, by its name. It tells a long task from a stuck one. */
+  readonly #writes = new Map<string, number>();
 
   constructor(context: NodeContext, master: NodeId, parts: Parts) {
     this.#context = context;
@@ -40,7 +42,7 @@ export class Worker {
 
   status(): NodeStatus {
     const attempts = [...this.#jobs.values()].reduce((sum, { running }) => sum + running, 0);
-    return { role: 'worker', jobs: this.#jobs.size, attempts };
+    return { role: 'worker', jobs: this.#jobs.size, attempts, writes: Object.fromEntries(this.#writes) };
   }
 
   async #handle(request: WorkerRequest): Promise<JsonObject | WithBytes> {
@@ -79,6 +81,7 @@ export class Worker {
 
   async #run(job: LocalJob, assignment: Assignment): Promise<Report> {
     job.running++;
+    let writes = 0;
     const report = await new Attempt(assignment, {
       ...this.#parts,
       calls: this.#calls,
@@ -86,7 +89,9 @@ export class Worker {
       replay: () => this.#replay(job, assignment),
       interrupted: job.interrupted,
       hasEnded: () => job.hasEnded === true,
+      wrote: () => void this.#writes.set(assignment.attempt, ++writes),
     }).run();
+    this.#writes.delete(assignment.attempt);
     if (rarely('delay a report')) await pause(this.#context.timers, this.#context.random.int(STRAGGLE_MS));
     this.#context.failPoint('before-report');
     job.running--;
