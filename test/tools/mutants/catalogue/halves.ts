@@ -1,6 +1,6 @@
 /**
- * Reads the catalogue. The first half was written before the search was finished, and the second half afterwards. So
- * only the second half tells how the search does with mistakes that it has not seen.
+ * Reads the catalogue. The search is developed with the first half. So only the second half tells how it does with
+ * mistakes that it has not seen.
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { requireNames } from '../row.ts';

@@ -146,7 +146,7 @@ export const mistakes: readonly Mistake[] = [
   {
     name: 'moved-shard-forgets-evictions',
     target: 'sharded-kv',
-    mistake: 'A shard that is moved or restored no longer knows which sessions it has evicted.',
+    mistake: 'A shard that is moved or restored forgets which sessions it has evicted.',
     breaks:
       'Linearizable: with a small `raft.maxSessions`, an append loses its answer, its session is evicted and the ' +
       "shard moves. The new group takes the client's retry for a new session, and appends again.",
@@ -232,7 +232,7 @@ export const mistakes: readonly Mistake[] = [
     target: 'dfs',
     mistake: 'The checksums of an append are computed as if it began at the start of a block.',
     breaks:
-      'An acknowledged record is readable: with `fullBytes` above 64 KiB, a record crosses the end of the first ' +
+      'An acknowledged record is readable: with `fullBytes` above `blockBytes`, a record crosses the end of the first ' +
       'block. That block gets a wrong checksum on all replicas, so no server returns its records.',
     patch: [
       {
