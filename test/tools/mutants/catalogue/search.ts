@@ -4,6 +4,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { HarnessError } from '../../../../harness/base/errors.ts';
 import type { ExplorationReport } from '../../../../reports/index.ts';
 import { splitbrain } from '../command.ts';
@@ -13,6 +14,7 @@ import type { Search } from './findings.ts';
 import type { Mistake } from './mistake.ts';
 import { plant } from './patch.ts';
 
+const PROJECT = fileURLToPath(new URL('../../../../', import.meta.url));
 /** A failure within this many runs may be one that every run has. */
 const EARLY_RUNS = 5;
 const CALM_RUNS = 10;
@@ -67,14 +69,16 @@ async function judgedSearch(
       words: `no run could be made: ${report.unknownReasons.join('; ')}`,
     };
   }
-  const failed = { ...search, runs: failure.after, seed: failure.seed, words: failure.summary };
+  // The words are committed, so they name no folder of this machine.
+  const words = failure.summary.replaceAll(PROJECT, '');
+  const failed = { ...search, runs: failure.after, seed: failure.seed, words };
   const repro = resolve(failure.directory, 'repro.json');
   const unpatched = await command(['replay', repro, ...output], signal);
   if (outcomeOfTest(unpatched.stdout, { seed: 0 }, unpatched.tookMs).found) {
     const kept = join(out, `without-${name}-${failure.seed}.json`);
     mkdirSync(out, { recursive: true });
     cpSync(repro, kept);
-    return { verdict: 'fails-unpatched', ...failed, words: `${failure.summary} Replay ${kept}` };
+    return { verdict: 'fails-unpatched', ...failed, words: `${words} Replay ${kept}` };
   }
   if (failure.unrepeatable === true)
     return { verdict: 'unusable', ...failed, words: `seed ${failure.seed} failed once, but not again` };
@@ -84,7 +88,7 @@ async function judgedSearch(
       return {
         verdict: 'unusable',
         ...failed,
-        words: `every run fails, even without faults: ${failure.summary}`,
+        words: `every run fails, even without faults: ${words}`,
       };
   }
   return { verdict: 'found', ...failed };

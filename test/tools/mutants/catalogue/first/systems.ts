@@ -232,8 +232,8 @@ export const mistakes: readonly Mistake[] = [
     target: 'dfs',
     mistake: 'The checksums of an append are computed as if it began at the start of a block.',
     breaks:
-      'An acknowledged record is readable: with `fullBytes` above `blockBytes`, a record crosses the end of the first ' +
-      'block. That block gets a wrong checksum on all replicas, so no server returns its records.',
+      'An acknowledged record is readable: with `fullBytes` above `blockBytes`, a record crosses the end of the ' +
+      'first block. That block gets a wrong checksum on all replicas, so no server returns its records.',
     patch: [
       {
         file: 'targets/dfs/replicas.ts',
