@@ -6,6 +6,10 @@
  * A leader may be muted before it is struck: what it appends then reaches few other nodes, or none, though the
  * leader believes that it is on its way. And an old leader may come back at the moment when the next one is struck:
  * that is how a new leader comes to replicate entries of an old term (figure 8 of the Raft paper).
+ *
+ * Two kinds aim at the time in which an old leader does not know that it is replaced. In `deserted`, rivals already
+ * campaign when the leader's last followers restart, so a follower that forgets whom it backed elects a second leader
+ * at once. In `overhearing`, the old leader hears what the others do under its successor, but not that there is one.
  */
 import { z } from 'zod';
 import type { Ability, Link } from '../../harness/cluster/cluster.ts';
@@ -13,6 +17,7 @@ import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fau
 import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
+import { settleAll } from '../../harness/base/settle.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
 import { BackgroundLoop, type StepContext } from '../common/background-loop.ts';
@@ -31,7 +36,7 @@ const CHASES = 8;
 
 /** How one leader is struck. */
 const CHASE = z.strictObject({
-  by: z.enum(['crash', 'isolate', 'pause']),
+  by: z.enum(['crash', 'isolate', 'pause', 'overhear']),
   /** Milliseconds from the election to the strike. */
   afterMs: z.number(),
   /** Milliseconds for which the leader is muted first; 0 for not at all. */
@@ -40,6 +45,10 @@ const CHASE = z.strictObject({
   keeps: z.number(),
   /** Milliseconds after which the leader comes back, at the latest. */
   holdMs: z.number(),
+  /** Whether the nodes that heard the muted leader restart when it is struck. */
+  restarts: z.boolean().exactOptional(),
+  /** With `alternates`: milliseconds for which the leader before stays away after this one is struck. */
+  overlapMs: z.number().exactOptional(),
 });
 
 export const HUNT = z.strictObject({
@@ -61,6 +70,9 @@ interface Strategy {
   readonly muteMs: Range;
   readonly holdMs: Range;
   readonly alternates: boolean;
+  /** The muted leader keeps a bare majority, which restarts when the leader is struck. */
+  readonly deserts?: true;
+  readonly overlapMs?: Range;
 }
 
 const STRATEGIES: Readonly<Record<string, Strategy>> = {
@@ -101,6 +113,26 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     holdMs: [1500, 4000],
     alternates: true,
   },
+  deserted: {
+    words: 'each leader unheard by a minority, and then cut off while its followers restart',
+    needs: ['kill', 'cut'],
+    by: ['isolate'],
+    afterMs: [0, 150],
+    muteMs: [150, 700],
+    holdMs: [200, 1500],
+    alternates: false,
+    deserts: true,
+  },
+  overhearing: {
+    words: 'each new leader muted, and left to hear all but its successor',
+    needs: ['cut', 'delay'],
+    by: ['overhear'],
+    afterMs: [0, 30],
+    muteMs: [0, 0],
+    holdMs: [1500, 4000],
+    alternates: true,
+    overlapMs: [120, 180],
+  },
 };
 
 /** The strategy of `scenario:leader-hunt`: strikes a leader in any way, after it has led for a while. */
@@ -115,11 +147,11 @@ export const LEADER_HUNT: Strategy = {
 };
 
 export function drawHunt(
-  { by, afterMs, muteMs, holdMs, alternates }: Strategy,
+  { by, afterMs, muteMs, holdMs, alternates, deserts, overlapMs }: Strategy,
   nodes: readonly NodeId[],
   random: Random,
 ): HuntPlan {
-  // A muted leader and the nodes that hear it must not be a majority.
+  // Unless they desert it, a muted leader and the nodes that hear it must not be a majority.
   const keepsMax = Math.max(1, Math.ceil(nodes.length / 2) - 1);
   // With `alternates`, all strikes use the same method. Mixing methods would never repeat a situation.
   const same = random.pick(by);
@@ -127,8 +159,10 @@ export function drawHunt(
     by: alternates ? same : random.pick(by),
     afterMs: drawWhole(random, afterMs),
     muteMs: drawWhole(random, muteMs),
-    keeps: random.int(keepsMax),
+    keeps: deserts ? Math.floor(nodes.length / 2) : random.int(keepsMax),
     holdMs: drawWhole(random, holdMs),
+    ...(deserts && { restarts: true }),
+    ...(overlapMs !== undefined && { overlapMs: drawWhole(random, overlapMs) }),
   }));
   return { chases, order: random.shuffle(nodes), alternates };
 }
@@ -141,8 +175,8 @@ class Hunt {
   #last: Leader | undefined;
   /** The node that is struck now, and when it comes back at the latest. */
   #held: { readonly strike: Strike; readonly untilNs: number } | undefined;
-  /** The strike before that one, until its node is back. If its restart fails, the healing must try again. */
-  #previous: Strike | undefined;
+  /** Other strikes, until their nodes are back. If a restart fails, the healing must try again. */
+  #ending: readonly Strike[] = [];
   #muted: readonly Link[] = [];
   /** Confirmation of the first strike. */
   #seen: Confirmation | undefined;
@@ -169,7 +203,7 @@ class Hunt {
   async stop(): Promise<Confirmation> {
     await this.#ongoing.stop();
     await this.#unmute();
-    await this.#releasePrevious();
+    await this.#releaseEnding();
     await this.#release();
     const { cluster } = this.#ledger;
     const nodes = this.#struck.size === 0 ? cluster.nodes : [...this.#struck];
@@ -192,17 +226,20 @@ class Hunt {
 
   async #chase(leader: Leader, { pause }: StepContext): Promise<void> {
     const { chases, order, alternates } = this.#plan;
-    const { by, afterMs, muteMs, keeps, holdMs } = chases[this.#chased % chases.length];
+    const { by, afterMs, muteMs, keeps, holdMs, restarts, overlapMs } = chases[this.#chased % chases.length];
     const { node } = leader;
+    const others = order.filter((other) => other !== node);
+    await this.#held?.strike.replacedBy?.(node);
+    // A bare majority may need the leader before.
+    if (restarts === true) await this.#release();
     this.#last = leader;
     await pause(afterMs);
     if (muteMs > 0) {
-      const others = order.filter((other) => other !== node);
       this.#muted = others.slice(keeps).map((to) => ({ from: node, to }));
       await this.#ledger.cut(this.#muted);
       await pause(muteMs);
     }
-    if (alternates) this.#previous = this.#held?.strike;
+    if (alternates) this.#ending = this.#held === undefined ? [] : [this.#held.strike];
     else await this.#release();
     const strike = STRIKES[by](node, this.#ledger);
     const { time } = this.#ledger.cluster;
@@ -211,8 +248,20 @@ class Hunt {
     this.#struck.add(node);
     await strike.begin();
     await this.#unmute();
-    if (alternates) await this.#releasePrevious();
-    this.#seen ??= await strike.confirm();
+    if (overlapMs !== undefined) await pause(overlapMs);
+    if (alternates) await this.#releaseEnding();
+    const restarted = restarts === true ? await this.#restart(others.slice(0, keeps)) : [];
+    this.#seen ??= joint([await strike.confirm(), ...restarted]);
+  }
+
+  /** Kills the nodes and starts them again at once. */
+  async #restart(nodes: readonly NodeId[]): Promise<Confirmation[]> {
+    this.#ending = nodes.map((node) => STRIKES.crash(node, this.#ledger));
+    for (const node of nodes) this.#struck.add(node);
+    await settleAll(this.#ending.map((strike) => strike.begin()));
+    const seen = await Promise.all(this.#ending.map((strike) => strike.confirm()));
+    await this.#releaseEnding();
+    return seen;
   }
 
   async #unmute(): Promise<void> {
@@ -220,9 +269,9 @@ class Hunt {
     this.#muted = [];
   }
 
-  async #releasePrevious(): Promise<void> {
-    await this.#previous?.release();
-    this.#previous = undefined;
+  async #releaseEnding(): Promise<void> {
+    await settleAll(this.#ending.map((strike) => strike.release()));
+    this.#ending = [];
   }
 
   async #release(): Promise<void> {
@@ -235,7 +284,9 @@ export function hunt(plan: HuntPlan, words: string, ledger: FaultLedger): Fault 
   const hunting = new Hunt(plan, ledger);
   return {
     description: words,
-    effect: plan.chases.some(({ by }) => by !== 'isolate') ? { stops: true } : {},
+    effect: plan.chases.some(({ by, restarts }) => by === 'crash' || by === 'pause' || restarts === true)
+      ? { stops: true }
+      : {},
     nodes: ledger.cluster.nodes,
     inject: () => hunting.start(),
     confirm: () => hunting.confirm(),
@@ -245,12 +296,18 @@ export function hunt(plan: HuntPlan, words: string, ledger: FaultLedger): Fault 
 
 export const leaderHunt = defineFamily({
   name: 'hunt',
+  searchShare: 0.25,
+  // A shorter hunt ends before the second election.
+  intervalMsMin: 3000,
+  takesMs: { deserted: 6000, overhearing: 6000 },
   summary: 'each new leader is killed or cut off, again and again',
   kinds: {
     'crash-elected': 'each new leader is killed at once',
     'isolate-elected': 'each new leader is cut off at once',
     'crash-unreplicated': 'each leader is killed when what it appended has reached few others',
     alternate: 'so that leaders of old come back just when the new one goes',
+    deserted: 'rivals campaign, and then the leader is cut off while its followers restart',
+    overhearing: 'a replaced leader is unheard, and hears all nodes but its successor',
   },
   needs: Object.fromEntries(Object.entries(STRATEGIES).map(([kind, { needs }]) => [kind, needs])),
   parameters: HUNT,
