@@ -114,7 +114,7 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     alternates: true,
   },
   deserted: {
-    words: 'each leader unheard by a minority, and then cut off while its followers restart',
+    words: 'each leader unheard by a minority, and then cut off while its followers are killed and restarted',
     needs: ['kill', 'cut'],
     by: ['isolate'],
     afterMs: [0, 150],

@@ -1,5 +1,6 @@
 /** Faults that go on by themselves, on simulated clusters: hunts, disturbed elections, upgrades. */
 import assert from 'node:assert/strict';
+import { linkName } from '../../../harness/cluster/cluster.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { hunt } from '../../../nemesis/scenarios/hunt.ts';
@@ -46,6 +47,49 @@ describe('faults that go on by themselves', () => {
     assert.equal(restarts, 1);
     await fault.heal();
     assert.deepEqual(ledger.healthy(), NODES);
+  });
+
+  it('should restart the follower of a deserted leader, which is cut off by then', async () => {
+    const cluster = await started(RAFT);
+    await settle(cluster);
+    const ledger = createLedger(cluster);
+    const leader = await ledger.leader();
+    const [follower] = NODES.filter((node) => node !== leader);
+    const { restart } = ledger;
+    const restarts: [string, number][] = [];
+    ledger.restart = (node) => {
+      restarts.push([
+        node,
+        ledger.cutLinks().filter(({ from, to }) => [from, to].includes(leader ?? '')).length,
+      ]);
+      return restart(node);
+    };
+    const fault = await begin(ledger, 'hunt', 'deserted', 1, { order: NODES });
+    assert.match((await fault.confirm()).evidence, /cut links silent; 1 of 1 nodes down/);
+    await fault.heal();
+    assert.deepEqual(restarts[0], [follower, 4]);
+  });
+
+  it('should let a replaced leader hear all but its successor', async () => {
+    const cluster = await started(RAFT);
+    await settle(cluster);
+    const ledger = createLedger(cluster);
+    const old = await ledger.leader();
+    const chases = [0, 60_000].map((afterMs) => ({
+      by: 'overhear',
+      afterMs,
+      muteMs: 0,
+      keeps: 0,
+      holdMs: 60_000,
+    }));
+    const fault = await begin(ledger, 'hunt', 'overhearing', 1, { chases });
+    const cut = (): string[] => ledger.cutLinks().map(linkName).sort();
+    const sent = NODES.filter((node) => node !== old).map((node) => `${old}>${node}`);
+    await cluster.time.sleep(50);
+    assert.deepEqual(cut(), sent);
+    await cluster.time.sleep(3000);
+    assert.deepEqual(cut(), [...sent, `${await ledger.leader()}>${old}`].sort());
+    await fault.heal();
   });
 
   it('should be repeatable by the seed, including what runs in the background', async () => {

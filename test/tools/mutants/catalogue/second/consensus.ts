@@ -71,7 +71,7 @@ export const mistakes: readonly Mistake[] = [
         replace: '',
       },
     ],
-    witness: '--nemesis partition,kill,restart-storm',
+    witness: '--nemesis hunt:deserted',
   },
   {
     name: 'fast-paxos-steps-of-ballot-mixed',
@@ -106,7 +106,7 @@ export const mistakes: readonly Mistake[] = [
         replace: 'vote?.round.step === CLASSIC_STEP',
       },
     ],
-    witness: '--workload append --nemesis partition,packets,slow-link',
+    witness: '--nodes 5 --nemesis hunt:overhearing',
   },
   {
     name: 'paxos-promise-of-earlier-ballot',
