@@ -3,7 +3,7 @@
  * of faults, workloads or bad networks. A feature that is always there hides bugs that show only without it, and two
  * features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012).
  *
- * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A tenth
+ * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A fifth
  * of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft paper;
  * among all families, a hundred runs do not.
  *
@@ -38,6 +38,8 @@ export interface SearchSpace extends ClientSpace {
   readonly nodeCounts: readonly number[];
   /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
+  /** True: no run has a sequence of faults alone, because those wait for elections. */
+  readonly hasNoElections?: boolean;
   /** Settings of the simulator that are given rather than drawn. */
   readonly settings?: JsonObject;
   /** The target's options that are drawn, for each workload. */
@@ -59,8 +61,8 @@ const OTHERS = [0, 1, 1, 2, 2, 4, 8];
 const FEW = 4;
 /** The probability that a run includes one rare family, and the limit on the sum over all rare families. */
 const RARELY = { each: 0.1, all: 0.4 };
-/** Share of the runs with one sequence of faults and nothing else. For a target without a leader they are wasted. */
-const ALONE = 0.1;
+/** Share of the runs with one sequence of faults and nothing else. */
+const ALONE = 0.2;
 /** Among runs with partitions, the share whose partitions are chosen to cover a goal (covering.ts). */
 const COVERED = 0.5;
 /** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */
@@ -166,7 +168,7 @@ function sizeOf([usual = 1, ...others]: readonly number[], random: Random): numb
 
 /** In some runs: one sequence of faults, repeated with different durations. */
 function drawSequence(
-  { parts, timeLimitMs: limitMs }: SearchSpace,
+  { parts, hasNoElections, timeLimitMs: limitMs }: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
 ): ScheduledFault[] | undefined {
@@ -176,7 +178,7 @@ function drawSequence(
       return takesMs === undefined ? [] : [{ part: { ...part, kinds: [kind] }, takesMs }];
     }),
   );
-  if (sequences.length === 0 || !random.chance(ALONE)) return undefined;
+  if (hasNoElections === true || sequences.length === 0 || !random.chance(ALONE)) return undefined;
   const { part, takesMs } = random.pick(sequences);
   // On average, a fault lasts half of its interval.
   return drawSchedule([part], nodes, random, { limitMs, intervalMs: 2 * takesMs });

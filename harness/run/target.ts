@@ -139,6 +139,8 @@ export interface Target {
    * only by faults, and not by the choice of a bad network.
    */
   readonly needsTimelyMessages?: boolean;
+  /** True: no election chooses a leader. A search then spends no whole runs on sequences of faults against leaders. */
+  readonly hasNoElections?: boolean;
   /**
    * The default of `--nemesis`: faults under which the target makes its main promise, and which put it to the test.
    * Default: partitions, kills and pauses.

@@ -16,12 +16,8 @@ import { drawRivals, RIVAL_CHANGES, rivalChanges } from './rival-changes.ts';
 /** This kind has parameters of its own. */
 const RIVALS = 'rival-changes';
 
-const LEAVER = z.strictObject({
-  /** The node that leaves; null for the leader, and for a join. */
-  node: z.string().nullable(),
-  /** The target may replace the node in one step. */
-  atOnce: z.boolean().exactOptional(),
-});
+/** The node that leaves; null for the leader, and for a join. */
+const LEAVER = z.strictObject({ node: z.string().nullable() });
 
 interface Swap {
   readonly comes?: NodeId | undefined;
@@ -162,6 +158,7 @@ export const membership = defineFamily({
     'leave-leader': 'the same with the node that leads',
     replace: 'a node dies, another is added in its place, and later gives it back',
     'replace-leader': 'the same with the node that leads',
+    swap: 'as replace, but in one change of members if the target can do that',
     [RIVALS]: 'two leaders, one after the other, each remove a member, unknown to the other',
   },
   needs: {
@@ -170,6 +167,7 @@ export const membership = defineFamily({
     'leave-leader': ['kill'],
     replace: ['spares', 'kill'],
     'replace-leader': ['spares', 'kill'],
+    swap: ['spares', 'kill'],
     [RIVALS]: ['spares', 'kill', 'cut', 'delay'],
   },
   asks: 'membership',
@@ -179,10 +177,7 @@ export const membership = defineFamily({
 
   draw(kind, nodes, random) {
     if (kind === RIVALS) return drawRivals(nodes, random);
-    const node = kind.endsWith('-leader') || kind === 'join' ? null : random.pick(nodes);
-    const isAtOnce = kind.startsWith('replace') && random.fork('at once').chance(0.5);
-    const leaver: z.infer<typeof LEAVER> = isAtOnce ? { node, atOnce: true } : { node };
-    return leaver;
+    return { node: kind.endsWith('-leader') || kind === 'join' ? null : random.pick(nodes) };
   },
 
   async aim({ kind, parameters }, ledger) {
@@ -195,7 +190,7 @@ export const membership = defineFamily({
     const named = (node: NodeId | null): FaultPlan => ({
       family: 'membership',
       kind: action,
-      parameters: { ...parameters, node },
+      parameters: { node },
     });
     if (action === 'join')
       return faultOf(ledger, { comes, dies: false }, `${comes ?? ''} joins`, named(null));
@@ -206,7 +201,7 @@ export const membership = defineFamily({
       ? faultOf(ledger, { goes, dies: false }, `${goes} leaves`, named(goes))
       : faultOf(
           ledger,
-          { comes, goes, dies: true, atOnce: parameters.atOnce === true },
+          { comes, goes, dies: true, atOnce: action === 'swap' },
           `${goes} dies, ${comes ?? ''} takes its place`,
           named(goes),
         );

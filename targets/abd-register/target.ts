@@ -16,6 +16,7 @@ export default defineTarget({
   summary: 'Registers without a leader, by Attiya, Bar-Noy and Dolev, with three owners for each key.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
+  hasNoElections: true,
   mayMiss: minorityOfOwners,
   searchOptions: {
     newestMs: { oneOf: [150, 400] },

@@ -40,6 +40,7 @@ export default defineTarget({
   summary: 'A distributed cache in front of a store, with leases and bounded staleness.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
+  hasNoElections: true,
   nodesMin: 2,
   // The store is needed for every write.
   mayMiss: () => 0,

@@ -82,6 +82,7 @@ export default defineTarget({
   summary: 'A key-value store without a leader, which keeps concurrent values as siblings, as in Dynamo.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
+  hasNoElections: true,
   nodesMin: 3,
   options: { sloppy: true, forgetAt: 1 },
   upOptions: { ...DEFAULTS, sloppy: true },

@@ -21,6 +21,7 @@ export default defineTarget({
   summary: 'A lock on one server, with leases and fencing tokens, and the resource that it guards.',
   nodeModule,
   nodes: 2,
+  hasNoElections: true,
   nodesMin: 2,
   upOptions: LOCK_DEFAULTS,
   searchOptions: LOCK_RANGES,

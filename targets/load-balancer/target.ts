@@ -38,6 +38,7 @@ export default defineTarget({
   summary: 'Two balancers spread requests over backends by a hash ring with bounded loads.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
+  hasNoElections: true,
   nodesMin: 4,
   // One balancer and one backend are enough.
   mayMiss: () => 1,

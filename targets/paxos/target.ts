@@ -17,6 +17,7 @@ export default defineTarget({
   summary: 'Single-decree Paxos: agreement on one value in each of many instances.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
+  hasNoElections: true,
   nodesMin: 1,
   upOptions: DEFAULTS,
   searchOptions: {

@@ -21,6 +21,7 @@ export default defineTarget({
   summary: 'A lock on a majority of independent servers, and the resource that it guards.',
   nodeModule,
   nodes: 6,
+  hasNoElections: true,
   nodesMin: 4,
   mayMiss: minorityOfServers,
   upOptions: LOCK_DEFAULTS,

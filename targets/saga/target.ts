@@ -61,6 +61,7 @@ export default defineTarget({
   summary: 'Sagas at three services, by an orchestrator or by events, with optional semantic locks.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 4,
+  hasNoElections: true,
   nodesMin: 4,
   // Every service has its own seats, so each node is needed.
   mayMiss: () => 0,

@@ -14,6 +14,7 @@ export default defineTarget({
   summary: 'Transactions over several stores, by two-phase commit and two-phase locking.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 4,
+  hasNoElections: true,
   nodesMin: 2,
   // Every transaction needs the coordinator and all of its participants.
   mayMiss: () => 0,

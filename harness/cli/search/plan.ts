@@ -156,7 +156,7 @@ export async function spaceOf(
   const { simRuntime } = await import('../../runtimes/sim/runtime.ts');
   const { changesFromText } = await import('../../runtimes/sim/settings-text.ts');
   const { nodes, concurrency, rate, workload, operationTimeout, sim } = options;
-  const { nodesMin = 1, needsTimelyMessages = false } = testbed.target;
+  const { nodesMin = 1, needsTimelyMessages = false, hasNoElections = false } = testbed.target;
   const usual = nodes === undefined ? testbed.target.nodes : wholeNumber('--nodes', nodes, nodesMin);
   const small = nodes === undefined && SMALL < usual && SMALL >= nodesMin ? [SMALL] : [];
   const workloads =
@@ -175,6 +175,7 @@ export async function spaceOf(
     ...(rate === undefined ? {} : { rate: wholeNumber('--rate', rate, 1) }),
     ...(sim === undefined ? {} : { settings: changesFromText('--sim', sim) }),
     ...(needsTimelyMessages ? { isTimely: true } : {}),
+    ...(hasNoElections && { hasNoElections }),
     options: rangesByWorkload(testbed.target),
     timeLimitMs: duration('--time-limit', options.timeLimit),
     operationTimeoutMs: duration('--operation-timeout', operationTimeout),

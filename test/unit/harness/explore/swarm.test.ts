@@ -142,6 +142,14 @@ describe('drawing scenarios', () => {
     assert.equal(alone((all) => all.filter((kind) => kind !== 'leaders-in-turn')).length, 0);
   });
 
+  it('should run no strategy alone for a target without elections', () => {
+    const parts = [...SPACE.parts, ...partsOf('scenario')];
+    const usual = (hasNoElections: boolean): number =>
+      drawn({ parts, hasNoElections }).filter(({ faults: list }) => list.some((one) => !one.keepsLength))
+        .length;
+    assert.deepEqual([usual(true), usual(false) > 20], [0, true]);
+  });
+
   it('should give each family its own kinds and intervals', () => {
     const kills = drawn({ parts: partsOf('kill') })
       .map((scenario) => scenario.faults)

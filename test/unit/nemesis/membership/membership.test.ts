@@ -73,18 +73,18 @@ describe('membership', () => {
     });
   }
 
-  for (const [parameters, asked] of [
-    [{ node: 'n3', atOnce: true }, ['n6 for n3', 'n3 for n6']],
-    [{ node: 'n3' }, []],
+  for (const [kind, asked] of [
+    ['swap', ['n6 for n3', 'n3 for n6']],
+    ['replace', []],
   ] as const) {
-    it(`should offer a replacement in one step only if told to: ${JSON.stringify(parameters)}`, async () => {
+    it(`should offer a replacement in one step only for a swap: ${kind}`, async () => {
       await start();
       const offers = new Set<string>();
       const request: typeof roster.request = (own, at, change) => {
         if (change.inPlaceOf !== undefined) offers.add(`${change.node} for ${change.inPlaceOf}`);
         return roster.request(own, at, change);
       };
-      const plan = { family: 'membership', kind: 'replace', parameters };
+      const plan = { family: 'membership', kind, parameters: { node: 'n3' } };
       const fault = (await membership.aim(plan, createLedger(cluster, { ...roster, request }))) as Fault;
       await fault.inject();
       assert.deepEqual([(await fault.confirm()).confirmed, (await fault.heal()).confirmed], [true, true]);
