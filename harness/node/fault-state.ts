@@ -76,6 +76,8 @@ export interface Ambush {
   readonly meanMs: number;
   /** The node dies this many moments, of any class, after the chosen one. */
   readonly later: number;
+  /** Moments that are not to be chosen, in the words that a dying node reports. */
+  readonly except?: readonly string[];
   /** Whether the node dies as by a power failure. */
   readonly torn: boolean;
   readonly seed: string;
@@ -161,9 +163,16 @@ function parseAmbush(value: Json): NonNullable<FaultState['ambush']> {
     on: classes,
     meanMs: requireNumber(value.meanMs, 'ambush.meanMs', 0),
     later: requireNumber(value.later, 'ambush.later', 0),
+    ...optional(value, 'except', parseMoments),
     torn: torn === true,
     seed,
   };
+}
+
+function parseMoments(value: Json): string[] {
+  const items: readonly Json[] = Array.isArray(value) ? (value as readonly Json[]) : [null];
+  if (items.every((item) => typeof item === 'string')) return [...items];
+  throw unfit('ambush.except', 'a list of texts', value);
 }
 
 function optional<Name extends string, Value>(

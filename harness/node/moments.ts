@@ -118,6 +118,7 @@ export class Moments {
   #isChosen({ ambush, random, since, seen }: Waiting, kind: MomentClass, moment: string): boolean {
     // A node that is still starting is spared, because the fault that restarts it waits for it to come up.
     if (this.#running === undefined || !ambush.on.includes(kind)) return false;
+    if (ambush.except?.includes(moment) === true) return false;
     const now = this.#options.now();
     const last = seen.get(moment);
     seen.set(moment, now);

@@ -10,16 +10,23 @@ import { needsOf, type Fault, type FaultFamily } from '../../harness/cluster/fau
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, drawAim, strikeable } from '../common/aim.ts';
 import { defineFamily, namedPlan, type Range } from '../common/family.ts';
-import { CrashChain, type Wish } from './crash-chain.ts';
+import { CrashChain, EVERY_MOMENT, type Wish } from './crash-chain.ts';
 
 /** Short enough that messages of the earlier life are still under way, and that no peer misses the node. */
 const BRIEFLY_MS: Range = [0, 10];
+/** Time for a few more steps, but seldom for a time-out. */
+const SOON_MS: Range = [10, 600];
 /** Long enough for the others to go on without the node. */
 const LONG_MS: Range = [300, 2500];
 /** Time for an election. */
 const SUCCESSION_MS = 3000;
 
+/** Long enough for a node to give up on its peers and act alone. */
+const ALONE_MS: Range = [2000, 3500];
+
 const COMPACTION: Wish = { on: ['compaction'], patienceMs: 1500 };
+/** Any step of a protocol. A node that has to die soon nearly always dies at the first step of its next request. */
+const MID_PROTOCOL: Wish = { on: ['send', 'point', 'disk'], patienceMs: 1500, meanMs: 600 };
 
 /** Classes of moments compete as equals: a program has many types of message, and few of answer. */
 function drawWish(random: Random): Wish {
@@ -108,9 +115,49 @@ const KINDS = {
       // A file that holds a vote is replaced all the time, and must not always win against the snapshot.
       await firstVictim(chain, {
         ...COMPACTION,
-        atFirst: random.chance(0.5),
+        ...(random.chance(0.5) && { meanMs: 0 }),
         later: random.pick([0, 0, 1, 2, 8]),
       });
+    },
+  },
+  // Only the last survivor knows how things ended (Skeen, "Determining the Last Process to Fail", TOCS 1985).
+  'then-all-in-turn': {
+    words: 'the others follow, and the last survivor dies seconds later and returns last',
+    async steps(chain) {
+      const { random } = chain;
+      const gap = (): Promise<void> => chain.pause(random.pick([BRIEFLY_MS, BRIEFLY_MS, SOON_MS]));
+      // A survivor has most to decide when the leader dies first.
+      if ((await chain.ambush(await chain.candidates(random.chance(0.8)), MID_PROTOCOL)) === undefined)
+        return;
+      const alive = random.shuffle(chain.members.filter((node) => !chain.down.includes(node)));
+      for (const node of alive.slice(1)) {
+        await gap();
+        if (!chain.isOver) await chain.takeDown([node]);
+      }
+      const early = random.shuffle(chain.down);
+      await chain.pause(ALONE_MS);
+      if (!chain.isOver) await chain.takeDown(alive.slice(0, 1));
+      for (const node of early) {
+        await chain.restart([node]);
+        await gap();
+      }
+      await chain.pause(LONG_MS);
+    },
+  },
+  // The frequent moments are soon used up, so the node lives to see the rare ones.
+  'then-every-moment': {
+    words: 'restarts at once, and does the same at each of its other moments',
+    async steps(chain) {
+      const { random } = chain;
+      const victim = random.pick(await chain.candidates(random.chance(0.3)));
+      const patienceMs = random.pick([200, 600, 1500]);
+      const except: string[] = [];
+      for (;;) {
+        const death = await chain.death([victim], { on: EVERY_MOMENT, patienceMs, except });
+        if (death === undefined) return;
+        except.push(death.moment);
+        await chain.restart([victim]);
+      }
     },
   },
 } satisfies Record<string, Kind>;

@@ -29,7 +29,7 @@ const STARTED_MS = 30;
 /** Time in which a runtime reports a death. */
 const REPORTED_MS = 2000;
 const STEPS_TOLD = 12;
-const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
+export const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
 
 /** The moments at which nodes are to die. After `patienceMs`, any moment will do. */
 export interface Wish {
@@ -37,8 +37,10 @@ export interface Wish {
   readonly patienceMs: number;
   /** The node dies this many moments after the chosen one; default: at that one. */
   readonly later?: number;
-  /** Whether the first such moment is taken, because the next may be far off. */
-  readonly atFirst?: boolean;
+  /** Mean time until a node dies; default: drawn. 0 takes the first such moment. */
+  readonly meanMs?: number;
+  /** See `Ambush.except`. */
+  readonly except?: readonly string[];
 }
 
 export interface ChainPlan {
@@ -74,7 +76,7 @@ export class CrashChain {
     this.#loop = new BackgroundLoop(ledger.cluster.time, async () => {
       await plan.steps(this);
       // Once the fault is over, `heal` restarts the nodes.
-      await this.restart([...this.#down]);
+      await this.restart(this.down);
       await this.pause(REST_MS);
     });
   }
@@ -95,13 +97,56 @@ export class CrashChain {
     return this.#ledger.members();
   }
 
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** The nodes that this chain holds down, in the order of their deaths. */
+  get down(): NodeId[] {
+    return [...this.#down];
+  }
+
   async pause(range: Range): Promise<void> {
     await this.#doze(drawWhole(this.random, range), new Bell());
   }
 
   /** Waits until one of these nodes has died at a moment, and returns it. Undefined if none has. */
   async ambush(nodes: readonly NodeId[], wish: Wish): Promise<NodeId | undefined> {
-    return (await this.#await(nodes, wish)) ?? this.#await(nodes, { on: EVERY_MOMENT, patienceMs: 1000 });
+    const death =
+      (await this.death(nodes, wish)) ?? (await this.death(nodes, { on: EVERY_MOMENT, patienceMs: 1000 }));
+    return death?.node;
+  }
+
+  /** Like `ambush`, but takes no other moment when its patience ends. */
+  async death(among: readonly NodeId[], wish: Wish): Promise<{ node: NodeId; moment: string } | undefined> {
+    if (this.#isOver) return undefined;
+    const { crashes } = this.#ledger.cluster;
+    const nodes = this.#ledger.healthy().filter((node) => among.includes(node));
+    // Several nodes together must not die sooner than one, or no rare moment would come in time.
+    const meanMs = wish.meanMs ?? this.random.pick(MEAN_MS) * nodes.length;
+    const except = wish.except && { except: [...wish.except] };
+    const laid = nodes.map((node) => ({
+      node,
+      ambush: { ...this.#ambushOf(wish.on, meanMs, wish.later ?? 0), ...except },
+    }));
+    const deaths = new Map<NodeId, string>();
+    const bell = new Bell();
+    try {
+      await Promise.all(
+        laid.map(({ node, ambush }) =>
+          crashes.ambush(node, ambush, (moment) => {
+            deaths.set(node, moment);
+            bell.ring();
+          }),
+        ),
+      );
+      await this.#doze(wish.patienceMs, bell);
+    } finally {
+      await Promise.all(laid.map(({ node, ambush }) => crashes.callOff(node, ambush)));
+    }
+    await this.#hold([...deaths.keys()], () => Promise.resolve());
+    for (const [node, moment] of deaths) this.#tell(`${node} died just after it ${moment}`, true);
+    return [...deaths].map(([node, moment]) => ({ node, moment })).at(0);
   }
 
   /** Takes these nodes down at once. */
@@ -143,7 +188,7 @@ export class CrashChain {
 
   async heal(): Promise<Confirmation> {
     await this.conclude();
-    await this.#release([...this.#down], (node) => this.#ledger.restart(node));
+    await this.#release(this.down, (node) => this.#ledger.restart(node));
     if (this.#loop.failure !== undefined) throw new Error(this.#loop.failure);
     return confirmHealed(this.struck, 'answering', this.#ledger, (node) =>
       probeHealth(this.#ledger.cluster, node, RECOVERY_MS),
@@ -155,33 +200,6 @@ export class CrashChain {
     const more = this.#told.length - STEPS_TOLD;
     const steps = [...this.#told.slice(0, STEPS_TOLD), ...(more > 0 ? [`${more} more steps`] : [])];
     return { confirmed: this.#crashes > 0 && this.#survivors === 0, evidence: steps.join('; ') };
-  }
-
-  async #await(among: readonly NodeId[], wish: Wish): Promise<NodeId | undefined> {
-    if (this.#isOver) return undefined;
-    const { crashes } = this.#ledger.cluster;
-    const nodes = this.#ledger.healthy().filter((node) => among.includes(node));
-    // Several nodes together must not die sooner than one, or no rare moment would come in time.
-    const meanMs = wish.atFirst === true ? 0 : this.random.pick(MEAN_MS) * nodes.length;
-    const laid = nodes.map((node) => ({ node, ambush: this.#ambushOf(wish.on, meanMs, wish.later ?? 0) }));
-    const deaths = new Map<NodeId, string>();
-    const bell = new Bell();
-    try {
-      await Promise.all(
-        laid.map(({ node, ambush }) =>
-          crashes.ambush(node, ambush, (moment) => {
-            deaths.set(node, moment);
-            bell.ring();
-          }),
-        ),
-      );
-      await this.#doze(wish.patienceMs, bell);
-    } finally {
-      await Promise.all(laid.map(({ node, ambush }) => crashes.callOff(node, ambush)));
-    }
-    await this.#hold([...deaths.keys()], () => Promise.resolve());
-    for (const [node, moment] of deaths) this.#tell(`${node} died just after it ${moment}`, true);
-    return [...deaths.keys()].at(0);
   }
 
   /** Starts a node with an ambush for its start. Returns false if the node has come through. */

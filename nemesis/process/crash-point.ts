@@ -135,4 +135,8 @@ const atMarkedPoints = defineFamily({
   },
 });
 
-export const crashPoint: FaultFamily = { ...withChains(atMarkedPoints), favourites: [ANY, 'then-others'] };
+export const crashPoint: FaultFamily = {
+  ...withChains(atMarkedPoints),
+  favourites: [ANY, 'then-others', 'then-every-moment'],
+  takesMs: { 'then-all-in-turn': 6000 },
+};

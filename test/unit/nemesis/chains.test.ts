@@ -22,6 +22,7 @@ describe('chains of crashes', () => {
   for (const [mistake, fault, options] of [
     ['answers-early', 'crash-point:then-restart', {}],
     ['answers-early', 'power:then-others', {}],
+    ['answers-early', 'crash-point:then-every-moment', {}],
     ['replays-twice', 'crash-point:then-recovery', {}],
     ['compacts-less', 'crash-point:compaction-then-restart', { compactsEvery: 50 }],
   ] as const) {
@@ -41,6 +42,42 @@ describe('chains of crashes', () => {
       evidence,
       /^(n\d) died just after it [^;]+; n\d died just after it became leader [^;]+; \1 came back/,
     );
+    await fault.heal();
+  });
+
+  it('should let the last survivor work alone, and restart it last', async () => {
+    const cluster = await started(RAFT);
+    await settle(cluster);
+    const fault = await begin(createLedger(cluster), 'crash-point', 'then-all-in-turn');
+    const running: string[] = [];
+    for (let ms = 0; ms < 9000; ms += 100) {
+      const states = await statesOf(cluster);
+      running.push(cluster.nodes.filter((_, index) => states[index] === 'running').join('+'));
+      await cluster.time.sleep(100);
+    }
+    const { evidence } = (await fault.conclude?.()) ?? assert.fail();
+    const steps = /^[^;]+; [^;]+; (n\d) died with it; n\d came back; n\d came back; \1 came back/.exec(
+      evidence,
+    );
+    assert.ok(
+      running.filter((nodes) => nodes === steps?.[1]).length >= 19,
+      `${evidence}: ${running.join(' ')}`,
+    );
+    assert.equal((await fault.heal()).confirmed, true);
+  });
+
+  it('should kill one node at different moments in a row', async () => {
+    const cluster = await started(RAFT);
+    await settle(cluster);
+    const fault = await begin(createLedger(cluster), 'crash-point', 'then-every-moment');
+    await whileWriting(cluster, () => cluster.time.sleep(2000));
+    const { evidence } = (await fault.conclude?.()) ?? assert.fail();
+    const deaths = evidence
+      .split('; ')
+      .filter((step) => step.includes('died'))
+      .slice(0, 3);
+    assert.equal(new Set(deaths).size, 3, evidence);
+    assert.equal(new Set(deaths.map((step) => step.split(' ')[0])).size, 1, evidence);
     await fault.heal();
   });
 

@@ -28,6 +28,12 @@ describe('moments', () => {
     assert.deepEqual(other.log, ['left', 'left', 'left']);
   });
 
+  it('should survive the moments that the ambush excepts, and die at the next other one', () => {
+    const node = waiting({ except: ['sent ping'] });
+    for (const type of ['ping', 'ping', 'vote']) node.send(type);
+    assert.deepEqual(node.log, ['left', 'left', 'left', 'sent vote']);
+  });
+
   it('should choose a rare moment about as often as one that comes fifty times as often', () => {
     let rare = 0;
     for (let seed = 0; seed < 100; seed++) {
