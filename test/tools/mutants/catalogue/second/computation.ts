@@ -137,7 +137,7 @@ export const mistakes: readonly Mistake[] = [
         replace: 'if (this.#results.length === 0) await this.#host.durable();',
       },
     ],
-    witness: '--workload batch --nemesis power,crash-point,slow-node,disk',
+    witness: '--workload batch --nemesis crash-point:then-every-moment@n1',
   },
   {
     name: 'restored-dead-letter-not-awaiting',

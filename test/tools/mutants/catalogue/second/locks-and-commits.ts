@@ -38,7 +38,7 @@ export const mistakes: readonly Mistake[] = [
         replace: "this.#apply({ type: 'mark', key, token, shared });",
       },
     ],
-    witness: '--workload lock --nemesis kill,crash-point,restart-storm',
+    witness: '--workload lock --nemesis crash-point:then-every-moment@n2',
   },
   {
     name: 'redlock-renewal-ignores-silent-servers',
@@ -108,7 +108,7 @@ export const mistakes: readonly Mistake[] = [
           "      await this.store.decide(transaction, 'abort');",
       },
     ],
-    witness: '--nemesis packets,partition,slow-link,crash-point',
+    witness: '--nemesis none --sim loss=0.3',
   },
   {
     name: 'total-failure-without-the-silent',
@@ -127,7 +127,7 @@ export const mistakes: readonly Mistake[] = [
           "        (states.includes('recovering') && states.every((one) => one === undefined || one === 'recovering'))",
       },
     ],
-    witness: '--nemesis kill,power,crash-point',
+    witness: '--nemesis crash-point:then-all-in-turn',
   },
   {
     name: 'inquiry-restarts-patience',
