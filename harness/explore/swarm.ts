@@ -3,7 +3,7 @@
  * of faults, workloads or bad networks. A feature that is always there hides bugs that show only without it, and two
  * features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012).
  *
- * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A fifth
+ * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A quarter
  * of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft paper;
  * among all families, a hundred runs do not.
  *
@@ -38,7 +38,7 @@ export interface SearchSpace extends ClientSpace {
   readonly nodeCounts: readonly number[];
   /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
-  /** True: no run has a sequence of faults alone, because those wait for elections. */
+  /** True: no run has a sequence of faults alone, because most of them wait for elections. */
   readonly hasNoElections?: boolean;
   /** Settings of the simulator that are given rather than drawn. */
   readonly settings?: JsonObject;
@@ -62,7 +62,7 @@ const FEW = 4;
 /** The probability that a run includes one rare family, and the limit on the sum over all rare families. */
 const RARELY = { each: 0.1, all: 0.4 };
 /** Share of the runs with one sequence of faults and nothing else. */
-const ALONE = 0.2;
+const ALONE = 0.25;
 /** Among runs with partitions, the share whose partitions are chosen to cover a goal (covering.ts). */
 const COVERED = 0.5;
 /** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */

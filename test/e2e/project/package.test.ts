@@ -81,7 +81,8 @@ await verifyTarget('raft', { runs: true });
 `;
 
 const NPX = ['npx', '--no-install', 'splitbrain'];
-const SHORT = ['--nemesis', 'none', '--nodes', '3', '--time-limit', '2s', '--rate', '50'];
+/** A workload without `cas`: in a short run, every `cas` may rightly fail, which leaves no verdict. */
+const SHORT = '--workload append --nemesis none --nodes 3 --time-limit 2s --rate 50'.split(' ');
 
 /** PATH without the folders that npm adds for the scripts of this checkout. */
 const PATH = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.includes('node_modules'));
@@ -218,7 +219,7 @@ describe('the package', function () {
     it("should test etcd by the README's thirty lines", async function () {
       assert.ok(ETCD.split('\n').length <= 30);
       requirePrograms(this, 'etcd');
-      const options = '--runtime process --nemesis none --time-limit 2s --rate 50'.split(' ');
+      const options = '--runtime process --nemesis none --time-limit 2s --rate 200'.split(' ');
       assert.match(
         await succeed(project, process.execPath, command, 'test', './etcd.mts', ...options),
         /PASS/,
