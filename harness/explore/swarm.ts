@@ -3,9 +3,9 @@
  * of faults, workloads or bad networks. A feature that is always there hides bugs that show only without it, and two
  * features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012).
  *
- * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A quarter
- * of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft paper;
- * among all families, a hundred runs do not.
+ * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A
+ * quarter of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft
+ * paper; among all families, a hundred runs do not.
  *
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
  * often than fresh ones (`npm run bench -- steering`), and a seed alone would not repeat them.
