@@ -29,6 +29,7 @@ async function attempt(repeated?) {
       limits: { beyondBytes: 10 },
       interrupted: new Set(),
       hasEnded: () => false,
+      wrote() {},
     },
   ).run();
   return report.lost ?? written;
