@@ -84,6 +84,30 @@ export function startsOf(nodes: readonly NodeId[], ledger: FaultLedger): Promise
   return nodes.flatMap((node) => entryOf(node, ledger).starting ?? []);
 }
 
+/** Starts a node that is down, for a fault that does not hold it in an outage. */
+export function startIfDown(node: NodeId, ledger: FaultLedger): Promise<void> {
+  return actInTurn(node, ['down'], ledger, () => ledger.restart(node));
+}
+
+/** Kills a node that is alive, without holding it down. */
+export function killIfAlive(node: NodeId, ledger: FaultLedger): Promise<void> {
+  return actInTurn(node, ALIVE, ledger, () => ledger.cluster.kill(node));
+}
+
+/** Acts on a node in one of these states, after the kills and restarts that other faults have begun. */
+async function actInTurn(
+  node: NodeId,
+  states: readonly NodeState[],
+  ledger: FaultLedger,
+  act: () => Promise<void>,
+): Promise<void> {
+  if (!states.includes(await ledger.cluster.state(node))) return;
+  await inTurn(entryOf(node, ledger), async () => {
+    // Another fault may have done the same meanwhile.
+    if (states.includes(await ledger.cluster.state(node))) await act();
+  });
+}
+
 export function createOutage(ledger: FaultLedger): Outage {
   const { cluster } = ledger;
   const outage: Outage = {

@@ -10,6 +10,7 @@ import type { Confirmation, Fault, FaultLedger, FaultPlan } from '../../harness/
 import type { MembershipChange } from '../../harness/cluster/membership.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { defineFamily } from '../common/family.ts';
+import { killIfAlive, startIfDown } from '../common/outage.ts';
 import { MembershipChanges, mayBeHindered } from './membership-changes.ts';
 import { drawRivals, RIVAL_CHANGES, rivalChanges } from './rival-changes.ts';
 
@@ -43,10 +44,10 @@ class Swapping {
     const { comes, goes, dies } = this.#swap;
     if (goes !== undefined && dies) {
       this.#hold(goes, true);
-      await this.#shutDown(goes);
+      await killIfAlive(goes, this.#ledger);
     }
-    if (comes !== undefined) await this.#start(comes);
-    const leaves = dies ? {} : { then: () => this.#shutDown(goes ?? '') };
+    if (comes !== undefined) await startIfDown(comes, this.#ledger);
+    const leaves = dies ? {} : { then: () => killIfAlive(goes ?? '', this.#ledger) };
     this.#changes = new MembershipChanges(this.#ledger, [
       ...(comes === undefined ? [] : [{ change: this.#adding(comes, goes) }]),
       ...(goes === undefined ? [] : [{ change: { change: 'remove', node: goes } as const, ...leaves }]),
@@ -58,10 +59,10 @@ class Swapping {
     const { comes, goes } = this.#swap;
     await this.#changes?.stop();
     if (goes !== undefined) {
-      await this.#start(goes);
+      await startIfDown(goes, this.#ledger);
       this.#hold(goes, false);
     }
-    const leaves = { then: () => this.#shutDown(comes ?? '') };
+    const leaves = { then: () => killIfAlive(comes ?? '', this.#ledger) };
     this.#changes = new MembershipChanges(this.#ledger, [
       ...(goes === undefined ? [] : [{ change: this.#adding(goes, comes) }]),
       ...(comes === undefined ? [] : [{ change: { change: 'remove', node: comes } as const, ...leaves }]),
@@ -93,16 +94,6 @@ class Swapping {
   #adding(node: NodeId, inPlaceOf: NodeId | undefined): MembershipChange {
     const isOneStep = this.#swap.atOnce === true && inPlaceOf !== undefined;
     return { change: 'add', node, ...(isOneStep && { inPlaceOf }) };
-  }
-
-  async #start(node: NodeId): Promise<void> {
-    const { cluster } = this.#ledger;
-    if ((await cluster.state(node)) === 'down') await this.#ledger.restart(node);
-  }
-
-  async #shutDown(node: NodeId): Promise<void> {
-    const { cluster } = this.#ledger;
-    if ((await cluster.state(node)) !== 'down') await cluster.kill(node);
   }
 
   /** Tells the ledger that a dead member does not answer. */

@@ -26,6 +26,7 @@ import { BackgroundLoop, type StepContext } from '../common/background-loop.ts';
 import { confirmCarrying, eventually, joint, maskedBecause } from '../common/confirm.ts';
 import { drawWhole, type Range } from '../common/family.ts';
 import { awaitLeader, Cuts, findLeader, type Leader } from '../common/leaders.ts';
+import { killIfAlive, startIfDown } from '../common/outage.ts';
 import { MembershipChanges, mayBeHindered, type Task } from './membership-changes.ts';
 import { isolate, split } from '../network/partition-shapes.ts';
 
@@ -193,8 +194,7 @@ class Rivals {
   }
 
   async #bringIn(nodes: readonly NodeId[]): Promise<void> {
-    const { cluster } = this.#ledger;
-    for (const node of nodes) if ((await cluster.state(node)) === 'down') await this.#ledger.restart(node);
+    for (const node of nodes) await startIfDown(node, this.#ledger);
     await this.#change(nodes.map((node) => ({ change: { change: 'add', node } })));
   }
 
@@ -224,16 +224,15 @@ class Rivals {
   /** Brings back the original members, removes all others, and confirms that with the nodes. */
   async end(): Promise<Confirmation> {
     await this.#calm();
-    const { cluster } = this.#ledger;
-    const { nodes } = cluster;
+    const { nodes } = this.#ledger.cluster;
     await this.#decided();
     await this.#bringIn(nodes.filter((node) => !this.#ledger.members().includes(node)));
     const guests = this.#wanted.filter((node) => !nodes.includes(node));
-    const leaves = async (node: NodeId): Promise<void> => {
-      if ((await cluster.state(node)) !== 'down') await cluster.kill(node);
-    };
     await this.#change(
-      guests.map((node) => ({ change: { change: 'remove', node }, then: () => leaves(node) })),
+      guests.map((node) => ({
+        change: { change: 'remove', node },
+        then: () => killIfAlive(node, this.#ledger),
+      })),
     );
     const view = await this.#decided();
     const within = view?.members ?? [];

@@ -202,7 +202,7 @@ export class CrashChain {
     return { confirmed: this.#crashes > 0 && this.#survivors === 0, evidence: steps.join('; ') };
   }
 
-  /** Starts a node with an ambush for its start. Returns false if the node has come through. */
+  /** Starts a node with an ambush for its start. Returns true if the node has died of it and is still down. */
   async #diesRecovering(node: NodeId): Promise<boolean> {
     const { crashes, time } = this.#ledger.cluster;
     // Most programs do only a few things while they recover.
@@ -221,7 +221,8 @@ export class CrashChain {
     } finally {
       await crashes.callOff(node, ambush);
     }
-    return died.aborted;
+    // The ledger repeats a failed start if a broken disk was mended during it.
+    return died.aborted && (await this.#ledger.cluster.state(node)) === 'down';
   }
 
   #ambushOf(on: readonly MomentClass[], meanMs: number, later: number): Ambush {

@@ -112,6 +112,29 @@ describe('chains of crashes', () => {
     assert.equal((await chain.heal()).confirmed, true);
   });
 
+  it('should not restart a node that is back because its disk was mended while it died recovering', async () => {
+    const cluster = await started(RAFT);
+    const ledger = createLedger(cluster);
+    const ambush = cluster.crashes.ambush.bind(cluster.crashes);
+    cluster.crashes.ambush = (node, wish, died) => {
+      if (wish.on.includes('start')) ledger.distrust(node);
+      return ambush(node, { ...wish, later: 0 }, died);
+    };
+    const restart = cluster.restart.bind(cluster);
+    let failedStarts = 0;
+    cluster.restart = (node) => {
+      ledger.trust(node);
+      return restart(node).catch((error: unknown) => {
+        failedStarts++;
+        throw error;
+      });
+    };
+    const chain = await begin(ledger, 'crash-point', 'then-recovery', 1, FIRST);
+    await cluster.time.sleep(3000);
+    assert.equal((await chain.heal()).confirmed, true);
+    assert.ok(failedStarts > 0);
+  });
+
   it('should not take the kill of another fault for a death at a marked point', async () => {
     for (const isKilled of [true, false]) {
       const cluster = await started();

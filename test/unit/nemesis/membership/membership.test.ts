@@ -10,6 +10,7 @@ import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { drawSchedule } from '../../../../harness/run/faults/schedule.ts';
 import { standardCheckers } from '../../../../checkers/standard/index.ts';
+import { ALIVE, createOutage } from '../../../../nemesis/common/outage.ts';
 import { kill } from '../../../../nemesis/process/kill.ts';
 import { membership } from '../../../../nemesis/membership/membership.ts';
 import { partition } from '../../../../nemesis/network/partition.ts';
@@ -44,6 +45,33 @@ describe('membership', () => {
     if (typeof fault === 'string') assert.fail(fault);
     return fault;
   }
+
+  it('should not start a node that another fault is about to restart', async () => {
+    await start();
+    const fault = await aimed('replace', 'n3');
+    await fault.inject();
+    await fault.confirm();
+    const outage = createOutage(ledger);
+    await outage.begin(['n3'], ALIVE, (node) => cluster.kill(node));
+    const slowly = async (node: string): Promise<void> => {
+      await cluster.time.sleep(500);
+      await cluster.restart(node);
+    };
+    const [healed] = await Promise.all([fault.heal(), outage.end(['n3'], slowly)]);
+    assert.deepEqual([healed.confirmed, await cluster.state('n3')], [true, 'running']);
+  });
+
+  it('should let another fault finish the start of a node before it kills the node', async () => {
+    await start();
+    const fault = await aimed('replace', 'n3');
+    const outage = createOutage(ledger);
+    await outage.begin(['n3'], ALIVE, (node) => cluster.kill(node));
+    const restarted = outage.end(['n3']);
+    await cluster.time.sleep(1);
+    await Promise.all([fault.inject(), restarted]);
+    assert.equal(await cluster.state('n3'), 'down');
+    assert.equal((await fault.heal()).confirmed, true);
+  });
 
   const during: readonly (readonly [
     kind: string,
