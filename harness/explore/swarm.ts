@@ -38,7 +38,7 @@ export interface SearchSpace extends ClientSpace {
   readonly nodeCounts: readonly number[];
   /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
-  /** True: no run has a sequence of faults alone, because most of them wait for elections. */
+  /** True: no run has a sequence of faults alone that waits for elections. */
   readonly hasNoElections?: boolean;
   /** Settings of the simulator that are given rather than drawn. */
   readonly settings?: JsonObject;
@@ -178,8 +178,10 @@ function drawSequence(
       return takesMs === undefined ? [] : [{ part: { ...part, kinds: [kind] }, takesMs }];
     }),
   );
-  if (hasNoElections === true || sequences.length === 0 || !random.chance(ALONE)) return undefined;
+  if (sequences.length === 0 || !random.chance(ALONE)) return undefined;
   const { part, takesMs } = random.pick(sequences);
+  // A family that cannot be aimed at nodes picks its own victims: one leader after another.
+  if (hasNoElections === true && part.family.aimed === undefined) return undefined;
   // On average, a fault lasts half of its interval.
   return drawSchedule([part], nodes, random, { limitMs, intervalMs: 2 * takesMs });
 }

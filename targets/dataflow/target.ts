@@ -12,6 +12,7 @@ export default defineTarget({
   name: 'dataflow',
   summary: "Spark's core: lazy datasets with lineage, stages, caching, broadcast variables and accumulators.",
   nodeModule: moduleBeside(import.meta.url, './node'),
+  hasNoElections: true,
   variants: {
     ...variant('ignored-stage-attempt', 'The commit of a task ignores the stage attempt.', 'batch-result'),
     ...variant('counts-per-attempt', 'Accumulators are counted once for each attempt.', 'batch-result'),

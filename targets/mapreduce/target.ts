@@ -12,6 +12,7 @@ export default defineTarget({
   name: 'mapreduce',
   summary: 'MapReduce on the distributed file system, with re-execution, backup tasks and atomic output.',
   nodeModule: moduleBeside(import.meta.url, './node'),
+  hasNoElections: true,
   variants: {
     ...variant('both-commit', 'Both attempts of a task commit.', 'batch-result'),
     ...variant('durable-map-output', 'Map output is thought to be durable.', 'batch-result'),

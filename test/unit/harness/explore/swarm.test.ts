@@ -142,12 +142,21 @@ describe('drawing scenarios', () => {
     assert.equal(alone((all) => all.filter((kind) => kind !== 'leaders-in-turn')).length, 0);
   });
 
-  it('should run no strategy alone for a target without elections', () => {
-    const parts = [...SPACE.parts, ...partsOf('scenario')];
-    const usual = (hasNoElections: boolean): number =>
-      drawn({ parts, hasNoElections }).filter(({ faults: list }) => list.some((one) => !one.keepsLength))
-        .length;
-    assert.deepEqual([usual(true), usual(false) > 20], [0, true]);
+  it('should run only sequences that need no election alone for a target without elections', () => {
+    const parts = partsOf(...faults.map(({ name }) => name)).map(({ family }) => ({
+      family,
+      kinds: Object.keys(family.takesMs ?? {}),
+    }));
+    const alone = (hasNoElections: boolean): string[] =>
+      drawn({ parts: parts.filter(({ kinds }) => kinds.length > 0), hasNoElections }).flatMap(
+        ({ faults: list }) => list.filter((one) => !one.keepsLength).map(({ plan }) => plan.kind),
+      );
+    const all = alone(false);
+    assert.equal(distinct(all), 5);
+    assert.deepEqual(
+      alone(true),
+      all.filter((kind) => kind === 'then-all-in-turn'),
+    );
   });
 
   it('should give each family its own kinds and intervals', () => {
