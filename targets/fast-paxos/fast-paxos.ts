@@ -213,7 +213,10 @@ export class FastPaxosNode extends Coordinator {
     if (!this.recent.has(entry.id)) this.#route(this.#requestFor(entry, delays), true);
   }
 
-  /** Repeats requests that are not applied yet, and gives up on those past their deadline. */
+  /**
+   * Repeats requests that are not chosen yet, and gives up on those past their deadline. Nodes that are ahead may have
+   * forgotten a chosen entry, so each repeat could get a new slot, and leave this node still further behind.
+   */
   #tendRequests(): void {
     const now = this.now();
     for (const [id, request] of this.pending) {
@@ -221,7 +224,7 @@ export class FastPaxosNode extends Coordinator {
         this.pending.delete(id);
         this.withdraw(request.entry);
         for (const { reject } of request.waiting) reject(new Error('not applied in time; it may be later'));
-      } else if (now - request.sentAt > this.options.resendMs)
+      } else if (now - request.sentAt > this.options.resendMs && !this.isQueued(request.entry))
         this.#route(
           request,
           request.waiting.length === 0 || !this.repeats.allows('propose', [request.entry]),

@@ -41,6 +41,32 @@ for (const fastRounds of [true, false])
       assert.equal(await lastSlot(5, 1000), 5);
     });
 
+    it('should repeat a request until it is chosen, and not while it waits for an earlier slot', async () => {
+      const { fabric, leader } = await up({ fastRounds, recoveryMs: 1000, maxOutcomes: 1 });
+      const [late = ''] = fabric.others(leader);
+      let sent = 0;
+      let isHeard = false;
+      // The late node learns nothing about the first slot.
+      fabric.intercept = (from, to, { type, votes, proposals }) => {
+        if (type === 'propose' && from === late && to === leader) sent += 1;
+        const slots = ((votes ?? proposals ?? []) as unknown as Vote[]).map(({ slot }) => slot);
+        if (from === late) return isHeard || (type !== 'propose' && type !== 'voted');
+        return to !== late || (type !== 'decided' && !slots.includes(1));
+      };
+      await fabric.ask(leader, 'read', { key: 'x' });
+      const answers = ['y', 'z'].map((key) => fabric.call(late, 'read', { key }));
+      await fabric.run(250);
+      assert.equal(sent, 4);
+      isHeard = true;
+      await fabric.run(250);
+      const before = [sent, fabric.status(leader).applied];
+      await fabric.run(1000);
+      assert.equal(fabric.status(late).applied, 0);
+      assert.deepEqual([sent, fabric.status(leader).applied], before);
+      fabric.intercept = () => true;
+      await fabric.settle(Promise.all(answers), 'the reads');
+    });
+
     it('should use no slot beyond the window, and serve the waiting requests later', async () => {
       assert.equal(await lastSlot(WINDOW_SLOTS + 5, 20), WINDOW_SLOTS);
     });
