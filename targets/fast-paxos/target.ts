@@ -40,7 +40,9 @@ export default defineTarget({
     restMs: { oneOf: [100, 1000] },
     patienceMs: { oneOf: [300, 1000] },
     maxOutcomes: { least: 1, most: 64 },
-    maxSessions: { oneOf: [8, 16, 32] },
+    // An expired session leaves the outcome unknown (client.ts). With fewer sessions, that happens to most commands of
+    // 50 clients, and the run gets no verdict.
+    maxSessions: { least: 20, most: 32 },
   },
   unrecorded: ['witnessed', 'promised', 'lastSlot'],
   invariants: { 'no acceptor forgets a promise or a vote': noneForgets },
