@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { client } from '../../../../targets/batch/client.ts';
 import mapreduce from '../../../../targets/mapreduce/target.ts';
 import { endOf, valueOf } from '../../../support/targets/story-world.ts';
-import { logged, submit, until, up, WORKERS, world } from './world.ts';
+import { logged, resultOf, run, submit, until, up, verdict, WORKERS, world } from './world.ts';
 
 /** How a late drain ends, if the master and its worker say this at each time. */
 async function lateDrain(at: (ms: number) => { live: string; writes: Record<string, number> }) {
@@ -23,12 +23,13 @@ async function lateDrain(at: (ms: number) => { live: string; writes: Record<stri
   return drain();
 }
 
+const slowDisks = (slowMs) =>
+  Promise.all(WORKERS.map((worker) => world.cluster.disks.break(worker, { slowMs })));
+
 describe('a drain during a long task', () => {
   after(() => world?.stop());
 
   it('should succeed while the task spills to a slow disk, and not while the disk hangs', async () => {
-    const slowDisks = (slowMs) =>
-      Promise.all(WORKERS.map((worker) => world.cluster.disks.break(worker, { slowMs })));
     await up(mapreduce);
     valueOf(await submit('word-count', { partitions: 1, spillBytes: 150, backups: 'none' }));
     await until(() => logged({ stage: 1 }).length > 0);
@@ -41,6 +42,30 @@ describe('a drain during a long task', () => {
     await world.sleep(200);
     assert.match(endOf(await actor('drain')), /word-count is running/);
     assert.equal(logged({ stage: 1, event: 'attempt' }).length, 1);
+  });
+
+  it('should not make a pass of a job that goes in circles, although each attempt writes for long', async () => {
+    const reducers = () => logged({ job: 'word-count', stage: 1, event: 'attempt', state: 'running' });
+    await up(mapreduce);
+    await run('sort');
+    valueOf(await submit('word-count', { partitions: 1, spillBytes: 150, backups: 'none' }));
+    await until(() => reducers().length > 0);
+    await slowDisks(50);
+    const actor = world.actor();
+    const drains: string[] = [];
+    for (let circle = 1; circle <= 4; circle++) {
+      await world.sleep(1000);
+      drains.push(endOf(await actor('drain')));
+      await world.restart(reducers().at(-1).worker);
+      await slowDisks(50);
+      await until(() => reducers().length > circle);
+    }
+    assert.equal(drains.at(-1), 'ok');
+    assert.match(endOf(await actor('result', null, 'word-count')), /the job is running/);
+    assert.equal(await verdict(), 'unknown');
+    await slowDisks(0);
+    await resultOf('word-count');
+    assert.equal(await verdict(), true);
   });
 
   it('should count the files of an attempt that goes on', async () => {
