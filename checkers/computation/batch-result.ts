@@ -108,10 +108,12 @@ function endsIn(calls: readonly Call[]): Answered[] {
   return answered(calls, 'result').filter((read) => resultOf(read).state !== 'unknown' || hasOutput(read));
 }
 
-/** Whether the job was accepted, and no later read has told anything of it. */
+/** Whether the job may have been accepted, and no later read has told anything of it. */
 function isOpen(calls: readonly Call[]): boolean {
+  if (submissionIn(calls) === undefined || endsIn(calls).length > 0) return false;
   const acceptedAt = acceptanceIn(calls)?.completion?.index;
-  if (acceptedAt === undefined || endsIn(calls).length > 0) return false;
+  // A submission without an answer can start its job at any time, even after a read that did not find it.
+  if (acceptedAt === undefined) return callsOf(calls, 'result').at(-1)?.completion?.type !== 'ok';
   return answered(calls, 'result').every(({ invoke }) => invoke.index < acceptedAt);
 }
 

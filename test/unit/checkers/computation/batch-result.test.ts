@@ -162,6 +162,16 @@ describe('batch-result', () => {
     assert.equal(check(...right, ...other).valid, true);
   });
 
+  it('should not pass a job that may have been accepted, unless its last read was answered', () => {
+    const running = ['result', 'fail', null];
+    for (const reads of [[], [running], [UNKNOWN, running]]) {
+      assert.equal(check(submit('info'), ...reads, ...other).valid, 'unknown');
+      assert.equal(check(submit('fail'), ...reads, ...other).valid, true);
+      for (const last of [result(), UNKNOWN])
+        assert.equal(check(submit('info'), ...reads, last, ...other).valid, true);
+    }
+  });
+
   it('should name both workers that committed a task, if the logs have them', () => {
     const calls = [submit(), result([...PARTS, part(0, 'z')])];
     const [{ sentence, nodes, figures }] = checkWith(
