@@ -1,176 +1,159 @@
-/** Mistakes in the load balancer, the file system, the batch engines and the scheduler, written without the search. */
+/** Planted mistakes in the load balancer, the file system, the batch engines and the scheduler. */
 import type { Mistake } from '../mistake.ts';
 
 export const mistakes: readonly Mistake[] = [
   {
-    name: 'request-ids-used-again',
+    name: 'list-of-backends-sent-before-sync',
     target: 'load-balancer',
-    mistake: 'A balancer that restarts gives its requests the same ids as before.',
+    mistake:
+      'The registrar sends a new list of backends to the other balancer before the list is on its own disk.',
     breaks:
-      'Each client gets the answer to its own body. A backend still works on a request from before the restart, ' +
-      'for example after a pause. It takes a new request with that id for a copy, and answers with the old body.',
+      'Balancers place keys alike. n2 adopts a list, and n1 loses that list in a crash. ' +
+      'n1 gives the same epoch to its next change, and n2 ignores that one.',
     patch: [
-      {
-        file: 'targets/load-balancer/balancer.ts',
-        find: '`${context.id}/${context.clock.wall()}/${context.random.next()}`',
-        replace: 'context.id',
-      },
+      { file: 'targets/load-balancer/registrar.ts', find: 'await this.#list.keep(members);', replace: '' },
     ],
-    witness: '--workload bodies --nemesis kill,restart-storm,pause,packets',
+    witness: '--nemesis membership,kill,power',
   },
   {
-    name: 'late-list-of-backends-used',
+    name: 'load-of-gone-backend-subtracted-twice',
     target: 'load-balancer',
-    mistake: 'A balancer uses every list of backends whose epoch differs from its own, even an older one.',
+    mistake:
+      'A request that ends lowers the total load, even if its backend has left the ring and the total.',
     breaks:
-      'A backend that leaves gets no new requests. The second balancer reports that a backend is drained, and then ' +
-      'gets a delayed copy of the list before. It sends requests to the backend while the registrar removes it.',
+      "A request goes to its key's owner, unless that is full or gone. A busy backend is drained or marked down, " +
+      'and then its requests end. The total is too low, so an owner with room counts as full.',
     patch: [
       {
-        file: 'targets/load-balancer/balancer.ts',
-        find: 'if (members.epoch <= this.#members.epoch) return;',
-        replace: 'if (members.epoch === this.#members.epoch) return;',
+        file: 'targets/lib/rings/bounded-loads.ts',
+        find: 'if (this.#ring.virtualNodes.has(node)) this.#total += load;',
+        replace: 'this.#total += load;',
       },
     ],
-    witness: '--nemesis membership,packets',
+    witness: '--workload hot-keys --nemesis kill,pause,membership',
   },
   {
-    name: 'restarted-primary-keeps-lease',
-    target: 'dfs',
-    mistake: 'A chunk server that restarts goes on as the primary under its lease from before the crash.',
-    breaks:
-      'An acknowledged record stays at its offset. The restarted primary begins again at the length that the chunk ' +
-      'had at the grant. The replicas take its next record for a duplicate, and confirm it without writing it.',
-    patch: [
-      {
-        file: 'targets/dfs/chunk-server.ts',
-        find: 'chunk.lease?.life !== this.#incarnation ||',
-        replace: 'chunk.lease?.primary !== this.#context.id ||',
-      },
-    ],
-    witness: '--workload records --nemesis kill,crash-point,restart-storm',
-  },
-  {
-    name: 'master-answers-before-commit',
+    name: 'ticket-releases-open-changes',
     target: 'dfs',
     mistake:
-      'The master waits only for the committed entries before it answers, as an ordinary Raft read does.',
+      'With each change, a node lets the master forget the outcomes of all earlier ones, even of open ones.',
     breaks:
-      'Operations on files are linearizable. A majority confirms the leader before it has stored a change, so the ' +
-      'master acknowledges the change. The leader then fails, and its successor lacks the change.',
+      'Writes are linearizable. The answer to a write is lost, and a later change of the same node erases its ' +
+      'outcome. The node tries the write afresh, and tells the client that the path exists.',
     patch: [
       {
-        file: 'targets/dfs/master/group.ts',
-        find: 'return this.log.lastIndex;',
-        replace: 'return super.readIndex();',
+        file: 'targets/dfs/files.ts',
+        find: 'const [oldest] = this.#open.add(serial);',
+        replace: 'const oldest = Math.max(...this.#open.add(serial));',
       },
     ],
-    witness: '--workload files --nemesis partition,kill,power,packets,crash-point',
+    witness: '--workload files --nemesis packets,partition,connections',
   },
   {
-    name: 'cancel-after-rename',
+    name: 'primary-goes-on-after-failed-mutation',
+    target: 'dfs',
+    mistake: 'A primary sends the next mutation even if the one before it has failed.',
+    breaks:
+      'An acknowledged record is at its offset. A mutation times out at a slow replica, and a longer one follows ' +
+      'at the same offset. The replicas confirm it as a duplicate, so its record is acknowledged but on no disk.',
+    patch: [
+      {
+        file: 'targets/dfs/primary.ts',
+        find: '(ok) => ok && this.#mutate()',
+        replace: '() => this.#mutate()',
+      },
+    ],
+    witness: '--workload records --nemesis pause,partition,packets',
+  },
+  {
+    name: 'recovered-changes-not-rewritten',
     target: 'mapreduce',
     mistake:
-      'The master honours a cancellation until it begins the rename, and ignores a rename before a crash.',
+      "A master applies a job's recovered commits and results, but leaves them out of its rewritten journal.",
     breaks:
-      'A cancelled job has no output. The master crashes after the rename, before the end of the job is on disk. ' +
-      'A cancellation arrives while the restarted master replays the driver, and the job ends as cancelled.',
+      'A result equals that of a sequential run. The master restarts twice during a job with several actions. ' +
+      'The driver then gets the result of a later action for its first one.',
     patch: [
       {
         file: 'targets/batch/job.ts',
-        find: 'return this.#commit(step.output);',
-        replace: "return this.#isCancelled ? { state: 'cancelled' } : this.#commit(step.output);",
+        find: 'recover(change: JobChange): void {\n    this.changes.push(change);',
+        replace: 'recover(change: JobChange): void {',
       },
     ],
-    witness: '--workload spills --nemesis crash-point,kill,clients',
+    witness: '--workload batch --nemesis kill,restart-storm,crash-point',
   },
   {
-    name: 'revoked-task-not-queued',
+    name: 'failed-fetch-of-job-cached',
     target: 'mapreduce',
+    mistake: "A worker caches its request for a job's data even if that request has timed out.",
+    breaks:
+      'A healthy cluster makes progress. All workers get a first task of an action, and the master is then out of ' +
+      'reach for 3 s. Each later attempt of that action is lost at once, so the job never ends.',
+    patch: [
+      { file: 'targets/batch/worker.ts', find: 'if (replay === undefined) delete here.replay;', replace: '' },
+    ],
+    witness: '--workload batch --nemesis kill,partition,pause',
+  },
+  {
+    name: 'attempts-share-spills',
+    target: 'dataflow',
+    mistake: 'A worker keeps spills under the name of the task, not of the attempt.',
+    breaks:
+      'A result equals that of a sequential run. A task of an earlier stage attempt still spills when the same ' +
+      'task starts again on its worker. Their spills interleave, so a merge repeats some records and misses others.',
+    after: 'SPARK-8029, in which concurrent attempts of a task on one executor shared their shuffle files',
+    patch: [
+      {
+        file: 'targets/batch/task/inputs.ts',
+        find: '({ attempt }: Assignment): string => `${attempt}/spills`',
+        replace: '({ job, stage, task }: Assignment): string => `${job}/${stage}/${task}/spills`',
+      },
+    ],
+    witness: '--workload lineages --nemesis partition,kill,pause,slow-node',
+  },
+  {
+    name: 'repeated-rename-fails-job',
+    target: 'dataflow',
     mistake:
-      'The master takes back lost map output, but does not put its task back into the running stage attempt.',
+      'The master fails a job whose rename is refused, and does not look whether an earlier try succeeded.',
     breaks:
-      'Every accepted job ends. A worker commits a map task and restarts while other map tasks still run. The task ' +
-      'is then neither committed nor waiting, so its stage never completes.',
-    patch: [
-      {
-        file: 'targets/batch/stages.ts',
-        find: "this.#retry(by, 'lost', why);",
-        replace: "this.#announce('attempt', { ...by, state: 'lost', why });",
-      },
-    ],
-    witness: '--workload batch --nemesis kill,partition,crash-point',
+      'A failed job has no output. The master crashes after the rename, before it logs the end of the job. ' +
+      'After the restart the rename is refused, and the job fails with its whole output in place.',
+    patch: [{ file: 'targets/batch/job.ts', find: 'if (!(await this.#exists(moves[0][1])))', replace: '' }],
+    witness: '--workload lineages --nemesis crash-point,kill',
   },
   {
-    name: 'commit-logged-before-counts',
-    target: 'dataflow',
-    mistake: 'The master logs the commit of a task first, and its accumulator counts after it.',
-    breaks:
-      'Accumulators equal those of a sequential run. A power failure tears the write of the journal between the ' +
-      'commit and its counts. The restarted master does not run the task again, so the counts are lost.',
-    patch: [
-      {
-        file: 'targets/batch/commits.ts',
-        find: 'for (const count of counts) this.count(count, commit);',
-        replace: '',
-      },
-      {
-        file: 'targets/batch/commits.ts',
-        find: 'this.#change({ committed: commit });',
-        replace:
-          'this.#change({ committed: commit });\n    for (const count of counts) this.count(count, commit);',
-      },
-    ],
-    witness: '--workload batch --nemesis power,crash-point',
-  },
-  {
-    name: 'rename-before-result-is-durable',
-    target: 'dataflow',
-    mistake: 'The master goes on with the result of an action before that result is on its disk.',
-    breaks:
-      'Each partition is committed once. The rename of the output reaches the disk before the last commits do, and ' +
-      'the master loses power. It then runs those tasks again under new names, which do not match the output.',
-    patch: [
-      {
-        file: 'targets/batch/job.ts',
-        find: 'await this.#host.durable();',
-        replace: 'if (this.#results.length === 0) await this.#host.durable();',
-      },
-    ],
-    witness: '--workload batch --nemesis crash-point:then-every-moment@n1',
-  },
-  {
-    name: 'restored-dead-letter-not-awaiting',
-    target: 'scheduler',
-    mistake: 'A node that restores a snapshot enters only open jobs into the index of dependents.',
-    breaks:
-      'A dead letter that is sent back runs again. A job dies with its dependency, and a node restores both from a ' +
-      'snapshot. Both are sent back and the dependency is done, but on that node the job stays blocked.',
-    patch: [
-      {
-        file: 'targets/scheduler/jobs.ts',
-        find: 'job.unmet.filter((each) => this.#dependency(job, each) !== undefined)',
-        replace:
-          'job.unmet.filter((each) => job.ended === null && this.#dependency(job, each) !== undefined)',
-      },
-    ],
-    witness: '--workload job-control --nemesis kill,partition',
-  },
-  {
-    name: 'missed-occurrences-skipped',
+    name: 'queue-time-follows-command',
     target: 'scheduler',
     mistake:
-      'A schedule computes its next occurrence from the present time, not from the occurrence that was due.',
+      "The queue takes each command's time as it is, and relies on the leader's clock to never go back.",
     breaks:
-      'Each occurrence of a schedule becomes one job. The queue has no leader while two occurrences pass. The next ' +
-      'command submits the first of them, and skips the second.',
+      'No delay ends early. A new leader with a slower clock stamps a take before it has applied the last entries ' +
+      'of the old leader. These make a job ready, and the take starts it at a time before it is due.',
     patch: [
       {
-        file: 'targets/scheduler/schedules.ts',
-        find: 'nextOccurrence(cron, at)',
-        replace: 'nextOccurrence(cron, now.time)',
+        file: 'targets/scheduler/machine.ts',
+        find: 'time: Math.max(this.#now.time, command.time)',
+        replace: 'time: command.time',
       },
     ],
-    witness: '--workload jobs --nemesis kill,partition,pause',
+    witness: '--workload jobs --nemesis clock,kill,partition',
+  },
+  {
+    name: 'low-water-mark-goes-back',
+    target: 'scheduler',
+    mistake:
+      'The low-water mark is the end of the job that was forgotten last, although dead letters go out of turn.',
+    breaks:
+      'A forgotten job is not run again. The queue forgets a job, and then one of the other kind (done or dead) ' +
+      'that ended much earlier. A late copy of the first submission passes the lowered mark, and runs again.',
+    patch: [
+      {
+        file: 'targets/scheduler/ledger.ts',
+        find: 'Math.max(this.marks.forgottenUpTo, end.ended.index)',
+        replace: 'end.ended.index',
+      },
+    ],
+    witness: '--workload job-control --nemesis packets',
   },
 ];

@@ -3,176 +3,185 @@ import type { Mistake } from '../mistake.ts';
 
 export const mistakes: readonly Mistake[] = [
   {
-    name: 'raft-commit-beyond-match',
+    name: 'raft-installed-snapshot-keeps-members',
+    target: 'raft',
+    mistake: 'A follower that replaces its log by a snapshot keeps the members that it knew before.',
+    breaks:
+      'linearizable, agreement: A follower misses changes of members, and gets a snapshot in place of their ' +
+      'entries. It later wins an election with the votes of removed servers. It commits with a majority of the old ' +
+      'members, while a majority of the real ones commits other entries.',
+    patch: [
+      {
+        file: 'targets/raft/storage.ts',
+        find: 'else this.log.reset(snapshot.index, snapshot.term, snapshot.members);',
+        replace: 'else this.log.reset(snapshot.index, snapshot.term, this.log.members);',
+      },
+    ],
+    witness: '--nemesis membership,partition,kill',
+  },
+  {
+    name: 'raft-durable-index-of-earlier-term',
     target: 'raft',
     mistake:
-      "A follower limits the leader's commit index by the end of its log, not by the part that matches.",
+      'A leader that is elected again keeps the index up to which its log was on disk in its earlier term.',
     breaks:
-      'One command an index. A deposed leader returns with uncommitted entries. The new leader sends an empty probe ' +
-      'that matches before those entries, and has a higher commit index. The follower applies its stale entries.',
-    patch: [
-      {
-        file: 'targets/raft/follower.ts',
-        find: 'this.commitTo(Math.min(request.commitIndex, matchIndex));',
-        replace: 'this.commitTo(Math.min(request.commitIndex, this.log.lastIndex));',
-      },
-    ],
-    witness: '--workload append --nemesis partition',
+      'linearizable, agreement: A deposed leader loses a long uncommitted tail, and is elected again without a ' +
+      'restart. It counts itself for new entries before it has synced them, and commits one with two followers. It ' +
+      'crashes before the sync, and then elects a leader without that entry with the other two followers.',
+    patch: [{ file: 'targets/raft/leader.ts', find: 'this.durableIndex = 0;', replace: '' }],
+    witness: '--nemesis partition,slow-node,kill,crash-point',
   },
   {
-    name: 'raft-joint-commit-by-new-voters',
-    target: 'raft',
-    mistake:
-      'During a joint consensus, elections need both majorities, but commitment needs only the new voters.',
-    breaks:
-      'Linearizability, and one command an index. A leader replaces a voter, and commits the change and ' +
-      'later writes with a majority of the new voters alone. A majority of the old voters is cut off and has not ' +
-      'seen the change. It elects a leader that commits other entries at the same indexes.',
-    patch: [
-      {
-        file: 'targets/raft/members.ts',
-        find: 'Math.min(reached, reachedByQuorum(this.#outgoing, valueOf))',
-        replace: 'reached',
-      },
-    ],
-    witness: '--nemesis membership,partition',
-  },
-  {
-    name: 'multi-paxos-same-command-keeps-ballot',
+    name: 'multi-paxos-one-compacted-slot-overlooked',
     target: 'multi-paxos',
     mistake:
-      'An acceptor skips the write if a slot holds the same command already, and so keeps the old ballot.',
+      "A candidate takes an acceptor's last compacted slot for the first slot that the acceptor still holds.",
     breaks:
-      'One command a slot. Acceptor A has x from ballot 1, and E has y from ballot 2. Ballot 3 chooses x with A, B ' +
-      'and C, but A still records ballot 1. Ballot 4 hears A, D and E, and chooses y.',
+      'agreement: A candidate lacks exactly one slot that an acceptor has compacted, and counts its promise. The ' +
+      'other acceptors of its majority have missed that slot, or compacted it too. The new leader puts a no-op or ' +
+      'a new command into the chosen slot.',
     patch: [
       {
-        file: 'targets/multi-paxos/acceptor.ts',
-        find: 'slot > this.applied && this.log.at(slot)?.ballot !== ballot;',
-        replace:
-          'slot > this.applied && ' +
-          '(this.log.at(slot) === undefined || !equal(this.log.at(slot)?.command ?? null, commands[slot - from]));',
+        file: 'targets/multi-paxos/candidate.ts',
+        find: 'if (base > this.applied) {',
+        replace: 'if (base > this.applied + 1) {',
       },
     ],
-    witness: '--workload append --nemesis partition,kill,hunt',
+    witness: '--nemesis partition,kill,packets',
   },
   {
-    name: 'multi-paxos-restart-forgets-lease',
+    name: 'multi-paxos-lease-before-inherited-slots',
     target: 'multi-paxos',
-    mistake: 'An acceptor that restarts answers candidates at once, although it may have confirmed a lease.',
+    mistake: 'A new leader reads under its lease before it has applied the slots that it took over.',
     breaks:
-      'Linearizability, with readLeases. A leader has its lease from A and B, while C and D are cut off from it. A ' +
-      'restarts and promises the ballot of C, which commits a write. The old leader still holds its lease, and ' +
-      'answers a read with the old value.',
+      'linearizable, with readLeases: A leader acknowledges a write and dies. Its successor proposes that slot ' +
+      'again, but a majority answers its heartbeat before the slot is chosen again. It then has a lease, and ' +
+      'answers a read without the write.',
     patch: [
       {
-        file: 'targets/multi-paxos/acceptor.ts',
-        find: 'if (this.options.readLeases && now - this.startedAt < shortest) return true;',
-        replace: '',
+        file: 'targets/multi-paxos/multi-paxos.ts',
+        find: 'this.holdsLease() && this.applied >= this.inherited',
+        replace: 'this.holdsLease()',
       },
     ],
-    witness: '--nemesis hunt:deserted',
+    witness: '--workload register --nemesis kill,partition,packets',
   },
   {
-    name: 'fast-paxos-steps-of-ballot-mixed',
-    target: 'fast-paxos',
-    mistake: 'Recovery counts all votes of the highest ballot together, whatever their round within it.',
-    breaks:
-      'One command a slot. A and B vote for x in a fast round, and C, D and E for y. The coordinator hears four ' +
-      'votes, and has x chosen by A, B and C in the next round. A new coordinator hears C, D and E, counts two ' +
-      'votes for y against one for x, and has y chosen.',
-    patch: [
-      {
-        file: 'targets/fast-paxos/quorums.ts',
-        find: 'compareRounds(round, first.round) === 0',
-        replace: 'round.ballot === first.round.ballot',
-      },
-    ],
-    witness: '--workload append --nemesis partition,kill,packets',
-  },
-  {
-    name: 'fast-paxos-lost-proposal-announced',
+    name: 'fast-paxos-promise-omits-chosen-slots',
     target: 'fast-paxos',
     mistake:
-      'A coordinator announces its proposal as chosen when it learns that the slot is chosen, with any entry.',
+      'A promise leaves out the votes in all slots that are known to be chosen, not only in the applied ones.',
     breaks:
-      'One command a slot. A coordinator and one acceptor are cut off, and vote for x in a classic round. The others ' +
-      'choose y in a later ballot. The old coordinator learns y from their votes before it hears that it is ' +
-      'deposed, and announces the slot, so its acceptor applies x.',
+      'agreement: Three acceptors choose a slot, and only one of them learns that, while an earlier slot is open. ' +
+      'A new coordinator gets promises from that one and from the two that did not vote. It finds no vote in the ' +
+      'slot, and the four acceptors that do not know the choice accept another entry.',
     patch: [
       {
-        file: 'targets/fast-paxos/proposer.ts',
-        find: 'vote?.round.step === CLASSIC_STEP && sameEntry(vote.entry, entry)',
-        replace: 'vote?.round.step === CLASSIC_STEP',
+        file: 'targets/fast-paxos/acceptor.ts',
+        find: 'const all = storage.votes.toSorted(',
+        replace: 'const all = storage.votes.filter(({ slot }) => !this.isChosen(slot)).toSorted(',
       },
     ],
-    witness: '--nodes 5 --nemesis hunt:overhearing',
+    witness: '--nemesis partition,packets,kill',
   },
   {
-    name: 'paxos-promise-of-earlier-ballot',
+    name: 'fast-paxos-failed-command-not-remembered',
+    target: 'fast-paxos',
+    mistake: 'A session does not remember a command that failed, because that command changed nothing.',
+    breaks:
+      'linearizable: A cas gets two slots, after a collision or a repeated request. Its first copy finds another ' +
+      'value, and the client is told that it failed. A write between the two slots sets the expected value, so the ' +
+      'second copy takes effect.',
+    patch: [
+      {
+        file: 'targets/lib/replicated-log/sessions.ts',
+        find: 'this.#sessions.set(once.session, {',
+        replace: 'if (outcome.ok) this.#sessions.set(once.session, {',
+      },
+    ],
+    witness: '--workload register --nemesis packets,partition,slow-link',
+  },
+  {
+    name: 'paxos-repeated-acceptance-counts-twice',
     target: 'paxos',
-    mistake: 'A proposer counts a late promise for one of its earlier ballots towards the current one.',
+    mistake: 'A proposer counts the answers to its proposal, not the acceptors that gave them.',
     breaks:
-      'Agreement. The promise of A for ballot 1 reports nothing, and is delayed. Ballot 2 chooses y with A, B and C. ' +
-      'The first proposer begins ballot 3, completes its majority with the late promise, and has x chosen.',
+      'consensus: Only the proposer and one other acceptor accept a value. That acceptor answers twice, because the ' +
+      'network duplicates a message or the proposer repeats it. The proposer takes the value for chosen, and the ' +
+      'other three nodes choose another one.',
     patch: [
       {
         file: 'targets/paxos/proposer.ts',
-        find: 'PromiseReply): void {\n    const attempt = this.#attemptOf(instance, ballot);',
-        replace: 'PromiseReply): void {\n    const attempt = this.#inProgress.get(instance)?.attempt;',
+        find: 'readonly acceptedBy: Set<NodeId>;',
+        replace: 'readonly acceptedBy: Set<NodeId>;\n  acceptances: number;',
+      },
+      {
+        file: 'targets/paxos/proposer.ts',
+        find: 'acceptedBy: new Set(),',
+        replace: 'acceptedBy: new Set(),\n      acceptances: 0,',
+      },
+      {
+        file: 'targets/paxos/proposer.ts',
+        find: 'if (attempt.acceptedBy.size < this.configuration.majority) return;',
+        replace: 'if (++attempt.acceptances < this.configuration.majority) return;',
       },
     ],
-    witness: '--workload consensus --nemesis packets,slow-link,partition',
+    witness: '--workload consensus --nemesis packets,partition,slow-link',
   },
   {
-    name: 'paxos-last-attempt-decides-outcome',
+    name: 'paxos-same-value-taken-for-chosen',
     target: 'paxos',
+    mistake: 'A proposer skips phase 2 if a majority reports the same value, even from different ballots.',
+    breaks:
+      'consensus: n1 accepts x in ballot 1, n5 accepts y in ballot 2, and n2 and n3 accept x in ballot 3. A ' +
+      'proposer hears from n1, n2 and n3, and answers that x is chosen. The next one hears from n1, n4 and n5, and ' +
+      'gets y chosen.',
+    patch: [
+      {
+        file: 'targets/paxos/proposer.ts',
+        find: 'else this.#propose(attempt, value);',
+        replace:
+          'else if (reported.filter((one) => equal(one.value, value)).length >= this.configuration.majority)\n' +
+          '      this.learn(instance, { ballot, value });\n' +
+          '    else this.#propose(attempt, value);',
+      },
+    ],
+    witness: '--workload consensus --nemesis packets,partition',
+  },
+  {
+    name: 'coordination-heartbeat-noted-after-answer',
+    target: 'coordination',
+    mistake: 'A leader notes a heartbeat only after the request is confirmed, not when it arrives.',
+    breaks:
+      'sessions, mutual-exclusion: A heartbeat arrives shortly before the timeout, and waits for a round of ' +
+      'messages. Meanwhile the leader finds the session overdue, and appends its expiry. The round ends before that ' +
+      'entry is committed, so the client is promised a full timeout, and its nodes are deleted at once.',
+    patch: [
+      { file: 'targets/coordination/server.ts', find: 'this.sessions.heard(session, arrived);', replace: '' },
+      {
+        file: 'targets/coordination/server.ts',
+        find: 'const outcome = await ask();',
+        replace: 'const outcome = await ask();\n    this.sessions.heard(session, arrived);',
+      },
+    ],
+    witness: '--workload sessions --nemesis slow-link,slow-node,packets',
+  },
+  {
+    name: 'coordination-unseen-place-left-in-line',
+    target: 'coordination',
     mistake:
-      'A client reports a failure if its last attempt was refused, although an earlier one had no answer.',
+      'A client that stops waiting before it has seen its node in the line assumes that there is none.',
     breaks:
-      'Validity: a failed proposal has no effect. An attempt times out at a node that is cut off, and the last ' +
-      'attempt is refused by a node that is down. The client reports a failure, but the first node has the value ' +
-      'chosen once it reaches a majority.',
+      'eventual-release, progress: After an outage, a client opens a session and creates its node, but its wait ' +
+      'ends before it has listed the line. It keeps the session, and tries again under a new name. All clients ' +
+      'then wait behind the first node, and the requests of its owner keep that node alive.',
     patch: [
       {
-        file: 'targets/paxos/client.ts',
-        find: "if (reply.kind !== 'refused') uncertain = true;",
-        replace: "uncertain = reply.kind !== 'refused';",
+        file: 'targets/coordination/line.ts',
+        find: 'if (mine !== undefined && this.isOwn(mine)) {',
+        replace: 'if (mine === undefined) return;\n    if (this.isOwn(mine)) {',
       },
     ],
-    witness: '--workload consensus --nemesis kill,partition',
-  },
-  {
-    name: 'coordination-office-of-earlier-term',
-    target: 'coordination',
-    mistake: 'A server that is elected again keeps the time at which it took office in its earlier term.',
-    breaks:
-      'Ephemeral nodes last as long as their session. A former leader is elected again, and its first entry is not ' +
-      'committed by its first heartbeat. It measures the silence of sessions from its earlier term, and expires ' +
-      'sessions that the last leader has just confirmed.',
-    patch: [
-      {
-        file: 'targets/coordination/session-clock.ts',
-        find: 'this.#tookOffice = undefined;',
-        replace: '',
-      },
-    ],
-    witness: '--workload sessions --nemesis partition,pause,slow-link,slow-node',
-  },
-  {
-    name: 'coordination-snapshot-keeps-deleted-nodes',
-    target: 'coordination',
-    mistake: 'A running server loads a snapshot over its tree, and does not remove the nodes that it had.',
-    breaks:
-      'A linearizable tree. A follower is cut off while a node is deleted, and catches up by a snapshot. The deleted ' +
-      'node stays in its tree. When that server leads, it returns the node, and refuses to create it again.',
-    patch: [
-      {
-        file: 'targets/coordination/tree.ts',
-        find: 'this.#nodes.clear();',
-        replace: '',
-      },
-    ],
-    witness: '--nemesis partition,pause',
+    witness: '--workload lock --nemesis partition,kill,pause,clients',
   },
 ];

@@ -3,187 +3,181 @@ import type { Mistake } from '../mistake.ts';
 
 export const mistakes: readonly Mistake[] = [
   {
-    name: 'lease-lock-release-logged-after-handover',
+    name: 'lease-lock-recovery-ignores-renewals',
     target: 'lease-lock',
-    mistake:
-      'The server hands a released lock to the next client before it writes the release to its journal.',
+    mistake: 'Recovery drops a lease whose logged deadline has passed, although renewals are not logged.',
     breaks:
-      'Mutual exclusion. A releases the lock while B waits, so the journal has the grant to B and then the release. ' +
-      'The server restarts, replays both, and grants the lock to C within the lease of B.',
+      'Mutual exclusion. A holder renews its lease, and the server restarts after the first deadline. ' +
+      'The server grants the lock to a second client within the renewed lease.',
     patch: [
       {
         file: 'targets/lib/guarded-resource/lock-server.ts',
-        find: "this.#record({ type: 'release', key });",
-        replace: 'this.#leases.delete(key);',
+        find: "readonly type: 'grant'; readonly key: string;",
+        replace: "readonly type: 'grant'; readonly until?: number; readonly key: string;",
       },
       {
         file: 'targets/lib/guarded-resource/lock-server.ts',
-        find: 'this.freed(key);',
-        replace: "this.freed(key);\n    this.state.record({ type: 'release', key });",
+        find: "this.#record({ type: 'grant', key, owner, ttlMs });",
+        replace:
+          "this.#record({ type: 'grant', key, owner, ttlMs, until: this.context.clock.wall() + ttlMs });",
+      },
+      {
+        file: 'targets/lib/guarded-resource/lock-server.ts',
+        find: 'protected recovered(change: LockChange): void {',
+        replace:
+          'protected recovered(change: LockChange): void {\n' +
+          "    if (change.type === 'grant' && (change.until ?? Infinity) < this.context.clock.wall()) return;",
       },
     ],
     witness: '--workload lock --nemesis kill,crash-point,restart-storm',
   },
   {
-    name: 'lease-lock-token-of-read-unlogged',
+    name: 'lease-lock-value-read-after-wait',
     target: 'lease-lock',
-    mistake: 'The resource keeps the token of a read in memory, and logs only the tokens of writes.',
+    mistake:
+      'The resource first waits for its disk and then reads the value, which a newer write may have changed.',
     breaks:
-      'No lost update. A reads and outlasts its lease, B reads with a greater token, and the resource restarts. ' +
-      'The resource accepts the write of A, and then B overwrites it.',
+      'No lost update. A read shows a write that arrived during its wait, and a crash loses that write. ' +
+      'Another client creates the same version again, and the first reader overwrites it with a conditional write.',
     patch: [
       {
         file: 'targets/lib/guarded-resource/resource.ts',
-        find: "this.#record({ type: 'mark', key, token, shared });",
-        replace: "this.#apply({ type: 'mark', key, token, shared });",
+        find: '// Both the returned value and the token must survive a crash.\n    await this.#state.durable();',
+        replace: '',
+      },
+      {
+        file: 'targets/lib/guarded-resource/resource.ts',
+        find: 'const found = { value: cell.value, version: versionOf(cell) };',
+        replace:
+          'await this.#state.durable();\n    const found = { value: cell.value, version: versionOf(cell) };',
       },
     ],
-    witness: '--workload lock --nemesis crash-point:then-every-moment@n2',
+    witness: '--workload optimistic --nemesis kill,crash-point,power,disk',
   },
   {
-    name: 'redlock-renewal-ignores-silent-servers',
+    name: 'redlock-failed-renewal-releases',
     target: 'redlock',
-    mistake: 'A renewal needs only a majority of the servers that replied in time.',
+    mistake:
+      'A client cleans up after a failed renewal as after a failed acquire: it releases the lock everywhere.',
     breaks:
-      'Mutual exclusion. Three of five servers do not get the renewal in time, and the other two confirm it. ' +
-      'The lease ends at the three, and they grant the lock to a second client while the first trusts its renewal.',
+      'Mutual exclusion. A holder has three of five servers, and one of them is down during a renewal. ' +
+      'The holder still trusts the rest of its old lease, but a second client gets the released servers.',
     patch: [
       {
         file: 'targets/redlock/service.ts',
-        find: 'answers(replies) < this.quorum(replies.length)',
-        replace: "answers(replies) < this.quorum(replies.filter(({ kind }) => kind !== 'lost').length)",
+        find: "return { kind: 'refused', error: 'no majority renewed the lock' };",
+        replace:
+          "await this.#askAll('release', { key: lock, owner: grant.owner });\n" +
+          "      return { kind: 'refused', error: 'no majority renewed the lock' };",
       },
     ],
-    witness: '--workload lock --nemesis pause,partition,clients,connections',
+    witness: '--workload lock --nemesis kill,pause,clients,connections',
   },
   {
-    name: 'redlock-renewal-of-unsynced-grant',
+    name: 'redlock-last-forgotten-token-kept',
     target: 'redlock',
-    mistake: 'A server confirms a renewal at once, even if the grant is not on its disk yet.',
+    mistake: 'A server keeps the token of the lock that it forgot last, not the greatest forgotten token.',
     breaks:
-      'Mutual exclusion. A client gives up on the slow grant of S, gets the lock at A, B and C, and renews it at ' +
-      'A, B and S. S crashes and loses the grant, the lease ends at C, and a second client gets S, C and the fifth.',
+      'Fencing tokens increase. With a small maxFences, the servers forget a lock with a high token, and then one ' +
+      'with a low token. The next token of the first lock is lower than its last one.',
     patch: [
       {
         file: 'targets/lib/guarded-resource/lock-server.ts',
-        find: 'if (!this.state.hasSynced(lease.record)) await this.durable();',
-        replace: '',
+        find: 'this.#forgotten = Math.max(this.#forgotten, fence);',
+        replace: 'this.#forgotten = fence;',
       },
     ],
-    witness: '--workload lock --nemesis disk,slow-node,power,pause',
+    witness: '--workload lock --nemesis kill,pause',
   },
   {
-    name: 'read-locks-not-recovered',
-    target: 'two-phase-commit',
-    mistake: 'A participant that restarts takes again only the write locks of the transactions in doubt.',
-    breaks:
-      'Strict serializability. T reads x at A, which votes yes and restarts, while the request to B is late. ' +
-      'U writes x and y and commits. T then reads the new y at B, and commits with the old x.',
-    patch: [
-      {
-        file: 'targets/lib/transactions/store.ts',
-        find: 'void this.locks.acquire(claimOf(branch));',
-        replace:
-          '\n      void this.locks.acquire(' +
-          'claimOf({ ...branch, steps: branch.steps.filter((step) => !isRead(step)) }));',
-      },
-    ],
-    witness: '--nemesis kill,crash-point,restart-storm,packets,slow-link',
-  },
-  {
-    name: 'inquiry-abort-not-remembered',
+    name: 'commit-announced-for-limited-time',
     target: 'two-phase-commit',
     mistake:
-      'Asked about a transaction that it has not seen, a participant answers "abort" and records nothing.',
+      'The coordinator repeats a commit for only two seconds, and then forgets it as if it were acknowledged.',
     breaks:
-      'All participants decide alike. A votes yes and asks B, which answers "abort", then gets its late request ' +
-      'and votes yes. The coordinator commits, but A aborts before that decision reaches it.',
+      'All participants decide alike. A participant votes yes, and is down or cut off for more than two seconds. ' +
+      'It then asks the coordinator, which presumes an abort, although the others have committed.',
     patch: [
       {
-        file: 'targets/two-phase-commit/participant.ts',
-        find: "await this.store.decide(transaction, 'abort');",
-        replace:
-          'const isSeen = this.store.isActive(transaction) || this.store.decisionOn(transaction) !== undefined;\n' +
-          "      if (!isSeen) return { decision: 'abort' };\n" +
-          "      await this.store.decide(transaction, 'abort');",
+        file: 'targets/two-phase-commit/coordinator.ts',
+        find: "{ type: 'decision', transaction, decision: 'commit' });",
+        replace: "{ type: 'decision', transaction, decision: 'commit' }, 2000);",
       },
     ],
-    witness: '--nemesis none --sim loss=0.3',
+    witness: '--nemesis kill,crash-point,partition',
   },
   {
-    name: 'total-failure-without-the-silent',
-    target: 'three-phase-commit',
-    mistake: 'A restarted coordinator commits if all participants that answer have crashed too.',
+    name: 'refused-lock-granted-on-retry',
+    target: 'two-phase-commit',
+    mistake:
+      'A participant that refuses a transaction releases its locks, but does not remember the refusal.',
     breaks:
-      'All participants decide alike. The coordinator crashes after its pre-commit has reached only A, and A ' +
-      'crashes too. B aborts alone and crashes. The coordinator and A return before B, and commit.',
-    after: 'The problem of Skeen, "Determining the Last Process to Fail" (TOCS 1985)',
+      'Isolation. An interactive transaction reads x and is refused y, which releases x, but the refusal is lost. ' +
+      'Another transaction changes x, the repeated request for y succeeds, and the first commits with a stale read.',
+    patch: [
+      { file: 'targets/lib/transactions/store.ts', find: 'this.#refused.add(transaction);', replace: '' },
+    ],
+    witness: '--workload interactive --nemesis packets,partition,connections',
+  },
+  {
+    name: 'one-uncertain-participant-aborts',
+    target: 'three-phase-commit',
+    mistake:
+      'A participant that takes over aborts if any participant is uncertain, even if another is committable.',
+    breaks:
+      'All participants decide alike. The coordinator dies when only n3 has the pre-commit. n2 leads, stores an ' +
+      'abort and dies before it tells n3, which then finds only itself and commits.',
+    patch: [
+      {
+        file: 'targets/three-phase-commit/states.ts',
+        find: "states.includes('committable') ? 'pre-commit' : 'abort'",
+        replace: "states.includes('uncertain') ? 'abort' : 'pre-commit'",
+      },
+    ],
+    witness: '--nemesis crash-point,kill,power',
+  },
+  {
+    name: 'recovered-pre-commit-counts-as-settled',
+    target: 'three-phase-commit',
+    mistake: 'A restarted coordinator does not count its pre-committed transactions as unfinished.',
+    breaks:
+      'All processes decide alike. New transactions tell the participants that the old one has ended everywhere. ' +
+      'They commit it and forget it, and answer "abort" to the coordinator or to a participant that had crashed.',
     patch: [
       {
         file: 'targets/three-phase-commit/coordinator.ts',
-        find: "states.includes('commit') || states.every((state) => state === 'recovering')",
-        replace:
-          "\n        states.includes('commit') ||\n" +
-          "        (states.includes('recovering') && states.every((one) => one === undefined || one === 'recovering'))",
+        find: 'this.unfinished.add(transaction);',
+        replace: '',
       },
     ],
-    witness: '--nemesis crash-point:then-all-in-turn',
+    witness: '--nemesis crash-point,kill',
   },
   {
-    name: 'inquiry-restarts-patience',
-    target: 'three-phase-commit',
+    name: 'last-event-confirmed-before-end-is-durable',
+    target: 'saga',
     mistake:
-      'A participant takes the inquiry of a recovering process for news from a leader, and waits again.',
+      'The first service confirms the last event of a saga before the end of that saga is on its disk.',
     breaks:
-      'Participants that stay up decide within seconds. The coordinator and the first participant restart during ' +
-      'the pre-commit. They ask the second participant every 1.5 s, so its 1.7 s never pass and it never leads.',
-    patch: [
-      {
-        file: 'targets/three-phase-commit/participant.ts',
-        find: "case 'inquiry':",
-        replace: "case 'inquiry':\n        this.#hear(transaction);",
-      },
-    ],
-    witness: '--nemesis kill,power,crash-point,restart-storm',
+      'Every saga ends. The sender drops the confirmed event, and a crash of the first service loses the end. ' +
+      'The resumed saga finds its first step done, sends no event, and stays open for ever.',
+    patch: [{ file: 'targets/saga/choreography.ts', find: 'await log.durable();', replace: '' }],
+    witness: '--workload plans --nemesis kill,crash-point,power',
   },
   {
-    name: 'abandoned-step-asked-again',
+    name: 'recovered-saga-numbers-unsorted',
     target: 'saga',
-    mistake: 'After a restart, the orchestrator asks again for a step that it had abandoned.',
+    mistake:
+      'Recovery assumes that the journal lists the sagas by number, but a rewritten one has open sagas last.',
     breaks:
-      'Every saga is done or compensated as a whole. Of two parallel steps, one is abandoned and the other is ' +
-      'compensated, and the orchestrator restarts. The abandoned step now succeeds, so the saga ends as done.',
+      'Every saga is done or compensated as a whole. A saga stays open while later ones are forgotten, and its ' +
+      'node restarts from a rewritten journal. The horizon then covers it, so services ignore its compensations.',
     patch: [
       {
-        file: 'targets/saga/execution.ts',
-        find: "if (known !== undefined && known.is !== 'begun') return known.why;",
-        replace: "if (known?.is === 'refused' || known?.isCompensated === true) return known.why;",
+        file: 'targets/saga/saga-log.ts',
+        find: 'this.#numbers = new Set([...this.#numbers].sort((a, b) => a - b));',
+        replace: '',
       },
     ],
-    witness: '--workload plans --nemesis kill,partition,crash-point',
-  },
-  {
-    name: 'event-logged-after-effect',
-    target: 'saga',
-    mistake: 'A service puts the next event into its outbox only after the effect of its step is on disk.',
-    breaks:
-      'Every saga is done or compensated as a whole. A service crashes between the two writes. It confirms the ' +
-      'repeated event as a step that it knows, and sends no event, so the saga stays half done for ever.',
-    patch: [
-      {
-        file: 'targets/saga/choreography.ts',
-        find: 'return following === undefined ? {} : { send: following };',
-        replace: 'return {};',
-      },
-      {
-        file: 'targets/saga/choreography.ts',
-        find: 'await ledger.durable();',
-        replace:
-          'await ledger.durable();\n' +
-          '    if (following !== undefined) ledger.record({ send: following });\n' +
-          '    await ledger.durable();',
-      },
-    ],
-    witness: '--workload trip-by-events --nemesis kill,power,crash-point',
+    witness: '--workload plans --nemesis kill,partition,restart-storm',
   },
 ];

@@ -1,178 +1,221 @@
-/** Mistakes in the registers, the hash ring, the sharded store, the Dynamo store and the cache. */
+/** Mistakes in the stores: abd-register, hash-ring, sharded-kv, dynamo-kv and cache. */
 import type { Mistake } from '../mistake.ts';
 
 export const mistakes: readonly Mistake[] = [
   {
-    name: 'agreed-read-skips-write-back',
+    name: 'rewrite-drops-waiting-records',
     target: 'abd-register',
-    mistake: 'A read skips its second phase if a majority of the owners reports the same version.',
+    mistake:
+      'The journal empties its buffer after a rewrite, with the records that arrived during the rewrite.',
     breaks:
-      'Linearizable. Two owners report a new value from memory, before it is on their disks, and a read returns it. ' +
-      'One of them crashes and loses it. A later read asks that owner and the third, and returns the older value.',
+      'No acknowledged write is lost. A value reaches an owner during a rewrite, and is acknowledged but not ' +
+      'written. That owner restarts, and forms a majority with an owner that missed the write.',
     patch: [
       {
-        file: 'targets/abd-register/registers.ts',
-        find: '#writes = 0;',
-        replace: '#writes = 0;\n  readonly #agreed = new WeakSet<Versioned>();',
+        file: 'targets/lib/storage/journal.ts',
+        find: 'rewrite(): Promise<void> {\n    this.#unwritten.clear();',
+        replace: 'rewrite(): Promise<void> {',
       },
       {
-        file: 'targets/abd-register/registers.ts',
-        find: 'const newest = newestIn(answers);',
-        replace:
-          'const newest = newestIn(answers);\n' +
-          "    if (answers.every((answer) => answer['write'] === newest.write)) this.#agreed.add(newest);",
-      },
-      {
-        file: 'targets/abd-register/registers.ts',
-        find: 'return this.keep(key, newest);',
-        replace: 'return this.#agreed.has(newest) ? Promise.resolve(true) : this.keep(key, newest);',
+        file: 'targets/lib/storage/journal.ts',
+        find: 'if (compacted) await this.rewrite();',
+        replace: 'if (compacted) await this.rewrite().then(() => this.#unwritten.clear());',
       },
     ],
-    witness: '--nemesis kill,power,crash-point,partition,disk',
+    witness: '--nemesis kill,power,partition',
   },
   {
-    name: 'lost-write-sent-again',
+    name: 'unknown-key-gets-no-tombstone',
     target: 'abd-register',
-    mistake: 'A client takes a write for idempotent, and sends it to the next node if its connection breaks.',
+    mistake: 'An owner acknowledges the delete of a key that it does not have, and stores no tombstone.',
     breaks:
-      'Linearizable. A node stores a value at the owners and dies before it answers. Another client reads that ' +
-      'value and replaces it. The repeated write gets a higher version, and brings the value back.',
+      'Linearizable. Owners A and B have a value, and C has missed all writes of the key. B and C acknowledge a ' +
+      'delete. A read that asks A and C returns the deleted value.',
     patch: [
       {
-        file: 'targets/abd-register/client.ts',
-        find: "if (reply.kind === 'lost' && !isRead) return",
+        file: 'targets/abd-register/replica.ts',
+        find: 'if (!isNewer(versioned, this.get(key))) {',
         replace:
-          "isUncertain ||= reply.kind === 'lost' && !isRead;\n" +
-          '        if (isUncertain && context.now() + BACK_OFF_MS >= deadline) return',
-      },
-      {
-        file: 'targets/abd-register/client.ts',
-        find: "const isRead = f === 'read';",
-        replace: "const isRead = f === 'read';\n      let isUncertain = false;",
+          'const hasNothingToDelete = versioned.value === null && !this.values.has(key);\n' +
+          '    if (hasNothingToDelete || !isNewer(versioned, this.get(key))) {',
       },
     ],
-    witness: '--nemesis kill,crash-point,connections,partition',
+    witness: '--workload read-write-delete --nemesis partition,kill,packets',
   },
   {
-    name: 'tombstones-do-not-move',
+    name: 'progress-of-earlier-move-kept',
     target: 'hash-ring',
-    mistake: 'An old member leaves deleted keys out of its list of the keys that must move.',
+    mistake:
+      'A leader skips the keys that an interrupted move has copied, even in a later change of members.',
     breaks:
-      'Linearizable while data moves. A delete reaches two owners, and the third is silent during a change in which ' +
-      'one of the two loses the key. A read then asks the third owner and the new one, and returns the deleted value.',
+      'Linearizable, also while data moves. A leader copies a key and loses its office, and its successor ends the ' +
+      'change. The first node leads a later change, and skips the key. Two of the new owners can then lack its value.',
     patch: [
       {
         file: 'targets/hash-ring/store.ts',
-        find: 'const keys = moving.sort()',
-        replace: 'const keys = moving.filter((key) => this.replica.get(key).value !== null).sort()',
+        find: '#moved = 0;',
+        replace:
+          '#moved = 0;\n' +
+          '  /** The keys that the move has copied. Another attempt need not read them again. */\n' +
+          '  readonly #copied = new Set<string>();',
+      },
+      {
+        file: 'targets/hash-ring/store.ts',
+        find: '.then(() => unread.delete(key))',
+        replace: '.then(() => this.#copied.add(key)).then(() => unread.delete(key))',
+      },
+      {
+        file: 'targets/hash-ring/store.ts',
+        find: 'this.#moved += keys.size;',
+        replace: 'this.#moved += keys.size;\n    this.#copied.clear();',
+      },
+      {
+        file: 'targets/hash-ring/store.ts',
+        find: 'return new Map(all.sort(',
+        replace: 'return new Map(all.filter(([key]) => !this.#copied.has(key)).sort(',
       },
     ],
-    witness: '--workload read-write-delete --nemesis membership,partition,kill,pause',
+    witness: '--nemesis membership,partition,pause',
   },
   {
-    name: 'view-promised-before-sync',
+    name: 'recovered-view-keeps-first-ring',
     target: 'hash-ring',
-    mistake: 'A member answers in a new view before that view is on its disk.',
-    breaks:
-      'No acknowledged write is lost. A member lists its moving keys, crashes, and restarts with the old view. It ' +
-      'confirms a write in that view together with a member that missed the change. The next owners lack that write.',
-    patch: [{ file: 'targets/hash-ring/store.ts', find: 'await this.#placement.durable();', replace: '' }],
-    witness: '--nemesis membership,partition,power,crash-point,disk',
-  },
-  {
-    name: 'snapshot-lacks-arrived-pieces',
-    target: 'sharded-kv',
-    mistake: "A group's snapshot lacks the pieces of a shard that has only partly arrived.",
-    breaks:
-      'Linearizable while shards move, and progress. A replica restores a snapshot from between two pieces, so it ' +
-      'ignores the further pieces and all commands for that shard. As leader, it fetches the frozen copy again ' +
-      'without the later writes, or waits for ever.',
-    patch: [
-      { file: 'targets/sharded-kv/shard-machine.ts', find: 'arriving: [...this.#arriving],', replace: '' },
-    ],
-    witness: '--nemesis kill,partition,restart-storm',
-  },
-  {
-    name: 'redirect-forgets-lost-attempt',
-    target: 'sharded-kv',
     mistake:
-      'A client that is sent to another group forgets that an attempt at the first group got no answer.',
+      'A node builds its ring from the first members, and not again when it has read its view from the disk.',
     breaks:
-      'Linearizable. A write takes effect, its answer is lost, and the shard moves. The repeated write is told ' +
-      '"moved", and the new group refuses it until the deadline. The client reports a failure, but reads see it.',
+      'Linearizable. A node restarts after a change of members, and sends the current view to the first owners of a ' +
+      'key. A former owner counts towards its majority, so a read through another node misses the write.',
     patch: [
       {
-        file: 'targets/sharded-kv/client.ts',
-        find: 'uncertain ||= attempts.uncertain;',
-        replace: 'uncertain = attempts.uncertain;',
+        file: 'targets/hash-ring/placement.ts',
+        find: '});\n    this.#follow();',
+        replace: '});',
+      },
+      {
+        file: 'targets/hash-ring/placement.ts',
+        find: 'this.#view = first;',
+        replace: 'this.#view = first;\n    this.#follow();',
       },
     ],
-    witness: '--workload append --nemesis kill,partition,connections',
+    witness: '--nemesis membership,kill',
   },
   {
-    name: 'one-stand-in-counts-twice',
-    target: 'dynamo-kv',
-    mistake: 'One node can stand in for several silent owners, and its confirmation counts for each of them.',
+    name: 'piece-installed-twice',
+    target: 'sharded-kv',
+    mistake: 'Only the leader checks the offset of a piece of a shard, and the state machine does not.',
     breaks:
-      'No acknowledged write is lost when members change. A coordinator that is cut off holds the hints for two ' +
-      'owners, and confirms a write that only it has. It is removed, and the round ends without its only copy.',
+      'Linearizable, also while shards move. A new leader orders a piece that its predecessor has put into the log. ' +
+      'Both copies count as arrived, so the group never asks for the next piece, and its keys are lost.',
+    patch: [
+      {
+        file: 'targets/sharded-kv/shard-machine.ts',
+        find: 'const isNeeded = this.needs(epoch, shard, offset);',
+        replace: 'const isNeeded = epoch === this.#configuration.epoch && this.awaited.includes(shard);',
+      },
+    ],
+    witness: '--nemesis kill,partition,packets',
+  },
+  {
+    name: 'notices-end-before-shards-arrive',
+    target: 'sharded-kv',
+    mistake: 'The configuration group repeats its notice only until all groups have entered the epoch.',
+    breaks:
+      'Progress of a healthy majority. All groups report the new epoch, and the message with a shard is lost. Only ' +
+      'a notice makes the new owner ask again, so the shard stays unavailable after the fault.',
+    patch: [
+      {
+        file: 'targets/sharded-kv/configuration-group.ts',
+        find: 'if (!this.isSettled()) this.announce();',
+        replace:
+          'const { exchange, groups } = this.context;\n' +
+          '    const { epoch } = this.decided.configuration;\n' +
+          '    const haveHeard =\n' +
+          '      groups.every((group) => exchange.states.get(group)?.epoch === epoch) &&\n' +
+          '      exchange.haveAdopted(this.log.membersIndex, groups);\n' +
+          '    if (!haveHeard) this.announce();',
+      },
+      {
+        file: 'targets/sharded-kv/configuration-group.ts',
+        find: 'else if (rotateMs > 0 &&',
+        replace: 'else if (this.isSettled() && rotateMs > 0 &&',
+      },
+    ],
+    witness: '--nemesis packets,partition,connections',
+  },
+  {
+    name: 'strict-quorum-counts-joiner',
+    target: 'dynamo-kv',
+    mistake: 'A coordinator refuses strict requests while a node leaves, but not while a node joins.',
+    breaks:
+      'A strict read sees every strict write that ended before it. Owners A and B confirm a write that C misses. ' +
+      'D joins and takes the place of B. C and D answer a strict read before they have fetched the key.',
     patch: [
       {
         file: 'targets/dynamo-kv/coordinator.ts',
-        find: 'this.#ask(owner, request, others, heard)',
-        replace: 'this.#ask(owner, request, [...others], heard)',
+        find: "import { isSettled } from './view.ts';",
+        replace: "import { isSettled, leaversOf } from './view.ts';",
+      },
+      {
+        file: 'targets/dynamo-kv/coordinator.ts',
+        find: 'if (isStrict && !isSettled(view))',
+        replace: 'if (isStrict && !isSettled(view) && leaversOf(view, this.deps.replica.ring).length > 0)',
       },
     ],
-    witness: '--nemesis partition,kill,membership',
+    witness: '--workload strict-quorums --nemesis membership,partition,kill',
   },
   {
-    name: 'page-shows-replaced-sibling',
+    name: 'unanswered-comparison-is-equal',
     target: 'dynamo-kv',
-    mistake:
-      'An owner that answers with a piece of its siblings does not tell what the remaining ones replace.',
+    mistake: 'A comparison of Merkle trees that gets no answer counts as one that has found no difference.',
     breaks:
-      'A strict read sees every strict write that ended before it. One owner missed a write or a delete, and the ' +
-      'other has that version beyond its first piece. The first page of a read shows the replaced value again.',
+      'A value stays deleted when its tombstone is forgotten. An owner is cut off from the other two and misses a ' +
+      'strict delete, but a fourth node hears all of them and ends seven rounds. The tombstone is forgotten, and ' +
+      'the value comes back after the partition.',
     patch: [
       {
-        file: 'targets/dynamo-kv/program.ts',
-        find: ', replaced: union(wanted.slice(piece.length).map(({ past }) => past))',
+        file: 'targets/dynamo-kv/anti-entropy.ts',
+        find: 'if (answer === undefined) return false;\n    const { keys, parts = [] } = answer;',
+        replace: 'const { keys, parts = [] }: Compared = answer ?? {};',
+      },
+    ],
+    witness: '--workload strict-quorums --nemesis partition',
+  },
+  {
+    name: 'second-change-refreshes-stale-value',
+    target: 'cache',
+    mistake:
+      'Each invalidation restarts the time for which a replaced value may be served, not only the first.',
+    breaks:
+      'Bounded staleness. A cached key is written at the store, and again over a second later, with no fill in ' +
+      'between. One client then gets the token, and the next one gets the value from before both writes.',
+    patch: [
+      {
+        file: 'targets/cache/entries.ts',
+        find: 'latestAt: this.latestAt(copy), isReplaced: true',
+        replace: 'latestAt: Math.max(copy.latestAt, this.#heardAt), isReplaced: true',
+      },
+    ],
+    witness: '--nemesis clients,pause,partition,slow-link',
+  },
+  {
+    name: 'write-through-leases-late',
+    target: 'cache',
+    mistake: 'A cache server takes the lease for a write when the store has answered, not before it asks.',
+    breaks:
+      'Bounded staleness. The answer to a write through the cache is delayed. Meanwhile the key is written again ' +
+      'at the store, and that invalidation arrives. The server then keeps the older value as fresh.',
+    patch: [
+      {
+        file: 'targets/cache/server.ts',
+        find: 'const token = this.#entries.lease(name);',
         replace: '',
       },
-    ],
-    witness: '--workload strict-quorums --nemesis partition,kill,packets',
-  },
-  {
-    name: 'late-news-count-as-fresh',
-    target: 'cache',
-    mistake:
-      "A cache server counts its values as fresh from the arrival of the store's answer, not from its request.",
-    breaks:
-      'Bounded staleness. An answer without changes is delayed, or waits while the server is paused, and a key is ' +
-      'written meanwhile. The server then serves the old value more than a second after that write.',
-    patch: [
       {
         file: 'targets/cache/server.ts',
-        find: 'this.#entries.invalidate(changed, asked);',
-        replace: 'this.#entries.invalidate(changed, this.context.clock.monotonic());',
+        find: 'this.#entries.fill(name, token, row, ttlMs);',
+        replace: 'this.#entries.fill(name, this.#entries.lease(name), row, ttlMs);',
       },
     ],
-    witness: '--nemesis pause,slow-link,packets',
-  },
-  {
-    name: 'returning-key-keeps-old-value',
-    target: 'cache',
-    mistake: 'A cache server drops values after a change of members only if it has left the list itself.',
-    breaks:
-      'Bounded staleness while keys change their servers. A key goes to a server that joins, and is written there. ' +
-      'That server leaves again. The first server never heard of the write, and serves its old value.',
-    patch: [
-      {
-        file: 'targets/cache/server.ts',
-        find: 'this.#entries.forget((name) => this.#placement.serverOf(name) !== this.context.id);',
-        replace: 'if (!members.servers.includes(this.context.id)) this.#entries.forget(() => true);',
-      },
-    ],
-    witness: '--nemesis membership',
+    witness: '--nemesis packets,slow-link',
   },
 ];
