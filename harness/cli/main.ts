@@ -1,23 +1,6 @@
 /** The command line. Mounts all commands, and turns their errors into messages and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
-import { capCommand } from './cap/command.ts';
-import { checkCommand } from './check/command.ts';
-import { demoCommand } from './demo.ts';
-import { dfsCommand } from '../../targets/dfs/command/command.ts';
-import { doctorCommand } from './doctor.ts';
-import { exploreCommand } from './explore.ts';
-import { faultsCommand } from './faults/command.ts';
-import { initCommand } from './init/command.ts';
-import { jobCommand } from '../../targets/batch/command/command.ts';
-import { listCommand } from './list.ts';
-import { replayCommand } from './replay/command.ts';
-import { reportCommand } from './report.ts';
-import { serveCommand } from './serve/command.ts';
-import { shrinkCommand } from './shrink/command.ts';
-import { keepCommand, mergeCommand, podCommand, suiteCommand } from './suite/command.ts';
-import { testCommand } from './test.ts';
-import { upCommand } from './up.ts';
 import { version } from '../base/version.ts';
 
 const EXAMPLES = `
@@ -41,34 +24,38 @@ Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad usage or configuration, 255 t
 /** How long a finished command waits for abandoned work. */
 const ABANDONED_MS = 1000;
 
-export function program(): Command {
+/** The commands by name, in the order of the help. Loading all of them takes longer than many a command does. */
+const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+  test: async () => (await import('./test.ts')).testCommand(),
+  explore: async () => (await import('./explore.ts')).exploreCommand(),
+  suite: async () => (await import('./suite/command.ts')).suiteCommand(),
+  merge: async () => (await import('./suite/command.ts')).mergeCommand(),
+  keep: async () => (await import('./suite/command.ts')).keepCommand(),
+  cap: async () => (await import('./cap/command.ts')).capCommand(),
+  check: async () => (await import('./check/command.ts')).checkCommand(),
+  replay: async () => (await import('./replay/command.ts')).replayCommand(),
+  shrink: async () => (await import('./shrink/command.ts')).shrinkCommand(),
+  report: async () => (await import('./report.ts')).reportCommand(),
+  serve: async () => (await import('./serve/command.ts')).serveCommand(),
+  up: async () => (await import('./up.ts')).upCommand(),
+  dfs: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
+  job: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),
+  list: async () => (await import('./list.ts')).listCommand(),
+  faults: async () => (await import('./faults/command.ts')).faultsCommand(),
+  init: async () => (await import('./init/command.ts')).initCommand(),
+  doctor: async () => (await import('./doctor.ts')).doctorCommand(),
+  demo: async () => (await import('./demo.ts')).demoCommand(),
+  pod: async () => (await import('./suite/command.ts')).podCommand(),
+};
+
+/** The command line with only the command of this name. If there is no such command, it has all of them. */
+export async function program(only = ''): Promise<Command> {
   const root = new Command('splitbrain')
     .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
     .version(version())
     .addHelpText('after', EXAMPLES);
-  const commands = [
-    testCommand(),
-    exploreCommand(),
-    suiteCommand(),
-    mergeCommand(),
-    keepCommand(),
-    capCommand(),
-    checkCommand(),
-    replayCommand(),
-    shrinkCommand(),
-    reportCommand(),
-    serveCommand(),
-    upCommand(),
-    dfsCommand(),
-    jobCommand(),
-    listCommand(),
-    faultsCommand(),
-    initCommand(),
-    doctorCommand(),
-    demoCommand(),
-  ];
-  for (const command of commands) root.addCommand(command);
-  root.addCommand(podCommand(), { hidden: true });
+  for (const name of Object.hasOwn(COMMANDS, only) ? [only] : Object.keys(COMMANDS))
+    root.addCommand(await COMMANDS[name](), { hidden: name === 'pod' });
   throwOnMistakes(root, root.name());
   return root;
 }
@@ -83,7 +70,7 @@ function throwOnMistakes(command: Command, path: string): void {
 export async function main(argv: readonly string[]): Promise<void> {
   endWell();
   try {
-    await program().parseAsync(argv);
+    await (await program(argv[2])).parseAsync(argv);
   } catch (error) {
     process.exitCode = report(error);
   }

@@ -6,10 +6,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Checker } from '../../history/checker.ts';
 import { shortenOwnImports } from '../../base/own-imports.ts';
 import { insideThread } from '../../base/thread.ts';
-import { applicable, runChecker, type CheckMessage, type CheckWork } from './check-run.ts';
-import { checkersOfRun } from './checkers.ts';
-import { findWorkload, loadTarget } from '../load-target.ts';
-import { isPrefixClosed } from './online-checks.ts';
+import type { CheckMessage, CheckWork } from './check-run.ts';
 import type { CheckResult } from '../../store/results.ts';
 
 const { data: work, post } = insideThread<CheckWork, never, CheckMessage>();
@@ -21,6 +18,11 @@ process.on('uncaughtException', (error) => {
 const { history, startedMs, watched, gaps = [] } = work;
 const deadline = performance.now() + work.timeoutMs;
 shortenOwnImports();
+// Static imports would be resolved before the shortcut is there.
+const { applicable, runChecker } = await import('./check-run.ts');
+const { checkersOfRun } = await import('./checkers.ts');
+const { findWorkload, loadTarget } = await import('../load-target.ts');
+const { isPrefixClosed } = await import('./online-checks.ts');
 const target = await loadTarget(work.targetModule);
 const workload = findWorkload(target, work.workload);
 const { standardCheckers } = (await import(work.standardModule)) as {

@@ -21,8 +21,10 @@ export function entryPoints(): Map<string, string> {
   return entries;
 }
 
+const commandLine = await program();
+
 /** What makes the text of each page, by its path. */
 export const PAGES: Readonly<Record<string, () => string>> = {
-  'docs/reference/commands.md': () => commandsPage(program()),
+  'docs/reference/commands.md': () => commandsPage(commandLine),
   'docs/reference/api.md': () => apiPage(entryPoints()),
 };
