@@ -42,8 +42,17 @@ const ANSWER_MS = 5000;
 /** Milliseconds within which an undisturbed link carries a ping on a busy machine. */
 const ON_TIME_MS = 150;
 
-/** Registers the tests. @param clusterNow returns the cluster, which is started and undisturbed */
-export function itHurtsLinks(clusterNow: () => Cluster): void {
+/**
+ * Registers the tests.
+ *
+ * @param clusterNow returns the cluster, which is started and undisturbed
+ * @param options without `everyShape`, duplicates and delays stand for the other shapes, such as loss and rate
+ */
+export function itHurtsLinks(clusterNow: () => Cluster, { everyShape = true } = {}): void {
+  const itShapes = (title: string, test: () => Promise<void>): void => {
+    if (everyShape) it(title, test);
+  };
+
   async function works(links: readonly Link[], withinMs = WORKS_MS): Promise<void> {
     assert.deepEqual((await silentLinks(clusterNow(), links, withinMs, ROUND_MS)).map(linkName), []);
   }
@@ -115,7 +124,7 @@ export function itHurtsLinks(clusterNow: () => Cluster): void {
     await works(LINKS);
   });
 
-  it('should lose a share of the messages until the fault ends', () =>
+  itShapes('should lose a share of the messages until the fault ends', () =>
     disturbed(
       { loss: 0.5 },
       async () => {
@@ -129,7 +138,8 @@ export function itHurtsLinks(clusterNow: () => Cluster): void {
         }
       },
       () => carries(HURT, isWhole),
-    ));
+    ),
+  );
 
   it('should duplicate a share of the messages until the fault ends', () =>
     disturbed(
@@ -138,14 +148,15 @@ export function itHurtsLinks(clusterNow: () => Cluster): void {
       () => carries(HURT, isWhole),
     ));
 
-  it('should let messages overtake others until the fault ends', () =>
+  itShapes('should let messages overtake others until the fault ends', () =>
     disturbed(
       { reorder: { share: 0.5, byMs: LATE_MS } },
       () => carries(HURT, (counts) => isWhole(counts) && isShare(counts.onTime)),
       () => carries(HURT, isPrompt),
-    ));
+    ),
+  );
 
-  it('should damage messages, which the receiver notices, until the fault ends', () =>
+  itShapes('should damage messages, which the receiver notices, until the fault ends', () =>
     disturbed(
       { corrupt: 0.5 },
       async () => {
@@ -156,24 +167,27 @@ export function itHurtsLinks(clusterNow: () => Cluster): void {
         assert.equal((await connections('n3', 'n1')).in.damaged, 0);
       },
       () => carries(HURT, isWhole),
-    ));
+    ),
+  );
 
-  it('should delay messages until the fault ends', () =>
+  itShapes('should delay messages until the fault ends', () =>
     disturbed(
       { delayMs: LATE_MS, jitterMs: 50 },
       () => carries(HURT, isLate),
       () => carries(HURT, isPrompt),
-    ));
+    ),
+  );
 
-  it('should limit the rate until the fault ends', () =>
+  itShapes('should limit the rate until the fault ends', () =>
     disturbed(
       // A ping takes about 70 bytes.
       { rate: 4000 },
       () => carries(HURT, (counts) => isWhole(counts) && counts.onTime < 0.6 * PINGS, 3 * ROUND_MS),
       () => carries(HURT, isPrompt),
-    ));
+    ),
+  );
 
-  it('should delay the news of a closed connection until the fault ends', async () => {
+  itShapes('should delay the news of a closed connection until the fault ends', async () => {
     const cluster = clusterNow();
     const learnsAfter = async (): Promise<number> => {
       await works([HURT]);

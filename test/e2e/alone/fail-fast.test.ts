@@ -54,8 +54,9 @@ describe('splitbrain test --fail-fast', function () {
   });
 
   it('should repeat with splitbrain replay, byte for byte, once its runs are proved repeatable', async () => {
-    const simulated = '--runtime sim --variant local-reads --nemesis partition:leader --rate 100 --seed 3';
-    const { code, directory, results } = await run(`${simulated} --verify-determinism`);
+    const simulated = '--runtime sim --variant local-reads --nemesis partition:leader --interval 1s --seed 3';
+    const small = '--workload register --nodes 3 --rate 50';
+    const { code, directory, results } = await run(`${simulated} ${small} --verify-determinism`);
     assert.equal(code, 1);
     assert.ok(results.stopped !== undefined);
     const replay = await splitbrain(['replay', directory, '--json', '--out', scratch.path]);

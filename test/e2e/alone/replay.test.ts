@@ -1,6 +1,6 @@
 /** `splitbrain replay`: the same bytes in the simulator, the same operations on other runtimes, and wrong input. */
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEarlier } from '../../../harness/explore/replay.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
@@ -12,8 +12,8 @@ import { containersOf } from '../../support/e2e/containers.ts';
 
 /** A leader that is cut off and answers reads by itself is wrong with almost any seed. */
 const TEST = (
-  'test raft --runtime sim --variant local-reads --workload kv --nemesis partition:leader --rate 100 ' +
-  '--time-limit 10s --seed 3 --json'
+  'test raft --runtime sim --variant local-reads --workload register --nemesis partition:leader --interval 2s ' +
+  '--nodes 3 --rate 30 --time-limit 6s --seed 3 --json'
 ).split(' ');
 /** The shortest run with an operation of each kind and a fault. */
 const SHORT = (
@@ -39,10 +39,12 @@ describe('splitbrain replay', function () {
   };
 
   let first: Printed;
+  let short: Printed;
   before(async () => {
     const result = await splitbrain([...TEST, '--out', store]);
     assert.equal(result.code, 1, result.stderr);
     first = printed(result);
+    short = printed(await splitbrain([...SHORT, '--out', store]));
   });
 
   it('should repeat a run byte for byte, report that, and use its exit code', async () => {
@@ -67,8 +69,8 @@ describe('splitbrain replay', function () {
   });
 
   it('should name the first entry that differs from the record', async () => {
-    const path = join(scratch.path, 'changed');
-    const changed = printed(await splitbrain([...TEST, '--out', path])).directory;
+    const changed = join(scratch.path, 'changed');
+    cpSync(first.directory, changed, { recursive: true });
     const history = join(changed, 'history.jsonl');
     writeFileSync(history, readFileSync(history, 'utf8').replace('{"index":5,', '{"index": 5,'));
     const { code, stdout } = await replay(changed);
@@ -96,7 +98,7 @@ describe('splitbrain replay', function () {
   });
 
   it('should perform the operations and faults of a run on another runtime, and count the failures', async () => {
-    const { directory } = printed(await splitbrain([...SHORT, '--out', store]));
+    const { directory } = short;
     const result = await replay(directory, '--runtime', 'process', '--times', '2');
     assert.equal(result.code, 0, result.stdout + result.stderr);
     const lines = result.stdout.trimEnd().split('\n');
@@ -111,7 +113,7 @@ describe('splitbrain replay', function () {
     before(requireDocker);
 
     it('should perform the same operations and faults there, and leave nothing running', async () => {
-      const { directory, results } = printed(await splitbrain([...SHORT, '--out', store]));
+      const { directory, results } = short;
       const result = await replay(directory, '--runtime', 'docker', '--times', '1', '--json');
       const real = printed(result);
       assert.equal(result.code, 0, result.stderr);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommandLines } from '../../support/e2e/command-lines.ts';
+import { TEST, newestRun, troubledProject } from '../../support/e2e/troubled.ts';
 
 const STACK_TRACE = /^\s+at /m;
 
@@ -132,27 +133,18 @@ describe('bad input', function () {
   });
 
   it('should continue and keep its exit code when no program reads its output', async () => {
-    const args = ['test', 'raft', '--variant', 'no-dedup', '--runtime', 'sim', '--time-limit', '10s'];
-    for (const stream of ['stdout', 'stderr'] as const) {
+    const cwd = troubledProject(join(scratch.path, 'unread'));
+    for (const [stream, line, expected] of [
+      ['stdout', TEST, 1],
+      ['stderr', TEST, 1],
+      ['stderr', `${TEST} --nemesis none`, 0],
+    ] as const) {
       const started = (child: ChildProcess): void => void child[stream]?.destroy();
-      const { code } = await splitbrain([...args, '--seed', '2', '--rate', '100', ...out], { started });
-      assert.equal(code, 1, stream);
+      const { code } = await splitbrain(line.split(' '), { cwd, started });
+      // A crash of Node.js would exit with 1 too, but would leave no report.
+      assert.deepEqual([code, newestRun(cwd).page], [expected, expected === 0 ? 'PASS' : 'FAIL'], stream);
+      rmSync(join(cwd, 'store'), { recursive: true });
     }
-    const valid = [
-      'test',
-      'raft',
-      '--runtime',
-      'sim',
-      '--time-limit',
-      '2s',
-      '--seed',
-      '1',
-      '--rate',
-      '100',
-      ...out,
-    ];
-    const { code } = await splitbrain(valid, { started: (child) => void child.stderr?.destroy() });
-    assert.equal(code, 0);
   });
 
   it('should name a node that never starts, with its last messages and their line', async () => {

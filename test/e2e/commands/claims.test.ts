@@ -55,7 +55,7 @@ describe('claims on the command line', function () {
       [[], 2],
       [['--claims', 'all'], 1],
     ] as const) {
-      const seeds = ['--seeds', '40', '--time-limit', '2s', '--jobs', '1', '--no-shrink'];
+      const seeds = ['--seeds', '40', '--rate', '50', '--time-limit', '2s', '--jobs', '1', '--no-shrink'];
       const { code, stdout } = await run('explore', "['pause']", ...seeds, ...claims);
       assert.equal(code, expected, stdout);
     }

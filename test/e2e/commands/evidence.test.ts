@@ -46,7 +46,8 @@ describe('evidence on the command line', () => {
     const { code, text } = await run(dead, 'test ailing --runtime sim --seed 1');
     assert.equal(code, 1, text);
     assert.match(text, /No operation succeeded for 60 s, though all faults were healed/);
-    const search = 'explore ailing --nemesis kill:all --seeds 8 --time-limit 8s --jobs 1 --no-shrink';
+    const search =
+      'explore ailing --nemesis kill:all --seeds 8 --time-limit 8s --rate 30 --jobs 1 --no-shrink';
     assert.equal((await run(dead, search)).code, 1);
     const healthy = await run({}, search);
     assert.equal(healthy.code, 0, healthy.stdout);

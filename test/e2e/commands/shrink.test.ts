@@ -4,9 +4,10 @@ import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommandLines } from '../../support/e2e/command-lines.ts';
 import { mocha } from '../../support/e2e/mocha.ts';
 
-const TEST = 'test raft --runtime sim --rate 100 --time-limit 10s --json'.split(' ');
+const TEST = 'test raft --runtime sim --nodes 3 --rate 50 --time-limit 2s --interval 500ms --json'.split(' ');
 
 interface Answer {
   readonly file: string;
@@ -25,7 +26,7 @@ describe('splitbrain shrink', function () {
   let answer: Answer;
 
   before(async () => {
-    // Tries runs until one fails. Any failure will do.
+    // Tries runs until one fails. Any failure will do: integration/explore/shrink.test.ts shrinks long runs.
     const found = ['--seed', '1', '--test-count', '10', '--fail-fast', '--variant', 'volatile-vote'];
     const run = await splitbrain([...TEST, ...found, '--out', store]);
     assert.equal(run.code, 1, run.stderr);
@@ -35,7 +36,7 @@ describe('splitbrain shrink', function () {
   });
 
   async function shrunk(path: string): Promise<Answer> {
-    const { code, stdout, stderr } = await splitbrain(['shrink', path, '--budget', '60s', '--json']);
+    const { code, stdout, stderr } = await splitbrain(['shrink', path, '--jobs', '1', '--json']);
     assert.equal(code, 1, stderr);
     return JSON.parse(stdout) as Answer;
   }
@@ -71,7 +72,7 @@ describe('splitbrain shrink', function () {
   });
 
   it('should do nothing for a run that does not fail', async () => {
-    const quiet = ['--seed', '2', '--nemesis', 'none', '--time-limit', '2s'];
+    const quiet = ['--seed', '2', '--nemesis', 'none'];
     const correct = join(scratch.path, 'correct');
     const run = await splitbrain([...TEST, ...quiet, '--out', correct]);
     assert.equal(run.code, 0, run.stderr);
@@ -89,8 +90,9 @@ describe('splitbrain shrink', function () {
       [[torn, '--budget', 'soon'], /--budget: expected a duration/],
       [[answer.file, '--out', join(torn, 'below')], /--out: cannot write into the directory .*below/],
     ];
-    for (const [args, message] of cases) {
-      const { code, stderr } = await splitbrain(['shrink', ...args]);
+    const results = await runCommandLines(cases.map(([args]) => ['shrink', ...args]));
+    for (const [place, [, message]] of cases.entries()) {
+      const { code, stderr } = results[place];
       assert.equal(code, 254);
       assert.match(stderr, message);
       assert.doesNotMatch(stderr, /\n {4}at /);

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import type { RunResults } from '../../../harness/store/results.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
-const COMMAND = 'test raft --runtime sim --workload register --rate 100 --time-limit 6s --json'.split(' ');
+const COMMAND =
+  'test raft --runtime sim --workload register --nodes 3 --rate 30 --time-limit 6s --json'.split(' ');
 
 interface Run {
   readonly code: number | null;
@@ -105,7 +106,8 @@ describe('splitbrain test --runtime sim', function () {
   });
 
   it('should exit with 1 for a broken variant', async () => {
-    const { code, results } = await run('--seed', '1', '--variant', 'early-ack', '--time-limit', '20s');
+    const cutOff = ['--nemesis', 'partition:leader', '--interval', '2s'];
+    const { code, results } = await run('--seed', '1', '--variant', 'local-reads', ...cutOff);
     assert.equal(code, 1);
     assert.equal(results.valid, false);
   });

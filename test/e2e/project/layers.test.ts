@@ -1,5 +1,6 @@
 /**
  * Proves that `npm run layers` holds the dependency rule of ARCHITECTURE.md: it must refuse each forbidden import.
+ * `npm run check` shows that it accepts the project as it is.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -26,11 +27,6 @@ describe('the layers', function () {
     );
     return { status, output: stdout + stderr };
   };
-
-  it('should accept the project as it is', () => {
-    const { status, output } = cruise();
-    assert.equal(status, 0, output);
-  });
 
   it('should refuse each forbidden import, with the name of the rule', () => {
     const forbidden: readonly (readonly [string, string, string])[] = [

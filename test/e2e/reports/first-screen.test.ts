@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
-import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { writeRun, type WrittenRun } from '../../../harness/explore/evaluate/write-run.ts';
 import { html } from '../../../harness/api/html-report.ts';
 import { problemGroups } from '../../../reports/story.ts';
@@ -17,7 +16,7 @@ import { seriousFindings } from '../../support/accessibility.ts';
 import { frame, hiddenOperations, useBrowser } from '../../support/browser.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 
-/** `view`: what the pictures of the failure must say. */
+/** `view`: what the pictures of the failure must say. `from`: the first seed to try, which saves runs that pass. */
 const KINDS = [
   {
     target: 'raft',
@@ -28,11 +27,12 @@ const KINDS = [
   },
   { target: 'multi-paxos', variant: 'gap-skip', nemesis: 'packets,partition', view: /slot \d+.*✗/i },
   { target: 'lease-lock', variant: 'volatile-table', nemesis: 'kill', view: /holds.*holds.* for [\d.]+ m?s/ },
-  { target: 'redlock', variant: 'unfenced', nemesis: 'pause,partition', view: /resource.*✗.*token/ },
+  { target: 'redlock', variant: 'unfenced', nemesis: 'pause,partition', from: 2, view: /resource.*✗.*token/ },
   {
     target: 'two-phase-commit',
     variant: 'unlogged-commit',
     nemesis: 'power',
+    from: 6,
     view: /coordinator.*without power/,
   },
   {
@@ -42,7 +42,7 @@ const KINDS = [
     workload: 'list-append',
     view: /T\d+ before T\d+ \(.*T\d+ before T\d+ \(/,
   },
-  { target: 'saga', variant: 'forward-compensation', nemesis: 'partition', view: /✗.*compensated/ },
+  { target: 'saga', variant: 'forward-compensation', nemesis: 'partition', from: 5, view: /✗.*compensated/ },
   {
     target: 'sharded-kv',
     variant: 'no-freeze',
@@ -61,11 +61,20 @@ describe('first screen in a browser', () => {
   before(() => (store = mkdtempSync(join(tmpdir(), 'splitbrain-screen-'))));
   after(() => store && rmSync(store, { recursive: true, force: true }));
 
+  // All reports open in one tab, because a new one costs the browser a process.
+  let tab: Page;
+  const complaints: string[] = [];
+  before(async () => {
+    tab = await browser().newPage();
+    tab.on('console', (message) => complaints.push(message.text()));
+    tab.on('pageerror', (error) => complaints.push(error.message));
+  });
+
   /** The first seed with which the variant is caught, or with which the correct target passes. */
-  async function runOf(options): Promise<WrittenRun> {
+  async function runOf({ from = 1, ...options }): Promise<WrittenRun> {
     const testbed = await testbedOf(options.target);
     const caughtBy = testbed.target.variants[options.variant]?.caughtBy;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = from; seed < from + SEEDS; seed++) {
       const scenario = scenarioOf(testbed, {
         timeLimitMs: 4000,
         intervalMs: 1000,
@@ -73,10 +82,10 @@ describe('first screen in a browser', () => {
         ...options,
         seed,
       });
-      const { valid, checks } = await judge(await simulate(scenario, testbed), testbed, 60_000);
+      const run = await writeRun(scenario, testbed, { store, version: 'test', reporters: [html] });
+      const { valid, checks } = run.record.results;
       const isCaught = valid === false && checks.some((check) => check.checker === caughtBy && !check.valid);
-      if (caughtBy === undefined ? valid === true : isCaught)
-        return writeRun(scenario, testbed, { store, version: 'test', reporters: [html] });
+      if (caughtBy === undefined ? valid === true : isCaught) return run;
     }
     assert.fail(`none of ${SEEDS} seeds gave such a run`);
   }
@@ -86,24 +95,23 @@ describe('first screen in a browser', () => {
     { directory }: WrittenRun,
     inspect: (page: Page) => Promise<void>,
   ): Promise<void> {
-    await using page = await browser().newPage({ viewport: DESKTOP });
-    const complaints: string[] = [];
-    page.on('console', (message) => complaints.push(message.text()));
-    page.on('pageerror', (error) => complaints.push(error.message));
-    await page.goto(pathToFileURL(join(directory, 'report.html')).href);
-    await page.waitForSelector('html[data-ready]');
+    complaints.length = 0;
+    await tab.setViewportSize(DESKTOP);
+    await tab.emulateMedia({ colorScheme: 'light' });
+    await tab.goto(pathToFileURL(join(directory, 'report.html')).href);
+    await tab.waitForSelector('html[data-ready]');
     // A theme changes only colours, and a width only the layout. So two looks cover both of each.
     for (const [viewport, colorScheme] of [
       [DESKTOP, 'light'],
       [PHONE, 'dark'],
     ] as const) {
-      await page.setViewportSize(viewport);
-      await page.emulateMedia({ colorScheme });
-      await page.evaluate('scrollTo(0, 0)');
-      await frame(page);
-      assert.deepEqual(await seriousFindings(page), [], `${colorScheme} at ${viewport.width}`);
-      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), viewport.width);
-      await inspect(page);
+      await tab.setViewportSize(viewport);
+      await tab.emulateMedia({ colorScheme });
+      await tab.evaluate('scrollTo(0, 0)');
+      await frame(tab);
+      assert.deepEqual(await seriousFindings(tab), [], `${colorScheme} at ${viewport.width}`);
+      assert.equal(await tab.evaluate('document.documentElement.scrollWidth'), viewport.width);
+      await inspect(tab);
     }
     assert.deepEqual(complaints, []);
   }
@@ -138,7 +146,7 @@ describe('first screen in a browser', () => {
 
   for (const [target, [kind]] of Map.groupBy(KINDS, (one) => one.target)) {
     it(`should show no failure for the correct ${target}`, async () => {
-      await inEveryLook(await runOf({ ...kind, variant: undefined }), async (page) => {
+      await inEveryLook(await runOf({ ...kind, variant: undefined, from: 1 }), async (page) => {
         assert.equal(await textOf(page, '#verdict .word'), 'PASS');
         assert.equal(await page.locator('.first-screen figure, #cause, [download]').count(), 0);
       });

@@ -1,9 +1,13 @@
 /** The commands on the pages of the primitives. package.test.ts runs their programs. */
-import { symlinkSync, writeFileSync } from 'node:fs';
+import assert from 'node:assert/strict';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import dynamo from '../../../targets/dynamo-kv/linearizable.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { hasCommands, runCommands } from '../../support/e2e/page-commands.ts';
 import { PAGES } from '../../support/targets/examples.ts';
+
+const DYNAMO = 'docs/primitives/dynamo-kv.md';
 
 describe('the commands on the pages of the primitives', function () {
   this.timeout(600_000);
@@ -16,6 +20,15 @@ describe('the commands on the pages of the primitives', function () {
     writeFileSync(join(folder.path, 'links.txt'), 'a b c\nb c\nc a\n');
   });
 
-  for (const page of PAGES.filter(hasCommands))
+  it(`should end as ${DYNAMO} says: not linearizable, though nothing fails`, async () => {
+    const output = await runCommands(DYNAMO, folder.path);
+    const [{ property }] = dynamo.claims;
+    const [, broken] =
+      /broke its promise "(.*)"[^]*Faults +none injected/.exec(output) ?? assert.fail(output);
+    assert.equal(broken, property);
+    assert.match(readFileSync(join(folder.path, 'store/index.html'), 'utf8'), /1 failed/, 'the suite page');
+  });
+
+  for (const page of PAGES.filter((one) => one !== DYNAMO && hasCommands(one)))
     it(`should end as ${page} says`, () => runCommands(page, folder.path));
 });

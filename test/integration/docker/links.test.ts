@@ -19,6 +19,7 @@ for (const [name, makeEngine] of Object.entries(ENGINES)) {
     before(() => fixture.cluster.start());
     after(() => fixture[Symbol.asyncDispose]());
 
-    itHurtsLinks(() => fixture.cluster);
+    // Whatever the shape, connections are ended in the same way to lead them through the agent.
+    itHurtsLinks(() => fixture.cluster, { everyShape: makeEngine === findEngine });
   });
 }

@@ -44,14 +44,17 @@ const of =
   ({ name }: FaultFamily): boolean =>
     names.includes(name);
 
-/** A family belongs to the first group that lists it. The last group also gets families that no group lists. */
+/**
+ * A family belongs to the first group that lists it. The last group also gets families that no group lists. In this
+ * order, the two longest groups, `leaders` and `nodes`, do not wait for one another.
+ */
 const GROUPS: readonly Group[] = [
+  { name: 'leaders', plan: { ...raft, versions: { current: raft.nodeModule } }, has: of('hunt', 'scenario') },
   {
     name: 'members',
     plan: { nodes: NODES, nodeModule: module('../../fixtures/nodes/roster-node'), spares: ['n4'] },
     has: of('membership'),
   },
-  { name: 'leaders', plan: { ...raft, versions: { current: raft.nodeModule } }, has: of('hunt', 'scenario') },
   {
     name: 'links',
     plan: { ...echo, nodes: FOUR },

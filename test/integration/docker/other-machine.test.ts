@@ -80,6 +80,8 @@ describe('docker engine whose socket is mounted in a container', function () {
         Image: image,
         Cmd: ['node', `${ROOT}harness/cli/splitbrain.js`, ...TEST],
         WorkingDir: '/tmp',
+        // The compile cache of `npm run mocha` saves the command seconds.
+        Env: [`NODE_COMPILE_CACHE=${ROOT}node_modules/.cache/node`],
         Labels: labelsFor('container-test'),
         HostConfig: { Binds: [`${ROOT}:${ROOT}:ro`, `${socket}:/var/run/docker.sock`] },
       });

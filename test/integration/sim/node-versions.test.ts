@@ -7,6 +7,7 @@ import { otherNode } from '../../fixtures/nodes/other-node.ts';
 
 /** The oldest supported version line. */
 const OLD = '22.23.3';
+const SEEDS = ['1', '2'];
 const SCRIPT = fileURLToPath(moduleBeside(import.meta.url, '../../fixtures/simulate-once'));
 
 interface Run {
@@ -15,11 +16,10 @@ interface Run {
   readonly node: string;
 }
 
-function runOn(node: string, seed: number): Run {
+/** One process for all seeds, because its start takes longer than a run. */
+function runsOn(node: string): Run[] {
   const options = { encoding: 'utf8', stdio: 'pipe', maxBuffer: 2 ** 28 } as const;
-  const output = execFileSync(node, [SCRIPT, String(seed)], options).trimEnd();
-  const end = output.lastIndexOf('\n') + 1;
-  return { history: output.slice(0, end), ...(JSON.parse(output.slice(end)) as Omit<Run, 'history'>) };
+  return JSON.parse(execFileSync(node, [SCRIPT, ...SEEDS], options)) as Run[];
 }
 
 describe('simulation on other versions of Node.js', function () {
@@ -31,9 +31,9 @@ describe('simulation on other versions of Node.js', function () {
       process.stdout.write(`      skipped: Node.js ${OLD} cannot be had: ${other.lacking}\n`);
       this.skip();
     }
-    for (const seed of [1, 2]) {
-      const here = runOn(process.execPath, seed);
-      const there = runOn(other.path, seed);
+    const [ours, theirs] = [runsOn(process.execPath), runsOn(other.path)];
+    for (const [place, seed] of SEEDS.entries()) {
+      const [here, there] = [ours[place], theirs[place]];
       assert.equal(here.node, process.versions.node);
       assert.equal(there.node, OLD);
       assert.ok(here.history.split('\n').length > 1000);

@@ -38,8 +38,9 @@ export function hasCommands(page: string): boolean {
 const LAUNCHER = JSON.stringify(join(ROOT, 'harness/cli/splitbrain.js'));
 const PROGRAMS = `npx() { shift; "$NODE" ${LAUNCHER} "$@"; }; curl() { command curl --fail --noproxy '*' "$@"; }`;
 
-/** Saves the page's files in the folder, and runs its commands there. */
-export async function runCommands(page: string, cwd: string): Promise<void> {
+/** Saves the page's files in the folder, and runs its commands there. Returns their output, except that of `up`. */
+export async function runCommands(page: string, cwd: string): Promise<string> {
+  let output = '';
   const clusters: Up[] = [];
   const unused = new Set<string>();
   try {
@@ -58,9 +59,11 @@ export async function runCommands(page: string, cwd: string): Promise<void> {
       const ended = await promisify(execFile)('bash', ['-c', script], { cwd, env }).catch((error) => error);
       const expected = command.endsWith('it fails') ? 1 : 0;
       assert.equal(ended.code ?? 0, expected, `${command}\n${ended.stdout}${ended.stderr}`);
+      output += ended.stdout;
     }
   } finally {
     for (const cluster of clusters) await cluster[Symbol.asyncDispose]();
   }
   assert.deepEqual([...unused], [], 'no command uses these files');
+  return output;
 }
