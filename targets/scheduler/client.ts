@@ -62,8 +62,9 @@ async function submit(exchange: Exchange, { inMs, ...submission }: Submission): 
 }
 
 async function run(exchange: Exchange, submission: Submission): Promise<Json> {
-  // Without a recent index, a new client whose own node is cut off would be refused each time.
-  if (exchange.memory.since === 0) await exchange.need('summary');
+  // A client that is new or has rested knows an old index, and perhaps a leader that is gone. Its submission would get
+  // no answer there, then be `outdated`, and could not safely be sent again. A read renews the index and the leader.
+  await exchange.need('summary');
   const accepted = await submitWithRoom(exchange, submission);
   for (;;) {
     const { job } = (await exchange.need('job', { id: submission.id })) as { job: Job };
