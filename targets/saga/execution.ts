@@ -49,6 +49,11 @@ export interface Dependencies {
 
 /** A saga that gives up early does so while the step or its answer is on its way. */
 const GIVE_UP_MS_MAX = 20;
+/**
+ * Hasty and patient periods of this length alternate, and only hasty ones take that rare path. One step that gives up
+ * fails its whole saga, and its locks fail others. So without patient periods, a healthy cluster may complete none.
+ */
+const PERIOD_MS = 3000;
 
 /** The reason why a part of a plan failed. Undefined if it is done. */
 type Failure = string | undefined;
@@ -146,7 +151,8 @@ export class Execution {
     context.failPoint('step-logged');
     const [task, start] = [this.#taskOf(step), context.clock.monotonic()];
     const mayAbandon = this.mayAbandon(step);
-    const isHasty = mayAbandon && task.keepsTime && rarely('give up on a step early');
+    const isPatient = Math.floor(start / PERIOD_MS) % 2 === 1;
+    const isHasty = mayAbandon && task.keepsTime && !isPatient && rarely('give up on a step early');
     const ending = await persist(context, {
       ...task,
       ...(isHasty && { timeoutMs: context.random.between(1, GIVE_UP_MS_MAX) }),
