@@ -184,6 +184,8 @@ class Drive {
       plan,
       mayFail: request.workload.mayFail,
       nemesis: this.#nemesis,
+      // If a start fails, `#heal` tries again and reports it.
+      startMembers: () => this.#ledger.settleMembers(0).catch(() => undefined),
       record: (wait) => this.#mark(RECOVERY, wait),
       say: (line) => {
         request.observer.phase(line);
@@ -318,6 +320,7 @@ class Drive {
       this.#impatience?.end();
       over.ring();
       await watched;
+      await recovery.starting;
     }
   }
 

@@ -39,6 +39,8 @@ export interface RecoveryOptions {
   readonly plan: TestPlan;
   readonly mayFail: readonly string[] | undefined;
   readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
+  /** Starts the members that healed faults have left down. Never rejects. */
+  readonly startMembers: () => Promise<unknown>;
   readonly record: (wait: Wait) => void;
   readonly say: (line: string) => void;
 }
@@ -50,6 +52,8 @@ interface Waiting {
   readonly stalled: number | undefined;
   /** Undefined while a fault is in force. */
   healed?: number;
+  /** When members were last started in this wait. */
+  started?: number;
   /** Outcomes of the operations that began after the healing. */
   readonly tallies: Tallies;
 }
@@ -59,6 +63,8 @@ export class Recovery {
   delayNs = 0;
   /** No fault begins before this time, not even one that is overdue. */
   peaceNs = 0;
+  /** Present while members are being started. No wait ends meanwhile. */
+  starting: Promise<unknown> | undefined;
   readonly #options: RecoveryOptions;
   readonly #stalls: Stalls;
   readonly #stallNs: number;
@@ -136,7 +142,7 @@ export class Recovery {
   #look(waiting: Waiting, now: number, isNemesisIdle: boolean): void {
     if (isNemesisIdle && this.#options.nemesis.inForce.length === 0) waiting.healed ??= now;
     const { healed } = waiting;
-    if (healed === undefined) return;
+    if (healed === undefined || this.starting !== undefined) return;
     const isShortOver = now - healed >= SHORT_SHARE * this.#limitNs;
     if (isShortOver)
       for (const { f } of this.#present(now))
@@ -147,6 +153,16 @@ export class Recovery {
         this.#end(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
       this.#end(waiting, now, { healed, stuck });
+    else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now);
+  }
+
+  /**
+   * A change of members can take effect after its fault has ended, and so make a member of a node that faults have left
+   * down. The system is not to blame if it needs that node.
+   */
+  #startMembers(waiting: Waiting, now: number): void {
+    waiting.started = now;
+    this.starting = this.#options.startMembers().then(() => (this.starting = undefined));
   }
 
   /** The current stalls of functions that clients still invoke and that are not `#hopeless`. */
