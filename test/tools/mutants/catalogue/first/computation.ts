@@ -1,4 +1,4 @@
-/** Mistakes in the load balancer, the file system, the batch engines and the scheduler, written without the search. */
+/** Planted mistakes in the load balancer, the file system, the batch engines and the scheduler. */
 import type { Mistake } from '../mistake.ts';
 
 export const mistakes: readonly Mistake[] = [
@@ -35,6 +35,22 @@ export const mistakes: readonly Mistake[] = [
     witness: '--nemesis membership,packets',
   },
   {
+    name: 'silent-balancer-is-drained',
+    target: 'load-balancer',
+    mistake: 'The registrar assumes that a balancer that does not answer has no requests.',
+    breaks:
+      'A backend finishes its requests before it leaves: the second balancer is cut off from the registrar and ' +
+      'still uses the backend. It then gets a list without the backend while it waits for answers from it.',
+    patch: [
+      {
+        file: 'targets/load-balancer/registrar.ts',
+        find: 'report?.epoch === epoch && report.unfinished[node] === 0',
+        replace: 'report === undefined || (report.epoch === epoch && report.unfinished[node] === 0)',
+      },
+    ],
+    witness: '--nemesis membership,partition',
+  },
+  {
     name: 'restarted-primary-keeps-lease',
     target: 'dfs',
     mistake: 'A chunk server that restarts goes on as the primary under its lease from before the crash.',
@@ -66,6 +82,37 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--workload files --nemesis partition,kill,power,packets,crash-point',
+  },
+  {
+    name: 'append-across-blocks',
+    target: 'dfs',
+    mistake: 'The checksums of an append are computed as if it began at the start of a block.',
+    breaks:
+      'An acknowledged record is readable: with `fullBytes` above `blockBytes`, a record crosses the end of the ' +
+      'first block. That block gets a wrong checksum on all replicas, so no server returns its records.',
+    patch: [
+      {
+        file: 'targets/dfs/replicas.ts',
+        find: '(block + 1) * blockBytes - replica.length',
+        replace: 'at + blockBytes',
+      },
+    ],
+  },
+  {
+    name: 'length-logged-after-answer',
+    target: 'dfs',
+    mistake: 'A chunk server confirms an append when the bytes are on disk, but before the new length is.',
+    breaks:
+      'An acknowledged record is readable: one replica loses power just after its answer, and returns with the ' +
+      'old length. The master ends the lease at the shortest length, which cuts off the record.',
+    patch: [
+      {
+        file: 'targets/dfs/replicas.ts',
+        find: 'await this.#log(extended(replica, bytes, this.#limits));',
+        replace: 'void this.#log(extended(replica, bytes, this.#limits));',
+      },
+    ],
+    witness: '--workload records --nemesis power,crash-point',
   },
   {
     name: 'cancel-after-rename',
@@ -100,6 +147,21 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--workload batch --nemesis kill,partition,crash-point',
+  },
+  {
+    name: 'long-line-is-cut',
+    target: 'mapreduce',
+    mistake: 'The reader of a split does not read further if its first read ends within the last line.',
+    breaks:
+      'A result equals that of a sequential run: a line that goes on for more than 4096 bytes after the end of ' +
+      'its split loses the rest, because the next split skips that line.',
+    patch: [
+      {
+        file: 'targets/batch/splits.ts',
+        find: 'if (last < Infinity || offset + length === fileLength) return',
+        replace: 'return',
+      },
+    ],
   },
   {
     name: 'commit-logged-before-counts',
@@ -140,6 +202,23 @@ export const mistakes: readonly Mistake[] = [
     witness: '--workload batch --nemesis crash-point:then-every-moment@n1',
   },
   {
+    name: 'attempt-names-used-again',
+    target: 'dataflow',
+    mistake: 'A master that restarts names its attempts from 1 again.',
+    breaks:
+      "A result equals that of a sequential run: a worker knows the name from the master's earlier life, and " +
+      'answers with the report of another task. The master commits that output for the wrong task.',
+    after: 'SPARK-24552, in which a repeated stage used the numbers of task attempts again',
+    patch: [
+      {
+        file: 'targets/batch/workers.ts',
+        find: '`${this.#plan.epoch}-${this.#attempts + 1}`',
+        replace: '`1-${this.#attempts + 1}`',
+      },
+    ],
+    witness: '--nemesis kill,crash-point,restart-storm',
+  },
+  {
     name: 'restored-dead-letter-not-awaiting',
     target: 'scheduler',
     mistake: 'A node that restores a snapshot enters only open jobs into the index of dependents.',
@@ -172,5 +251,21 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--workload jobs --nemesis kill,partition,pause',
+  },
+  {
+    name: 'snapshot-drops-used-tokens',
+    target: 'scheduler',
+    mistake: 'A node that restores a snapshot remembers only the tokens of running attempts.',
+    breaks:
+      'A late copy of a request changes nothing: a node restores a snapshot and becomes the leader. A copy of a ' +
+      '`take` whose attempt ended before the snapshot then starts another attempt with the same token.',
+    patch: [
+      {
+        file: 'targets/scheduler/jobs.ts',
+        find: 'for (const attempt of job.attempts) this.#remember',
+        replace: "for (const attempt of job.attempts) if (attempt.state === 'running') this.#remember",
+      },
+    ],
+    witness: '--workload job-control --nemesis kill,restart-storm',
   },
 ];

@@ -41,6 +41,38 @@ export const mistakes: readonly Mistake[] = [
     witness: '--workload lock --nemesis crash-point:then-every-moment@n2',
   },
   {
+    name: 'lease-lock-forgotten-tokens-unsaved',
+    target: 'lease-lock',
+    mistake: 'The rewritten journal lacks the greatest token of the locks that the server has forgotten.',
+    breaks:
+      'Fencing tokens increase, with a small maxFences. One restart rewrites the journal, and after a second ' +
+      'one the tokens of a forgotten lock begin again.',
+    patch: [
+      {
+        file: 'targets/lib/guarded-resource/lock-server.ts',
+        find: "    if (this.#forgotten > 0) yield { type: 'fence', key: FORGOTTEN, fence: this.#forgotten };\n",
+        replace: '',
+      },
+    ],
+    witness: '--workload lock --concurrency 20 --nemesis restart-storm,kill',
+  },
+  {
+    name: 'lease-lock-torn-tail-kept',
+    target: 'lease-lock',
+    mistake: 'Recovery skips a torn record at the end of the journal, but leaves it in the file.',
+    breaks:
+      'No node fails. New records follow the torn one, so after the next crash the file is damaged in its ' +
+      'middle, and the node can never start again.',
+    patch: [
+      {
+        file: 'targets/lib/storage/durable-state.ts',
+        find: '    await this.#journal.rewrite();',
+        replace: '    if (records.length === 0) await this.#journal.rewrite();',
+      },
+    ],
+    witness: '--nemesis power,kill',
+  },
+  {
     name: 'redlock-renewal-ignores-silent-servers',
     target: 'redlock',
     mistake: 'A renewal needs only a majority of the servers that replied in time.',
@@ -71,6 +103,18 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--workload lock --nemesis disk,slow-node,power,pause',
+  },
+  {
+    name: 'redlock-token-on-minority',
+    target: 'redlock',
+    mistake: 'A client uses its fencing token as soon as one server has stored it.',
+    breaks:
+      'Fencing tokens increase. The next holder asks a majority that has not stored the token, and chooses ' +
+      'a lower one.',
+    patch: [
+      { file: 'targets/redlock/service.ts', find: 'kept >= this.quorum(servers)', replace: 'kept > 0' },
+    ],
+    witness: '--nemesis clients,kill,crash-point,pause',
   },
   {
     name: 'read-locks-not-recovered',
@@ -111,6 +155,32 @@ export const mistakes: readonly Mistake[] = [
     witness: '--nemesis none --sim loss=0.3',
   },
   {
+    name: 'rewritten-journal-drops-commits',
+    target: 'two-phase-commit',
+    mistake: "The coordinator's rewritten journal lacks the commits that are not yet acknowledged.",
+    breaks:
+      'All participants decide alike: each start rewrites the journal. After a second crash, the coordinator ' +
+      'answers "abort" to a participant that has missed the commit.',
+    patch: [{ file: 'targets/lib/transactions/coordinator.ts', find: '...this.image(),', replace: '' }],
+    witness: '--nemesis crash-point,restart-storm,partition',
+  },
+  {
+    name: 'vote-after-lost-locks',
+    target: 'two-phase-commit',
+    mistake: 'A participant checks its incarnation when it grants a lock, but not when it votes.',
+    breaks:
+      'Interactive transactions are isolated: a participant restarts between the last write and the commit. ' +
+      'Another transaction appends to the unlocked key, and the commit overwrites that element.',
+    patch: [
+      {
+        file: 'targets/lib/transactions/participant.ts',
+        find: 'if (hasLostLocks)',
+        replace: "if (type === 'lock' && hasLostLocks)",
+      },
+    ],
+    witness: '--workload interactive --nemesis kill,restart-storm',
+  },
+  {
     name: 'total-failure-without-the-silent',
     target: 'three-phase-commit',
     mistake: 'A restarted coordinator commits if all participants that answer have crashed too.',
@@ -145,6 +215,23 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--nemesis kill,power,crash-point,restart-storm',
+  },
+  {
+    name: 'successor-skips-pre-commit',
+    target: 'three-phase-commit',
+    mistake:
+      'A participant that takes over commits without first telling the uncertain ones that all voted yes.',
+    breaks:
+      'All participants decide alike: the coordinator dies after its first pre-commit. The receiver takes over, ' +
+      'stores the commit and dies too. The others are uncertain, and abort.',
+    patch: [
+      {
+        file: 'targets/three-phase-commit/states.ts',
+        find: "? 'pre-commit' : 'abort'",
+        replace: "? 'commit' : 'abort'",
+      },
+    ],
+    witness: '--nemesis crash-point,kill',
   },
   {
     name: 'abandoned-step-asked-again',
@@ -185,5 +272,37 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--workload trip-by-events --nemesis kill,power,crash-point',
+  },
+  {
+    name: 'horizon-ignores-exceptions',
+    target: 'saga',
+    mistake: 'A service takes every saga below the horizon for forgotten, even one that is still under way.',
+    breaks:
+      'Every saga is done or compensated as a whole: a saga waits for one service while more than `outcomesKept` ' +
+      'later ones end. Another service then answers its compensation, but undoes nothing.',
+    patch: [
+      {
+        file: 'targets/saga/ledger.ts',
+        find: 'isBehind(this.#horizons.get(origin) ?? NOTHING_FORGOTTEN, number)',
+        replace: 'number < (this.#horizons.get(origin) ?? NOTHING_FORGOTTEN).below',
+      },
+    ],
+    witness: '--workload plans --nemesis partition,pause',
+  },
+  {
+    name: 'running-saga-begins-again',
+    target: 'saga',
+    mistake: 'A repeated request is recognised only if its saga has ended.',
+    breaks:
+      'A repeated request has no second effect: a copy that arrives while the saga runs begins another saga with ' +
+      'a new number, and the services do each step twice.',
+    patch: [
+      {
+        file: 'targets/saga/daemon.ts',
+        find: 'log.outcome(request.id) ?? this.#running.get(request.id)',
+        replace: 'log.outcome(request.id)',
+      },
+    ],
+    witness: '--workload plans',
   },
 ];

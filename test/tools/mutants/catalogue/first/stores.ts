@@ -1,7 +1,18 @@
-/** Mistakes in the registers, the hash ring, the sharded store, the Dynamo store and the cache. */
+/** Planted mistakes in the registers, the hash ring, the sharded store, the Dynamo store and the cache. */
 import type { Mistake } from '../mistake.ts';
 
 export const mistakes: readonly Mistake[] = [
+  {
+    name: 'abd-register-repeat-acknowledged-early',
+    target: 'abd-register',
+    mistake:
+      'An owner at once acknowledges a value that it has in memory, although it may not be on disk yet.',
+    breaks:
+      "Linearizability. A repeated request or a reader's write-back counts this owner towards its majority. " +
+      'The owner crashes before its sync ends, and a later read finds only the older value.',
+    patch: [{ file: 'targets/abd-register/replica.ts', find: '      await this.durable();\n', replace: '' }],
+    witness: '--nodes 3 --nemesis kill,power,partition,packets',
+  },
   {
     name: 'agreed-read-skips-write-back',
     target: 'abd-register',
@@ -80,6 +91,38 @@ export const mistakes: readonly Mistake[] = [
     witness: '--nemesis membership,partition,power,crash-point,disk',
   },
   {
+    name: 'second-phase-in-old-view',
+    target: 'hash-ring',
+    mistake: 'An owner refuses an old view only in the first phase of an operation.',
+    breaks:
+      'Linearizable, also while data moves: a node that has missed a change stores a write at two old owners ' +
+      'after the key has moved. One of them has lost the key, so a majority of the new owners lacks the write.',
+    patch: [
+      {
+        file: 'targets/hash-ring/store.ts',
+        find: 'view.epoch < this.#placement.view.epoch',
+        replace: "request['type'] !== 'keep' && view.epoch < this.#placement.view.epoch",
+      },
+    ],
+    witness: '--nemesis membership,partition',
+  },
+  {
+    name: 'majority-lists-moving-keys',
+    target: 'hash-ring',
+    mistake: 'The leader waits for a majority of the members to list their keys, not for all but one.',
+    breaks:
+      'No acknowledged write is lost: of five members, the two that hold a key answer last, so the key does not ' +
+      'move. One of them leaves, and a read finds two owners without the key.',
+    patch: [
+      {
+        file: 'targets/hash-ring/store.ts',
+        find: 'members.length - minorityOfOwners(members.length)',
+        replace: 'Math.floor(members.length / 2) + 1',
+      },
+    ],
+    witness: '--nemesis membership,partition,kill',
+  },
+  {
     name: 'snapshot-lacks-arrived-pieces',
     target: 'sharded-kv',
     mistake: "A group's snapshot lacks the pieces of a shard that has only partly arrived.",
@@ -108,6 +151,37 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--workload append --nemesis kill,partition,connections',
+  },
+  {
+    name: 'shard-of-earlier-epoch',
+    target: 'sharded-kv',
+    mistake: 'A group installs a copy of an awaited shard even if the copy was sent in an earlier epoch.',
+    breaks:
+      'Linearizable, also while shards move: a shard passes through all groups and returns. A late copy from its ' +
+      'last arrival comes first, and undoes all writes since then.',
+    patch: [
+      {
+        file: 'targets/sharded-kv/shard-machine.ts',
+        find: 'epoch === this.#configuration.epoch &&',
+        replace: 'epoch <= this.#configuration.epoch &&',
+      },
+    ],
+  },
+  {
+    name: 'moved-shard-forgets-evictions',
+    target: 'sharded-kv',
+    mistake: 'A shard that is moved or restored forgets which sessions it has evicted.',
+    breaks:
+      'Linearizable: with a small `raft.maxSessions`, an append loses its answer, its session is evicted and the ' +
+      "shard moves. The new group takes the client's retry for a new session, and appends again.",
+    patch: [
+      {
+        file: 'targets/sharded-kv/shard.ts',
+        find: 'this.#forgotten = content.forgotten;',
+        replace: 'this.#forgotten = 0;',
+      },
+    ],
+    witness: '--workload append',
   },
   {
     name: 'one-stand-in-counts-twice',
@@ -143,6 +217,39 @@ export const mistakes: readonly Mistake[] = [
     witness: '--workload strict-quorums --nemesis partition,kill,packets',
   },
   {
+    name: 'handoff-drops-newer-hints',
+    target: 'dynamo-kv',
+    mistake:
+      'A confirmed handoff deletes the whole hint, with the versions that arrived while it was under way.',
+    breaks:
+      'No acknowledged write is lost: a coordinator reaches no owner of a busy key, and two other nodes confirm ' +
+      "its write. Both are handing over the key's earlier hints, and both delete the write unsent.",
+    patch: [
+      {
+        file: 'targets/dynamo-kv/hints.ts',
+        find: 'if (isConfirmed) this.forget(hint);',
+        replace: 'if (isConfirmed) this.forget(this.#hints.get(placeOf(hint.owner, hint.key)) ?? hint);',
+      },
+    ],
+    witness: '--workload siblings --nemesis partition',
+  },
+  {
+    name: 'repair-of-earlier-era',
+    target: 'dynamo-kv',
+    mistake: 'An owner accepts a repair from any era, as long as the members are the same.',
+    breaks:
+      'A value stays deleted when its tombstone is forgotten: a repair with the value is late by seven eras or ' +
+      'more. No version replaces the value any more, so it comes back.',
+    patch: [
+      {
+        file: 'targets/dynamo-kv/program.ts',
+        find: 'return isSameRound(view, replica.view);',
+        replace: 'return equal(view.changes, replica.view.changes);',
+      },
+    ],
+    witness: '--workload sibling-deletes',
+  },
+  {
     name: 'late-news-count-as-fresh',
     target: 'cache',
     mistake:
@@ -174,5 +281,40 @@ export const mistakes: readonly Mistake[] = [
       },
     ],
     witness: '--nemesis membership',
+  },
+  {
+    name: 'flush-keeps-leases',
+    target: 'cache',
+    mistake:
+      'A cache server that has missed too many changes drops its values, but keeps the leases of missing keys.',
+    breaks:
+      'Bounded staleness: a client with a token reads the store. Its key changes, and so do `changesMax` others ' +
+      'before the server hears of it. The client then fills in the old value, and no invalidation follows.',
+    after: 'The stale set in "Scaling Memcache at Facebook" (NSDI 2013), section 3.2.1',
+    patch: [
+      {
+        file: 'targets/cache/entries.ts',
+        find: 'this.forget(() => true)',
+        replace: 'this.forget((name) => this.#slots.get(name)?.copy !== undefined)',
+      },
+    ],
+    witness: '--workload cached --nemesis partition',
+  },
+  {
+    name: 'write-of-earlier-session',
+    target: 'cache',
+    mistake:
+      'The store takes every session of a cache server for a new one unless it is the last one that it saw.',
+    breaks:
+      'No acknowledged write is lost: a server restarts and passes on a write. A late copy of a write from its ' +
+      'earlier life then takes effect again, and replaces a newer value.',
+    patch: [
+      {
+        file: 'targets/cache/applied-writes.ts',
+        find: 'session > known.session',
+        replace: 'session !== known.session',
+      },
+    ],
+    witness: '--workload cached --nemesis kill,restart-storm',
   },
 ];
