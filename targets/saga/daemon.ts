@@ -11,7 +11,7 @@
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId, type RequestHandler } from '../../harness/node/program.ts';
-import { malformed, textOf } from '../lib/requests.ts';
+import { malformed, optionalNumberOf, textOf } from '../lib/requests.ts';
 import type { SagaRequest } from './request.ts';
 import type { OpenSaga, Outcome, SagaLog } from './saga-log.ts';
 
@@ -58,9 +58,10 @@ export class SagaDaemon {
       },
       start: (body) => {
         void this.#admit(body);
-        return this.#whenDurable({});
+        return this.#whenDurable({ number: log.numberOf(textOf(body, 'id')) ?? null });
       },
-      outcome: (body) => this.#whenDurable(this.#stateOf(textOf(body, 'id'))),
+      outcome: (body) =>
+        this.#whenDurable(this.#stateOf(textOf(body, 'id'), optionalNumberOf(body, 'number'))),
       ticket: () => this.#whenDurable(`${node}/${log.next}`),
       unfinished: () => [...log.open.keys()],
     };
@@ -95,8 +96,10 @@ export class SagaDaemon {
     throw malformed('ticket', `must be an answer of ${node} to the request "ticket"`);
   }
 
-  #stateOf(id: string): SagaOutcome {
+  /** With a `number`, a later saga with the same id does not stand in for a forgotten one. */
+  #stateOf(id: string, number: number | undefined): SagaOutcome {
     const { log } = this.#deps;
+    if (number !== undefined && number !== log.numberOf(id)) return { state: 'unknown' };
     const outcome = log.outcome(id);
     if (outcome === undefined) return { state: log.open.has(id) ? 'running' : 'unknown' };
     return 'why' in outcome ? { state: 'compensated', ...outcome } : { state: 'done', ...outcome };

@@ -68,21 +68,24 @@ export function sagaClient(context: ClientContext): SagaClient {
     }
   }
 
-  async function start(saga: NewSaga, deadline: number): Promise<void> {
+  /** Returns the saga's number. */
+  async function start(saga: NewSaga, deadline: number): Promise<number> {
     // The caller may change its plan meanwhile. A plan that JSON cannot hold fails here, before a request is open.
     const copy = received(saga) as JsonObject;
     const ticket = saga.ticket ?? (await ask<string>('ticket', {}, deadline));
-    await ask('start', { ...copy, ticket }, deadline);
+    return (await ask<{ number: number }>('start', { ...copy, ticket }, deadline)).number;
   }
 
   return {
     async run(saga, timeoutMs) {
       const deadline = deadlineOf(timeoutMs);
       const { id } = saga;
-      await start(saga, deadline);
-      return ask<SagaOutcome>('outcome', { id }, deadline, ({ state }) => state !== 'running');
+      const number = await start(saga, deadline);
+      return ask<SagaOutcome>('outcome', { id, number }, deadline, ({ state }) => state !== 'running');
     },
-    start: (saga, timeoutMs) => start(saga, deadlineOf(timeoutMs)),
+    async start(saga, timeoutMs) {
+      await start(saga, deadlineOf(timeoutMs));
+    },
     outcome: (id, timeoutMs) => ask('outcome', { id }, deadlineOf(timeoutMs)),
     ticket: (timeoutMs) => ask('ticket', {}, deadlineOf(timeoutMs)),
   };

@@ -141,6 +141,11 @@ export class SagaLog {
     return this.#over.get(id)?.outcome;
   }
 
+  /** Undefined if no saga with this id is remembered. */
+  numberOf(id: string): number | undefined {
+    return (this.#open.get(id) ?? this.#over.get(id))?.number;
+  }
+
   /** Whether the request's id was used with a different request. */
   conflictsWith(request: SagaRequest): boolean {
     const open = this.#open.get(request.id);

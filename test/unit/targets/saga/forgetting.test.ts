@@ -38,6 +38,17 @@ describe('forgetting sagas', () => {
     });
   }
 
+  it('should not tell the outcome of a later saga with the id of a forgotten one', async () => {
+    const first = await ask('n1', 'start', { id: 'a', plan: flight });
+    await world.sleep(200);
+    assert.equal((await ask('n1', 'outcome', { id: 'a', ...first })).state, 'done');
+    await others(world, KEPT + 1);
+    const later = await ask('n1', 'start', { id: 'a', plan: room });
+    await world.sleep(200);
+    assert.equal((await ask('n1', 'outcome', { id: 'a', ...later })).state, 'done');
+    assert.deepEqual(await ask('n1', 'outcome', { id: 'a', ...first }), { state: 'unknown' });
+  });
+
   it('should ignore a copy of a step that arrives when its saga is forgotten', async () => {
     const link = [{ from: 'n1', to: 'n2' }];
     await world.cluster.links.shape(link, { reorder: { share: 1, byMs: 3000 }, duplicate: 1 });
