@@ -15,7 +15,7 @@ async function waitFor(isServed: (second: number, starts: readonly number[]) => 
   const starts: number[] = [];
   const waits: Wait[] = [];
   let second = 0;
-  let start = Promise.withResolvers<void>();
+  let start = Promise.withResolvers<undefined>();
   const recovery = new Recovery({
     plan: PLAN,
     mayFail: undefined,
@@ -33,7 +33,7 @@ async function waitFor(isServed: (second: number, starts: readonly number[]) => 
     for (const type of ['invoke', second === 0 || isServed(second, starts) ? 'ok' : 'fail'])
       recovery.add({ ...entry, type } as Operation);
     if (starts.includes(second - 3)) {
-      start.resolve();
+      start.resolve(undefined);
       await recovery.starting;
     }
     recovery.until(entry.time, ['nemesis']);
