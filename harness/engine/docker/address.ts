@@ -4,8 +4,13 @@
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import type { AgentOptions } from 'node:https';
 import { join } from 'node:path';
+import { UsageError, messageOf } from '../../base/errors.ts';
 import { ensureHome } from '../../base/home.ts';
+
+/** The engine's usual port with TLS. */
+const TLS_PORT = 2376;
 
 /** The address of the engine: `unix:///var/run/docker.sock`, for example. */
 export function findAddress(): string {
@@ -19,6 +24,32 @@ export function remedyForNamed(): string | undefined {
   const context = contextInUse();
   if (context === undefined) return undefined;
   return `start the engine of the Docker context ${context.name} (${context.address}), or choose another context`;
+}
+
+/** The settings of TLS for the engine at this TCP address. Undefined if it speaks plain HTTP. */
+export function tlsFor(address: string): AgentOptions | undefined {
+  const { DOCKER_TLS_VERIFY = '', DOCKER_TLS = '', DOCKER_CERT_PATH = '' } = process.env;
+  if (address === addressOfVariable()) {
+    const verifies = DOCKER_TLS_VERIFY !== '' || (DOCKER_TLS === '' && address.endsWith(`:${TLS_PORT}`));
+    if (!verifies && DOCKER_TLS === '') return undefined;
+    return { ...certificatesIn(DOCKER_CERT_PATH || configDirectory()), rejectUnauthorized: verifies };
+  }
+  const context = contextInUse();
+  if (context?.address !== address) return undefined;
+  const certificates = certificatesIn(context.certificates);
+  const isSecure = context.skipsVerify || Object.keys(certificates).length > 0;
+  return isSecure ? { ...certificates, rejectUnauthorized: !context.skipsVerify } : undefined;
+}
+
+function certificatesIn(directory: string): AgentOptions {
+  const paths = ['ca', 'cert', 'key'].map((name) => [name, join(directory, `${name}.pem`)] as const);
+  try {
+    return Object.fromEntries(
+      paths.filter(([, path]) => existsSync(path)).map(([name, path]) => [name, readFileSync(path)]),
+    );
+  } catch (error) {
+    throw new UsageError(`Cannot read the certificates for the Docker engine: ${messageOf(error)}`);
+  }
 }
 
 function addressOfVariable(): string | undefined {
@@ -39,19 +70,32 @@ function findSocket(): string {
   return sockets.find((socket) => existsSync(socket)) ?? '/var/run/docker.sock';
 }
 
+interface Context {
+  readonly name: string;
+  readonly address: string;
+  /** The directory of its certificates, which may not exist. */
+  readonly certificates: string;
+  readonly skipsVerify: boolean;
+}
+
+function configDirectory(): string {
+  return process.env.DOCKER_CONFIG ?? join(ensureHome(), '.docker');
+}
+
 /** Undefined for the default context. */
-function contextInUse(): { readonly name: string; readonly address: string } | undefined {
-  const directory = process.env.DOCKER_CONFIG ?? join(ensureHome(), '.docker');
+function contextInUse(): Context | undefined {
+  const directory = configDirectory();
   const { currentContext } = readJson(join(directory, 'config.json')) as { currentContext?: string };
   const name = process.env.DOCKER_CONTEXT ?? currentContext;
   if (name === undefined || name === '' || name === 'default') return undefined;
   // The directory of a context is named by the hash of the context's name.
   const hash = createHash('sha256').update(name).digest('hex');
   const meta = readJson(join(directory, 'contexts/meta', hash, 'meta.json')) as {
-    Endpoints?: { docker?: { Host?: string } };
+    Endpoints?: { docker?: { Host?: string; SkipTLSVerify?: boolean } };
   };
-  const address = meta.Endpoints?.docker?.Host;
-  return address === undefined ? undefined : { name, address };
+  const { Host: address, SkipTLSVerify: skipsVerify = false } = meta.Endpoints?.docker ?? {};
+  const certificates = join(directory, 'contexts/tls', hash, 'docker');
+  return address === undefined ? undefined : { name, address, certificates, skipsVerify };
 }
 
 /** Reads a configuration file of the `docker` command. A missing or damaged file counts as empty. */

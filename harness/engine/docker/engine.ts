@@ -5,13 +5,19 @@
  * This is the only connection to the engine. testcontainers would look for an engine by rules of its own, wait without
  * a deadline and rename images, so it is given this one.
  */
+import { Agent } from 'node:https';
 import { createRequire } from 'node:module';
 import type Docker from 'dockerode';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { ensureHome } from '../../base/home.ts';
-import { findAddress } from './address.ts';
+import { findAddress, tlsFor } from './address.ts';
 
 const REQUEST_TIMEOUT_MS = 15_000;
+/** The version of the API that splitbrain is written for: that of Engine 20.10. */
+const API_VERSION = '1.41';
+
+/** The versions that were agreed with engines, by address. */
+const agreed = new Map<string, string>();
 
 /** The engine refused a request (`status` is the HTTP status) or did not answer it (`status` is undefined). */
 export class EngineError extends HarnessError {
@@ -78,6 +84,8 @@ export class DockerEngine {
       this.#signal?.addEventListener('abort', stop, { signal: over.signal });
     });
     try {
+      const modem = this.#docker.modem as { version?: string };
+      modem.version ??= agreed.get(this.address) ?? (await Promise.race([this.#agree(), deadline]));
       const answer = await Promise.race([request(this.#docker), deadline]);
       this.#answered = true;
       return answer;
@@ -92,6 +100,20 @@ export class DockerEngine {
   async version(): Promise<EngineVersion> {
     const answer = await this.ask('tell its version', (docker) => docker.version());
     return { version: answer.Version, architecture: answer.Arch, kernel: answer.KernelVersion };
+  }
+
+  /**
+   * Agrees on the version of the API that is nearest to ours. Without a version, an engine answers in the forms of its
+   * newest one, which lack fields that we read. Each engine refuses versions outside its range.
+   */
+  async #agree(): Promise<string> {
+    const range: Partial<Docker.DockerVersion> = await this.#docker.version();
+    const { MinAPIVersion: oldest = API_VERSION, ApiVersion: newest = API_VERSION } = range;
+    const [, nearest] = [oldest, API_VERSION, newest].sort((a, b) =>
+      a.localeCompare(b, 'en', { numeric: true }),
+    );
+    agreed.set(this.address, `v${nearest}`);
+    return `v${nearest}`;
   }
 
   #explain(what: string, error: unknown): EngineError {
@@ -127,13 +149,17 @@ function connect(address: string, timeoutMs: number): Docker {
   const socketPath = /^(?:unix|npipe):\/\/(.+)$/.exec(address)?.[1];
   // The library takes missing options from DOCKER_HOST.
   if (socketPath !== undefined) return new Client({ socketPath, host: '', ...bounds });
+  const tls = address.startsWith('ssh:') ? undefined : tlsFor(address);
+  const secure = tls && ({ protocol: 'https', agent: new Agent(tls) } as const);
   try {
-    if (address === process.env.DOCKER_HOST) return new Client(bounds);
+    if (address === process.env.DOCKER_HOST) return new Client({ ...secure, ...bounds });
     const { hostname: host, port, username, protocol } = new URL(address);
     if (protocol === 'ssh:')
       return new Client({ protocol: 'ssh', host, port: port || 22, username, ...bounds });
-    return new Client({ protocol: 'http', host, port, ...bounds });
-  } catch {
+    return new Client({ protocol: 'http', host, port, ...secure, ...bounds });
+  } catch (error) {
+    // The library reads all three files in DOCKER_CERT_PATH.
+    if (error instanceof Error && 'path' in error) throw new UsageError(`DOCKER_CERT_PATH: ${error.message}`);
     const source = address === process.env.DOCKER_HOST ? 'DOCKER_HOST' : 'the address in the Docker context';
     throw new UsageError(
       `${source} is "${address}"; expected something like unix:///var/run/docker.sock or tcp://127.0.0.1:2375.`,
