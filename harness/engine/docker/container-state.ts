@@ -6,7 +6,7 @@
 import { poll } from '../../base/polling.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 
-/** How long an engine may take to report that a container has exited, and that it ran out of memory. */
+/** How long an engine may take to report that a container has exited. */
 const LEARNT_MS = 2000;
 const POLL_MS = 50;
 /** Exit code of a process that SIGKILL ended, as the kernel does when memory is used up. */
@@ -34,11 +34,16 @@ export interface ContainerEnd {
   readonly OOMKilled: boolean;
 }
 
-/** Whether the kernel killed this stopped container because it ran out of memory. */
-export async function ranOutOfMemory(
-  look: () => Promise<ContainerEnd>,
-  withinMs = LEARNT_MS,
-): Promise<boolean> {
-  const isFinal = ({ ExitCode, OOMKilled }: ContainerEnd): boolean => OOMKilled || ExitCode !== KILLED;
-  return (await poll(look, isFinal, { withinMs, everyMs: POLL_MS })).OOMKilled;
+/**
+ * Whether this container, whose memory a fault has just used up, died of it. With cgroup v2, engines set `OOMKilled`
+ * late or never, so the kernel's signal counts too.
+ */
+export function diedOfMemory({ ExitCode, OOMKilled }: ContainerEnd): boolean {
+  return OOMKilled || ExitCode === KILLED;
+}
+
+/** How a container has ended by itself: `exit code 137, out of memory`. */
+export function endWords({ ExitCode, OOMKilled }: ContainerEnd): string {
+  const cause = OOMKilled ? ', out of memory' : ExitCode === KILLED ? ', perhaps out of memory' : '';
+  return `exit code ${ExitCode}${cause}`;
 }

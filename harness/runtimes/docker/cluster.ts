@@ -80,7 +80,7 @@ export class DockerCluster extends RealCluster implements Cluster {
     exhaust: async (node: NodeId) => {
       // Far above the container's limit, so that the kernel always kills the node first.
       await this.injector.memory.exhaust(node, 2 * this.#memoryMiB);
-      if (await this.#member(node).ranOutOfMemory()) return;
+      if (await this.#member(node).diedOfMemory()) return;
       throw new HarnessError(`Node ${node} died, but not because it had used up its memory: see its log.`);
     },
   };

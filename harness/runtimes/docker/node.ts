@@ -16,7 +16,7 @@ import { Container } from '../../engine/docker/container.ts';
 import { DESCRIPTORS } from './descriptors.ts';
 import type { DockerEngine } from '../../engine/docker/engine.ts';
 import { execIn } from '../../engine/docker/exec.ts';
-import { ranOutOfMemory, stateAfterFailure } from '../../engine/docker/container-state.ts';
+import { diedOfMemory, endWords, stateAfterFailure } from '../../engine/docker/container-state.ts';
 import { CLIENT_PORT, DATA_DIRECTORY, NETWORK_PATH } from '../../engine/docker/layout.ts';
 import type { NetworkWork } from './links.ts';
 import type { NodeNetwork, Place } from './node-network.ts';
@@ -94,9 +94,9 @@ export class DockerNode {
     return (await this.#container?.state()) ?? 'down';
   }
 
-  /** Whether the kernel killed the node's last incarnation because it ran out of memory. */
-  ranOutOfMemory(): Promise<boolean> {
-    return ranOutOfMemory(() => this.#made.inspect());
+  /** Call it after a fault has used up the node's memory. */
+  async diedOfMemory(): Promise<boolean> {
+    return diedOfMemory(await this.#made.inspect());
   }
 
   /** Sends SIGKILL, also to a paused node. */
@@ -308,11 +308,10 @@ export class DockerNode {
 
   async #failIfEnded(): Promise<void> {
     if (this.#container === undefined) return;
-    const { Status, ExitCode } = await this.#made.inspect();
-    if (Status !== 'exited' && Status !== 'dead') return;
-    const memory = (await this.ranOutOfMemory()) ? ', out of memory' : '';
+    const state = await this.#made.inspect();
+    if (state.Status !== 'exited' && state.Status !== 'dead') return;
     throw this.#error(
-      `its program ended with exit code ${ExitCode}${memory} before it answered. ${await this.#lastWords()}`,
+      `its program ended with ${endWords(state)} before it answered. ${await this.#lastWords()}`,
     );
   }
 

@@ -47,16 +47,13 @@ export function engineWithoutKill(): DockerEngine {
 
 /** Exit codes of commands that were started in a container that is down or paused. */
 const EXIT_CODES = [126, 128, 137, null];
-/** Number of looks until the engine reports that memory was used up. */
-const LOOKS_TOO_EARLY = 5;
 
 /**
  * An engine that refuses requests with other messages and status codes. It starts commands in any container and lets
- * them fail if nothing runs there. It reports late that a container has used up its memory.
+ * them fail if nothing runs there. It never reports that a container has used up its memory.
  */
 export function engineInOtherWords(): DockerEngine {
   let commands = 0;
-  let looks = 0;
   const otherwise = (): never => {
     throw Object.assign(new Error('container state improper'), { statusCode: 500 });
   };
@@ -73,8 +70,7 @@ export function engineInOtherWords(): DockerEngine {
       exec: (options: Docker.ExecCreateOptions) => container.exec(options).catch(failing),
       async inspect() {
         const found = await container.inspect();
-        const OOMKilled = found.State.OOMKilled && ++looks > LOOKS_TOO_EARLY;
-        return { ...found, State: { ...found.State, OOMKilled } };
+        return { ...found, State: { ...found.State, OOMKilled: false } };
       },
     });
   return new ChangedEngine(findEngine().address, (docker) => ({

@@ -9,7 +9,7 @@
 import type Docker from 'dockerode';
 import type { Container } from '../../../engine/docker/container.ts';
 import type { DockerEngine } from '../../../engine/docker/engine.ts';
-import { ranOutOfMemory, stateAfterFailure } from '../../../engine/docker/container-state.ts';
+import { diedOfMemory, stateAfterFailure } from '../../../engine/docker/container-state.ts';
 import { quotaOf, setLimits } from '../../../engine/docker/quota.ts';
 import { HarnessError, messageOf } from '../../../base/errors.ts';
 import type { NodeId } from '../../../node/program.ts';
@@ -103,7 +103,7 @@ export class Limits {
       `Node ${this.#node} did not die of the script that took its memory (${said})`,
     );
     await stateAfterFailure(failure, 'running', () => container.state(), ENDED_MS_MAX);
-    if (!(await ranOutOfMemory(() => container.inspect()))) throw failure;
+    if (!diedOfMemory(await container.inspect())) throw failure;
   }
 
   /** The container's normal speed as a share of one processor: 0.5 if its own limit is half of one, and at most 1. */

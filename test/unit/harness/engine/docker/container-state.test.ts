@@ -2,24 +2,18 @@
 import assert from 'node:assert/strict';
 import type { NodeState } from '../../../../../harness/cluster/cluster.ts';
 import {
-  ranOutOfMemory,
+  diedOfMemory,
+  endWords,
   stateAfterFailure,
-  type ContainerEnd,
 } from '../../../../../harness/engine/docker/container-state.ts';
 
 /** Milliseconds after which no more news is expected. */
 const SOON_MS = 100;
 
-/** Returns the answers one after another, then repeats the last one. Counts the calls. */
-function saying<T>(...answers: readonly T[]): {
-  readonly look: () => Promise<T>;
-  readonly asked: () => number;
-} {
+/** Returns the answers one after another, then repeats the last one. */
+function saying<T>(...answers: readonly T[]): { readonly look: () => Promise<T> } {
   let asked = 0;
-  return {
-    look: () => Promise.resolve(answers[Math.min(asked++, answers.length - 1)] as T),
-    asked: () => asked,
-  };
+  return { look: () => Promise.resolve(answers[Math.min(asked++, answers.length - 1)] as T) };
 }
 
 describe('state of containers', () => {
@@ -44,16 +38,15 @@ describe('state of containers', () => {
     await assert.rejects(stateAfterFailure(failure, 'running', silent, SOON_MS), failure);
   });
 
-  const killed: ContainerEnd = { ExitCode: 137, OOMKilled: false };
-
-  it('should wait for the news that a killed container had used up its memory', async () => {
-    assert.equal(await ranOutOfMemory(saying(killed, killed, { ...killed, OOMKilled: true }).look), true);
-    assert.equal(await ranOutOfMemory(saying(killed).look, SOON_MS), false);
+  it('should take a kill after a memory fault for its effect, although the engine never says so', () => {
+    assert.equal(diedOfMemory({ ExitCode: 137, OOMKilled: false }), true);
+    assert.equal(diedOfMemory({ ExitCode: 1, OOMKilled: true }), true);
+    assert.equal(diedOfMemory({ ExitCode: 1, OOMKilled: false }), false);
   });
 
-  it('should not wait if the container was not killed', async () => {
-    const failed = saying({ ExitCode: 1, OOMKilled: false });
-    assert.equal(await ranOutOfMemory(failed.look), false);
-    assert.equal(failed.asked(), 1);
+  it('should only suspect memory if a container was killed without a fault', () => {
+    assert.equal(endWords({ ExitCode: 137, OOMKilled: true }), 'exit code 137, out of memory');
+    assert.equal(endWords({ ExitCode: 137, OOMKilled: false }), 'exit code 137, perhaps out of memory');
+    assert.equal(endWords({ ExitCode: 1, OOMKilled: false }), 'exit code 1');
   });
 });
