@@ -28,7 +28,13 @@ export const AIMS: Readonly<Record<string, string>> = {
 };
 
 /** Node specs that are used only on request. They are never drawn, because `AIMS` sometimes selects the same nodes. */
-const FURTHER_AIMS: readonly string[] = ['minority-third', 'follower', 'primary'];
+const FURTHER_AIMS: readonly string[] = [
+  'minority-third',
+  'follower',
+  'primary',
+  'same-one',
+  'same-minority',
+];
 
 /** These specs are drawn twice as often, because most bugs of a target show when it loses its leader. */
 export const FAVOURITES: readonly string[] = ['leader'];
@@ -42,6 +48,8 @@ const SIZE: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
   // All nodes, in the order in which a follower is chosen once the leader is known.
   follower: (nodes) => nodes,
 };
+
+const SAME = 'same-';
 
 const isLeader = (aim: string): boolean => aim === 'leader' || aim === 'primary';
 
@@ -91,6 +99,9 @@ export const AIMED_KINDS = {
 export function drawNodes(aim: string, nodes: readonly NodeId[], random: Random): NodeId[] {
   if (nodes.includes(aim)) return [aim];
   if (isLeader(aim)) return [];
+  // Not drawn, so that all faults of a run agree. Lasting damage would otherwise add up to a majority.
+  const fixed = aim.startsWith(SAME) ? SIZE[aim.slice(SAME.length)] : undefined;
+  if (fixed !== undefined) return nodes.slice(-fixed(nodes.length));
   const size = SIZE[aim];
   return size === undefined ? namesIn(aim, nodes) : random.shuffle(nodes).slice(0, size(nodes.length));
 }

@@ -184,7 +184,7 @@ export const partition = defineFamily<Parameters>({
     [FLAKY]: 'one node alone, or two halves, again and again for a second or so',
   },
   explicit: {
-    form: 'n1-n2/n3-n4-n5, one way as n1>n2-n3/n4>n1, or minority, majority, minority-third, follower or primary',
+    form: 'n1-n2/n3-n4-n5, one way as n1>n2-n3/n4>n1, or a node spec such as minority or same-one',
     problem: explicitProblem,
   },
   favourites: FAVOURITES,

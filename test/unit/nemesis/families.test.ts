@@ -231,6 +231,8 @@ describe('fault families', () => {
     for (const [kind, struck] of [
       ['n5-n2', ['n5', 'n2']],
       ['primary', ['n4']],
+      ['same-one', ['n5']],
+      ['same-minority', ['n4', 'n5']],
       ['minority-third', 1],
       ['follower', 1],
     ] as const) {
