@@ -44,6 +44,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   faults: async () => (await import('./faults/command.ts')).faultsCommand(),
   init: async () => (await import('./init/command.ts')).initCommand(),
   doctor: async () => (await import('./doctor.ts')).doctorCommand(),
+  clean: async () => (await import('./clean.ts')).cleanCommand(),
   demo: async () => (await import('./demo.ts')).demoCommand(),
   pod: async () => (await import('./suite/command.ts')).podCommand(),
 };

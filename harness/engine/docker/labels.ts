@@ -17,6 +17,8 @@ export const LABEL = {
   node: 'splitbrain.node',
   /** Hash of the recipe, on base images. */
   image: 'splitbrain.image',
+  /** Its first tag, on the image of a user's Dockerfile. A later build takes the tag itself away. */
+  built: 'splitbrain.built',
 } as const;
 
 /** Labels for an object of a run, or of one node of it. */

@@ -15,6 +15,8 @@ import type { DockerEngine } from '../docker/engine.ts';
 import { withLock } from './lock.ts';
 
 export const BUILD_TIMEOUT_MS = 10 * 60_000;
+/** The number of this builder in the engine's API. */
+export const BUILDKIT = '2';
 const LOCK_TIMEOUT_MS = 15 * 60_000;
 const PROGRESS_EVERY_MS = 10_000;
 
@@ -80,21 +82,40 @@ export function buildImage(
   signal: AbortSignal,
 ): Promise<void> {
   return engine.within(BUILD_TIMEOUT_MS, signal).ask(`build image ${options.t}`, async (docker) => {
-    await finish(
-      docker,
-      await docker.buildImage(context, { ...options, forcerm: true, abortSignal: signal }),
-    );
+    const all = { ...options, forcerm: true, abortSignal: signal };
+    await finish(docker, await docker.buildImage(context, all), options.version === BUILDKIT);
   });
 }
 
+/** dockerode's reader of reports, which also decodes those of BuildKit. Its types lack it. */
+interface Following {
+  followProgress(
+    report: NodeJS.ReadableStream,
+    done: (error: Error | null, lines: ReportLine[]) => void,
+  ): void;
+}
+
+interface ReportLine {
+  readonly stream?: string;
+  readonly errorDetail?: { readonly message?: string };
+  /** Engines have deprecated this copy of the message. */
+  readonly error?: string;
+}
+
 /** Waits for the end of a request that reports its progress. Errors arrive as lines of the report, too. */
-export function finish(docker: Docker, report: NodeJS.ReadableStream): Promise<void> {
+export function finish(docker: Docker, report: NodeJS.ReadableStream, isBuildKit = false): Promise<void> {
   return new Promise((resolve, reject) => {
-    docker.modem.followProgress(report, (error, lines: readonly { error?: string; stream?: string }[]) => {
-      const failure = error?.message ?? lines.find((line) => line.error !== undefined)?.error;
-      const output = lines.map(({ stream = '' }) => stream).join('');
+    (docker as Docker & Following).followProgress(report, (error, lines) => {
+      const failure =
+        error?.message ?? lines.map((line) => line.errorDetail?.message ?? line.error).find(Boolean);
+      const output = lines.map(({ stream = '' }) => (isBuildKit ? printedIn(stream) : stream)).join('');
       if (failure === undefined) resolve();
       else reject(new BuildError(failure.trim(), stripVTControlCharacters(output)));
     });
   });
+}
+
+/** dockerode leaves what BuildKit's steps print in base64. Its other lines only tell which step runs. */
+function printedIn(line: string): string {
+  return /^[\w+/]+=*\n$/.test(line) ? Buffer.from(line, 'base64').toString() : '';
 }

@@ -25,7 +25,7 @@ export async function readContext(directory: string, dockerfile: string): Promis
     throw new UsageError(`image.build: there is no file ${path}; expected the directory of a Dockerfile`);
   if (inside.startsWith('../'))
     throw new UsageError(`image.dockerfile: ${path} lies outside of ${directory}; move it there`);
-  const entries = await entriesOf(directory, [inside, '.dockerignore']).catch((error: unknown) => {
+  const entries = await entriesOf(directory, inside).catch((error: unknown) => {
     throw new UsageError(`image.build: cannot read ${directory}: ${messageOf(error)}`, { cause: error });
   });
   return {
@@ -38,10 +38,13 @@ export async function readContext(directory: string, dockerfile: string): Promis
   };
 }
 
-/** @param needed files that the engine reads itself, and then removes if they are ignored */
-async function entriesOf(directory: string, needed: readonly string[]): Promise<Set<string>> {
-  const entries = new Set(needed.filter((file) => existsSync(join(directory, file))));
-  const rules = entries.has('.dockerignore') ? await readFile(join(directory, '.dockerignore'), 'utf8') : '';
+/** The engine reads the Dockerfile from the archive, so it is there even if it is ignored. */
+async function entriesOf(directory: string, dockerfile: string): Promise<Set<string>> {
+  const entries = new Set([dockerfile]);
+  const list = [`${dockerfile}.dockerignore`, '.dockerignore']
+    .map((file) => join(directory, file))
+    .find((path) => existsSync(path));
+  const rules = list === undefined ? '' : await readFile(list, 'utf8');
   const filter = dockerignore.default({ ignorecase: false }).add(rules);
   // Only an exception with a slash or `**` can name a file below an ignored directory.
   const looksBelow = /^\s*!.*(\/|\*\*)/m.test(rules);

@@ -6,6 +6,7 @@
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import {
+  BUILDKIT,
   BuildError,
   type BuildWatch,
   buildImage,
@@ -15,6 +16,7 @@ import {
   withProgress,
 } from '../../engine/image/build.ts';
 import { type DockerEngine, EngineError, isRefusal } from '../../engine/docker/engine.ts';
+import { LABEL } from '../../engine/docker/labels.ts';
 import { ensureImage, hasImage } from '../../engine/image/image.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { Image } from '../system.ts';
@@ -117,13 +119,22 @@ async function fromDockerfile(
   const name = `splitbrain-build:${hashOf([directory, context.dockerfile, args, target])}`;
   const options = {
     t: name,
+    labels: { [LABEL.built]: name },
     dockerfile: context.dockerfile,
     buildargs: args,
     ...(target !== undefined && { target }),
   };
   const what = `the image of ${directory}`;
   try {
-    await withBuildLock(name, what, watch, () => build(engine, what, context.pack(), options, watch));
+    await withBuildLock(name, what, watch, () =>
+      build(engine, what, context.pack(), { ...options, version: BUILDKIT }, watch).catch(
+        (error: unknown) => {
+          if (!lacksBuildKit(error)) throw error;
+          watch.progress(`the engine has no BuildKit (${error.reason}); using its classic builder`);
+          return build(engine, what, context.pack(), options, watch);
+        },
+      ),
+    );
     return name;
   } catch (error) {
     const cannot = `image.build: cannot build ${dockerfile} in ${directory}`;
@@ -132,9 +143,14 @@ async function fromDockerfile(
     const reason = error instanceof BuildError ? error.message + endOf(error) : error.reason;
     throw new UsageError(
       `${cannot}: ${reason}\n` +
-        `If the Dockerfile needs BuildKit or a login, run \`docker build\` and give the image's name.`,
+        `If the build needs a login or a secret, run \`docker build\` and give the image's name.`,
     );
   }
+}
+
+/** A build with BuildKit begins by opening a session. Podman, for one, has no such request. */
+function lacksBuildKit(error: unknown): error is EngineError {
+  return [400, 404, 501].some((status) => isRefusal(error, status));
 }
 
 async function build(

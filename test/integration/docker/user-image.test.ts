@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import type { Readable } from 'node:stream';
+import type Docker from 'dockerode';
 import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { runOnce } from '../../../harness/engine/docker/exec.ts';
 import { imageName } from '../../../harness/engine/image/image.ts';
@@ -10,6 +12,7 @@ import { labelsFor } from '../../../harness/engine/docker/labels.ts';
 import { ensureUserImage } from '../../../harness/outside/pods/image.ts';
 import type { Image } from '../../../harness/outside/system.ts';
 import { requireDocker } from './engine.ts';
+import { ChangedEngine } from './other-engines.ts';
 
 const engine = findEngine();
 
@@ -80,7 +83,36 @@ describe('the image of an outside system', () => {
       '@top': '',
     });
     const image = await ensure({ build, dockerfile: 'ci/Build', args: { TO: '/app' }, target: 'wanted' });
-    assert.equal(await useUp(image, 'find /app -type f | sort'), '/app/@top\n/app/dist/server\n');
+    assert.equal(
+      await useUp(image, 'find /app -type f | sort'),
+      '/app/@top\n/app/ci/Build\n/app/dist/server\n',
+    );
+  });
+
+  const BUILDKIT_ONLY = 'COPY --chmod=751 a /a\nRUN --mount=type=bind,target=/context ls /context > /seen\n';
+
+  it("should be built with BuildKit's features, and the Dockerfile's own list of ignored files", async () => {
+    write({
+      Dockerfile: `FROM ${base}\n${BUILDKIT_ONLY}`,
+      'Dockerfile.dockerignore': 'b\n*ignore',
+      a: '',
+      b: '',
+    });
+    write({ '.dockerignore': 'a' });
+    assert.equal(await useUp(await ensure({ build }), 'stat -c %a /a; cat /seen'), '751\nDockerfile\na\n');
+  });
+
+  it('should be built by the classic builder if the engine has no BuildKit', async () => {
+    const absent = Object.assign(new Error('page not found'), { statusCode: 404 });
+    const classic = new ChangedEngine(engine.address, (docker) => ({
+      buildImage: (file: Readable, options: Docker.ImageBuildOptions) =>
+        options.version === '2' ? Promise.reject(absent) : docker.buildImage(file, options),
+    }));
+    const watch = () => ({ progress: () => undefined, signal: new AbortController().signal });
+    write({ Dockerfile: `FROM ${base}\n${BUILDKIT_ONLY}`, a: 'plain' });
+    await assert.rejects(ensureUserImage(classic, { build }, watch()), /requires BuildKit|Unknown flag/);
+    write({ Dockerfile: `FROM ${base}\nCOPY a /a\n` });
+    assert.equal(await useUp(await ensureUserImage(classic, { build }, watch()), 'cat /a'), 'plain');
   });
 
   it('should say why a Dockerfile cannot be built', async () => {

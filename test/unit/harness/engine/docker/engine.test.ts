@@ -10,6 +10,8 @@ import {
   findEngine,
   isRefusal,
 } from '../../../../../harness/engine/docker/engine.ts';
+import { buildImage, contextOf } from '../../../../../harness/engine/image/build.ts';
+import { builtImages, removeImage } from '../../../../../harness/engine/image/remove.ts';
 
 describe('docker engine', () => {
   let directory: string;
@@ -41,6 +43,56 @@ describe('docker engine', () => {
       response.end('{"Version":"20.10.24","Arch":"arm64","KernelVersion":"6.1"}');
     });
     assert.deepEqual(await engine.version(), { version: '20.10.24', architecture: 'arm64', kernel: '6.1' });
+  });
+
+  for (const [name, MinAPIVersion, ApiVersion, expected] of [
+    ['19.03', '1.12', '1.40', '1.40'],
+    ['28', '1.24', '1.51', '1.41'],
+    ['29', '1.44', '1.52', '1.44'],
+    ['of the far future', '1.100', '1.120', '1.100'],
+  ]) {
+    it(`should speak version ${expected} of the API with an Engine ${name}, and ask for its range once`, async () => {
+      const paths = [];
+      const engine = await engineThat((request, response) => {
+        paths.push(request.url);
+        response.end(JSON.stringify({ MinAPIVersion, ApiVersion }));
+      });
+      for (const asked of [engine, engine.within(1000)]) await asked.ask('tell', (docker) => docker.info());
+      assert.deepEqual(paths, ['/version', `/v${expected}/info`, `/v${expected}/info`]);
+    });
+  }
+
+  it('should see the failure of a build in either field of its report', async () => {
+    let last;
+    const engine = await engineThat((request, response) =>
+      request.resume().on('end', () => response.end(`{"stream":"a step\\n"}\n${JSON.stringify(last)}\n`)),
+    );
+    const build = () => buildImage(engine, contextOf('FROM a'), { t: 'b' }, new AbortController().signal);
+    for (last of [{ errorDetail: { message: 'it broke' } }, { error: 'it broke' }])
+      await assert.rejects(build(), { message: 'it broke', output: 'a step\n' });
+    last = { stream: 'done' };
+    await build();
+  });
+
+  it('should remove only the images that splitbrain has built, and force none', async () => {
+    const inherited = { 'splitbrain.built': 'splitbrain-build:0123456789ab' };
+    const images = [
+      { Created: 1, RepoTags: ['splitbrain-node:0123456789ab', 'mine:1'] },
+      { Created: 2, RepoTags: ['splitbrain-debian:0123456789ab'] },
+      { Created: 3, Id: 'sha256:ours', RepoTags: ['<none>:<none>'], Labels: inherited },
+      { Created: 4, Id: 'sha256:theirs', RepoTags: null, Labels: null },
+      { Created: 5, RepoTags: ['splitbrain-build:latest', 'app:0123456789ab'], Labels: inherited },
+    ];
+    const removed = [];
+    const engine = await engineThat(({ method, url }, response) => {
+      if (url.includes('debian')) return response.writeHead(409).end('{"message":"a container uses it"}');
+      if (method === 'DELETE') removed.push(url);
+      response.end(JSON.stringify(images));
+    });
+    const obstacles = [];
+    for (const image of await builtImages(engine)) obstacles.push(await removeImage(engine, image));
+    assert.deepEqual(obstacles, [undefined, 'a container uses it', undefined]);
+    assert.deepEqual(removed, ['/v1.41/images/sha256:ours', '/v1.41/images/splitbrain-node:0123456789ab']);
   });
 
   it("should report a refusal with its status and the engine's message", async () => {
