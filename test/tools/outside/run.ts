@@ -1,7 +1,11 @@
 /**
- * `npm run outside`: runs real systems through the cases of cases.ts, and fails on any surprise. `--help` describes it,
- * and docs/figures.md has the results.
+ * `npm run outside`: runs real systems through the cases of cases.ts, and fails on any surprise. The mocha files in this
+ * folder follow: tests that are too long for `npm test`. `--help` describes it, and docs/figures.md has the results.
  */
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { interruptibly } from '../../../harness/cli/common/cluster-steps.ts';
 import { EXIT, HarnessError } from '../../../harness/base/errors.ts';
@@ -89,7 +93,15 @@ function count(text: string): number {
   return Number(text);
 }
 
-const known = Object.keys(CASES);
+function runMocha(files: readonly string[]): number {
+  const mocha = createRequire(import.meta.url).resolve('mocha/bin/mocha.js');
+  const paths = files.map((file) => join(import.meta.dirname, file));
+  const { status } = spawnSync(process.execPath, [mocha, ...paths], { stdio: 'inherit' });
+  return status === 0 ? EXIT.valid : EXIT.invalid;
+}
+
+const isFile = (name: string): boolean => name.endsWith('.test.ts');
+const known = [...Object.keys(CASES), ...readdirSync(import.meta.dirname).filter(isFile)];
 const listing = `\nCases:\n  ${known.join('\n  ')}`;
 const command = new Command('npm run outside --')
   .description('tests real systems: promises must hold, and known findings must be found')
@@ -104,4 +116,8 @@ const { args } = command;
 const stray = args.find((word) => !known.some((name) => name.includes(word)));
 if (stray !== undefined) command.error(`no case has "${stray}" in its name${listing}`);
 const chosen = known.filter((name) => args.length === 0 || args.some((word) => name.includes(word)));
-process.exitCode = await interruptibly(say, (signal) => runAll(chosen, command.opts<Options>(), signal));
+const [cases, files] = [chosen.filter((name) => !isFile(name)), chosen.filter(isFile)];
+const options = command.opts<Options>();
+const code =
+  cases.length === 0 ? EXIT.valid : await interruptibly(say, (signal) => runAll(cases, options, signal));
+process.exitCode = files.length === 0 || code === EXIT.harness ? code : Math.max(code, runMocha(files));
