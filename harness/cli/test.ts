@@ -65,6 +65,10 @@ export function testCommand(): Command {
     .option('--time-limit <duration>', 'how long clients work', '30s')
     .option('--operation-timeout <duration>', 'how long a client waits for one operation', '3s')
     .option(
+      '--final-timeout <duration>',
+      'the same for a final read (default: as above, but at least 10s for an outside system)',
+    )
+    .option(
       '--progress-limit <duration>',
       'after the faults, only a majority stays connected, and must make progress within this time; ' +
         '0 turns this off (default: 10s in the simulator, otherwise 0)',

@@ -72,14 +72,14 @@ export class ClientWorker {
   }
 
   /** Performs one operation. Never rejects, and always ends. */
-  async perform(invocation: Invocation): Promise<Completion> {
+  async perform(invocation: Invocation, timeoutMs = this.#options.timeoutMs): Promise<Completion> {
     const { cluster, mistakes, factory } = this.#options;
     const { time } = cluster;
     const { f } = invocation;
     this.#disturbance = this.#options.impatience?.of(invocation);
     try {
       const opened = (this.#opened ??= this.#open());
-      const completion = requireCompletion(await this.#bounded(opened.client, invocation));
+      const completion = requireCompletion(await this.#bounded(opened.client, invocation, timeoutMs));
       const { mistake } = opened;
       opened.mistake = undefined;
       if (mistake === undefined || completion.type === 'ok') mistakes?.clear(f, completion.type === 'ok');
@@ -177,8 +177,8 @@ export class ClientWorker {
   }
 
   /** The client's answer, or `info` after the timeout. */
-  async #bounded(client: Client, invocation: Invocation): Promise<Completion> {
-    const { cluster, timeoutMs } = this.#options;
+  async #bounded(client: Client, invocation: Invocation, timeoutMs: number): Promise<Completion> {
+    const { cluster } = this.#options;
     const finished = new Bell();
     // Not `Promise.race`: its loser resolves the race a second time, and Node.js takes microseconds to report that.
     const { promise, resolve, reject } = Promise.withResolvers<Completion>();

@@ -45,6 +45,10 @@ import { Triggers } from './faults/triggers.ts';
 
 /** Default time limit for all final operations together. */
 const FINAL_LIMIT_MS = 15_000;
+/** Default timeout of a final operation on an outside system. It may read all that the test has written. */
+const FINAL_TIMEOUT_MS = 10_000;
+/** The final operations have time for this many timeouts, so that a read that has timed out is tried again. */
+const FINAL_TRIES = 3;
 /** Time that a change of members gets to finish after all faults are healed. */
 const SETTLE_LIMIT_MS = 10_000;
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
@@ -394,16 +398,20 @@ class Drive {
     const final = generatorOf(workload, 'finalGenerator', { concurrency: plan.concurrency, keys, nodes });
     if (final === undefined) return;
     observer.phase('final operations on the healed cluster');
-    await this.#interpret(timeLimit(workload.finalLimitMs ?? FINAL_LIMIT_MS, clients(final)));
+    const usualMs = this.#cluster.system && Math.max(FINAL_TIMEOUT_MS, plan.operationTimeoutMs);
+    const timeoutMs = plan.finalTimeoutMs ?? usualMs;
+    const limitMs = workload.finalLimitMs ?? Math.max(FINAL_LIMIT_MS, FINAL_TRIES * (timeoutMs ?? 0));
+    await this.#interpret(timeLimit(limitMs, clients(final)), timeoutMs);
   }
 
-  async #interpret(generator: Generator): Promise<void> {
+  async #interpret(generator: Generator, timeoutMs?: number): Promise<void> {
     await interpret({
       generator,
       workers: this.#workers,
       time: this.#time,
       sink: this.#sink,
       clients: this.#clients,
+      timeoutMs,
       nemesis: {
         perform: (f, value) =>
           this.#nemesis.perform(f, isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1),

@@ -29,6 +29,8 @@ export interface Interpretation {
   readonly time: Time;
   readonly sink: OperationSink;
   readonly clients: readonly ClientWorker[];
+  /** Replaces the clients' own timeout. */
+  readonly timeoutMs?: number | undefined;
   readonly nemesis: NemesisWorker;
   /**
    * Subscribes `wake` to events, other than operations, that the generator waits for; returns a function to
@@ -142,14 +144,14 @@ class Interpreter {
   }
 
   #begin(operation: PlannedOperation): void {
-    const { clients, nemesis } = this.#options;
+    const { clients, nemesis, timeoutMs } = this.#options;
     const { f, value, key, thread } = operation;
     this.#workers.occupy(thread);
     this.#record(operation, { type: thread === 'nemesis' ? 'info' : 'invoke' });
     const performed: Promise<Outcome> =
       thread === 'nemesis'
         ? nemesis.perform(f, value).then((result): Outcome => ({ type: 'info', ...result }))
-        : clients[thread].perform(key === undefined ? { f, value } : { f, value, key }).then(same);
+        : clients[thread].perform(key === undefined ? { f, value } : { f, value, key }, timeoutMs).then(same);
     const ended = performed.then((outcome) => {
       this.#finished.push({ operation, outcome, ended });
       this.#wake.ring();

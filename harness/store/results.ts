@@ -43,6 +43,8 @@ export interface TestPlan {
   readonly timeLimitMs: number;
   /** Client timeout for one operation. */
   readonly operationTimeoutMs: number;
+  /** Client timeout for a final operation, if it is not the default. */
+  readonly finalTimeoutMs?: number;
   /** Time in which a majority that is left alone must make progress; 0 or absent: the run does not test progress. */
   readonly progressLimitMs?: number;
   /** Time that the system gets to serve again once all faults are healed; 0 or absent: the nemesis does not wait. */

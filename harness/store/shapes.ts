@@ -100,6 +100,7 @@ const planShape = z.object({
   rate: z.number().optional(),
   timeLimitMs: z.number(),
   operationTimeoutMs: unchecked,
+  finalTimeoutMs: z.number().positive().optional(),
   progressLimitMs: unchecked,
   recoveryLimitMs: z.number().optional(),
   stallMs: z.number().optional(),

@@ -84,6 +84,7 @@ const TEST = only({
     operationTimeout: DURATIONS,
     progressLimit: LIMITS,
     recoveryLimit: LIMITS,
+    finalTimeout: DURATIONS,
     checkLimit: DURATIONS,
     sim: TEXTS,
     claims: oneOf('all'),

@@ -37,6 +37,7 @@ export interface EntryOptions {
   readonly operationTimeout?: Each<Duration>;
   readonly progressLimit?: Each<Duration | 0>;
   readonly recoveryLimit?: Each<Duration | 0>;
+  readonly finalTimeout?: Each<Duration>;
   readonly checkLimit?: Each<Duration>;
   readonly sim?: Each<string>;
   readonly claims?: 'all';

@@ -37,6 +37,7 @@ export interface TestOptions {
   readonly rate?: string;
   readonly timeLimit: string;
   readonly operationTimeout: string;
+  readonly finalTimeout?: string;
   readonly progressLimit?: string;
   readonly recoveryLimit?: string;
   readonly checkLimit?: string;
@@ -184,6 +185,9 @@ export async function prepare(reference: string, options: TestOptions): Promise<
       ...(rate === undefined ? {} : { rate }),
       timeLimitMs: duration('--time-limit', options.timeLimit),
       operationTimeoutMs: duration('--operation-timeout', options.operationTimeout),
+      ...(options.finalTimeout === undefined
+        ? {}
+        : { finalTimeoutMs: duration('--final-timeout', options.finalTimeout) }),
       progressLimitMs: progressLimitOf(options, { target, workload, runtime }),
       ...recoveryOf(options),
       ...(options.checkLimit === undefined
@@ -263,6 +267,7 @@ export function commandOf(plan: Prepared['plan'], options: TestOptions, seed: st
     options.timeLimit,
     '--operation-timeout',
     options.operationTimeout,
+    ...(options.finalTimeout === undefined ? [] : ['--final-timeout', options.finalTimeout]),
     ...progressWords(plan, options),
     ...(options.recoveryLimit === undefined ? [] : ['--recovery-limit', options.recoveryLimit]),
     ...(options.checkLimit === undefined ? [] : ['--check-limit', options.checkLimit]),

@@ -55,7 +55,7 @@ export interface PlannedEntry {
 /** Options that fix the faults. A search draws its own faults, so an entry with one of these runs like `test`. */
 const FIXING = ['schedule', 'interval', 'spares'] as const;
 /** Options that a suite's search supports, but that `splitbrain explore` has no flags for. */
-const BEYOND_EXPLORE = ['progressLimit', 'recoveryLimit', 'checkLimit', 'failFast'] as const;
+const BEYOND_EXPLORE = ['progressLimit', 'recoveryLimit', 'finalTimeout', 'checkLimit', 'failFast'] as const;
 const SHRINK = '20s';
 /** Rough estimates: simulated milliseconds per real one, and the time to start and check a real cluster. */
 const SIM_SPEED = 40;

@@ -101,6 +101,29 @@ describe('runTest', () => {
     });
   }
 
+  for (const [which, finalTimeoutMs, isOutside, expected] of [
+    ['that of all operations', undefined, false, 100],
+    ['a longer one on an outside system', undefined, true, 10_000],
+    ['the one that the plan names', 700, true, 700],
+  ] as const) {
+    it(`should give final reads as their timeout ${which}`, async () => {
+      const timeouts = new Map();
+      const client = () => ({
+        invoke({ value }, timeoutMs) {
+          timeouts.set(value === 'last', timeoutMs);
+          return Promise.resolve({ type: 'ok', value });
+        },
+      });
+      if (isOutside) Object.assign(cluster, { system: { entries: NODES, keyPrefix: '' } });
+      await run({
+        plan: { ...plan, nemesis: 'none', finalTimeoutMs },
+        target: { ...target, client },
+        workload: { ...workload, finalGenerator: () => op('read', 'last') },
+      });
+      assert.deepEqual([timeouts.get(false), timeouts.get(true)], [100, expected]);
+    });
+  }
+
   it('should write the faults that happened as a schedule', async () => {
     const given = { family: 'kill', kind: 'one', trigger: { operations: 5 }, lastsMs: 100 };
     const killing = { nemesis: [{ family: kill, kinds: ['one'] }] };
