@@ -7,7 +7,7 @@ import type { ClusterPlan } from '../cluster/cluster.ts';
 import { findEngine, type DockerEngine } from './docker/engine.ts';
 import { ensureImage } from './image/image.ts';
 import { labelsFor } from './docker/labels.ts';
-import { createNetwork, type RunNetwork } from './docker/network.ts';
+import { createNetwork, type RunNetwork, type Subnet } from './docker/network.ts';
 import { findPublishedPorts, type PublishedPorts } from './docker/reach.ts';
 import { removeRun } from './docker/reap.ts';
 
@@ -19,22 +19,26 @@ export interface Infrastructure {
   readonly published: PublishedPorts;
 }
 
-/** Options that only tests set. */
-export type EngineOptions = Partial<Pick<Infrastructure, 'engine' | 'published'>>;
+/** Only tests set `engine` and `published`. */
+export interface EngineOptions extends Partial<Pick<Infrastructure, 'engine' | 'published'>> {
+  readonly subnet?: Subnet | undefined;
+}
 
 export class EngineRun {
   /** The run's id, reduced to the characters that the engine allows in names. */
   readonly id: string;
   readonly engine: DockerEngine;
   readonly #published: PublishedPorts | undefined;
+  readonly #subnet: Subnet | undefined;
   readonly #progress: ClusterPlan['progress'];
   /** Whether the engine may hold anything of this run. */
   #present = false;
 
-  constructor({ runId, progress }: ClusterPlan, { engine = findEngine(), published }: EngineOptions) {
+  constructor({ runId, progress }: ClusterPlan, { engine = findEngine(), published, subnet }: EngineOptions) {
     this.id = runId.replaceAll(/[^\w.-]/g, '-');
     this.engine = engine;
     this.#published = published;
+    this.#subnet = subnet;
     this.#progress = progress;
   }
 
@@ -45,7 +49,7 @@ export class EngineRun {
     if (signal.aborted) throw new HarnessError(`Run ${runId} was stopped while it was starting.`);
     this.#present = true;
     const labels = labelsFor(runId);
-    const network = await createNetwork(engine, runId, labels);
+    const network = await createNetwork(engine, runId, labels, this.#subnet);
     const published =
       this.#published ?? (await findPublishedPorts(network, { engine, image, labels, progress, signal }));
     return { engine, runId, image, network, published };

@@ -4,7 +4,8 @@
  * pools, which are good for about 30 networks.
  */
 import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
+import { BlockList, createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { isRefusal, type DockerEngine } from './engine.ts';
 
@@ -15,43 +16,81 @@ const HOSTS_MAX = 240;
 
 export interface RunNetwork {
   readonly name: string;
-  /** First three bytes of the /24 network: `10.213.7`. */
-  readonly prefix: string;
+  /** `10.213.7.0/24` */
+  readonly cidr: string;
   /** Address of the engine's machine in this network. */
   readonly gateway: string;
+  /** The addresses of the containers, in their order. */
+  readonly addresses: readonly string[];
 }
 
-/** Makes the run's network on a free /24 of 10.213.0.0/16, and tries others where it overlaps with an existing one. */
+/** A subnet that the user's file demands. */
+export interface Subnet extends Omit<RunNetwork, 'name'> {
+  /** The file, the line and the field, for messages. */
+  readonly place: string;
+}
+
+/** Makes the run's network: on the demanded subnet, or else on a free /24 of 10.213.0.0/16. */
 export async function createNetwork(
   engine: DockerEngine,
   runId: string,
   labels: Record<string, string>,
+  demanded?: Subnet,
 ): Promise<RunNetwork> {
   const name = `splitbrain-${runId}`;
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    const prefix = `10.213.${randomInt(256)}`;
-    const gateway = `${prefix}.1`;
+  const isMade = async ({ cidr, gateway }: Omit<Subnet, 'place'>): Promise<boolean> => {
     // reach.ts uses this address to detect a local engine, so this machine must not have it already.
-    if (await isOwnAddress(gateway)) continue;
-    const options = {
-      Name: name,
-      CheckDuplicate: true,
-      Driver: 'bridge',
-      IPAM: { Config: [{ Subnet: `${prefix}.0/24`, Gateway: gateway }] },
-      Labels: labels,
-    };
+    if (await isOwnAddress(gateway)) return false;
+    const IPAM = { Config: [{ Subnet: cidr, Gateway: gateway }] };
+    const options = { Name: name, CheckDuplicate: true, Driver: 'bridge', IPAM, Labels: labels };
     try {
       await engine.ask(`make network ${name}`, (docker) => docker.createNetwork(options));
-      return { name, prefix, gateway };
+      return true;
     } catch (error) {
-      const overlaps = error instanceof Error && /overlaps/i.test(error.message);
+      const overlaps = error instanceof Error && /overlap/i.test(error.message);
       if (!overlaps || isRefusal(error, 409)) throw error;
+      return false;
     }
+  };
+  if (demanded !== undefined) {
+    const neighbour = ownNetworkIn(demanded.cidr);
+    if (neighbour === undefined && (await isMade(demanded))) return { name, ...demanded };
+    throw new UsageError(
+      `${demanded.place}: the fixed addresses need the subnet ${demanded.cidr}, but it overlaps with ` +
+        `${neighbour ?? 'a network that exists (docker network ls)'}. Remove the network of your own stack ` +
+        '(docker compose down), wait for the other test, or choose another subnet.',
+    );
+  }
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const prefix = `10.213.${randomInt(256)}`;
+    const addresses = Array.from(
+      { length: HOSTS_MAX },
+      (_, position) => `${prefix}.${FIRST_HOST + position}`,
+    );
+    const network = { name, cidr: `${prefix}.0/24`, gateway: `${prefix}.1`, addresses };
+    if (await isMade(network)) return network;
   }
   throw new HarnessError(
     `No free subnet for network ${name}: ${ATTEMPTS} of 10.213.0.0/16 overlap with networks that exist. ` +
       'Remove networks that are not used (docker network ls).',
   );
+}
+
+/** A network of this machine that overlaps with the subnet. The engine would take over its route without a word. */
+function ownNetworkIn(cidr: string): string | undefined {
+  for (const [device, addresses = []] of Object.entries(networkInterfaces()))
+    for (const { family, cidr: own } of addresses)
+      if (family === 'IPv4' && own !== null && (contains(cidr, own) || contains(own, cidr)))
+        return `${own} of this machine's interface ${device}`;
+  return undefined;
+}
+
+/** Whether the IPv4 subnet contains the address, whose own prefix length is ignored. */
+export function contains(cidr: string, address: string): boolean {
+  const [ip, bits] = cidr.split('/');
+  const list = new BlockList();
+  list.addSubnet(ip, Number(bits));
+  return list.check(address.split('/')[0]);
 }
 
 /** Whether this address belongs to the machine, or to the container, in which the harness runs. */
@@ -64,8 +103,8 @@ export function isOwnAddress(host: string): Promise<boolean> {
 }
 
 export function nodeAddress(network: RunNetwork, position: number): string {
-  if (position >= HOSTS_MAX) {
+  if (position >= network.addresses.length) {
     throw new UsageError(`The docker runtime runs at most ${HOSTS_MAX} nodes; use fewer (--nodes).`);
   }
-  return `${network.prefix}.${FIRST_HOST + position}`;
+  return network.addresses[position];
 }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isFile } from '../pods/copy.ts';
-import type { ContainerSpec } from '../pods/spec.ts';
+import type { ContainerSpec, Healthcheck } from '../pods/spec.ts';
 import type { Image } from '../system.ts';
 import type { Field } from './field.ts';
 import type { Project, Service } from './project.ts';
@@ -13,7 +13,8 @@ const BUILD_FIRST = 'build the image yourself, and name it in the field image in
 const BUILD: Keys = {
   short: 'context',
   read: 'context dockerfile args target',
-  ignored: 'cache_from cache_to no_cache pull labels tags platforms provenance sbom network shm_size ulimits',
+  ignored:
+    'cache_from cache_to no_cache no_cache_filter pull labels tags platforms provenance sbom network shm_size ulimits',
   refused: {
     'dockerfile_inline additional_contexts secrets ssh extra_hosts privileged entitlements isolation':
       BUILD_FIRST,
@@ -25,8 +26,8 @@ const ENV_FILE: Keys = {
   refused: { format: 'put single quotes around the values instead' },
 };
 const HEALTHCHECK: Keys = {
-  read: 'test disable',
-  ignored: 'interval timeout retries start_period start_interval',
+  read: 'test disable interval timeout start_period start_interval',
+  ignored: 'retries',
 };
 const RESTART_POLICY: Keys = { read: 'condition', ignored: 'delay max_attempts window' };
 const RESERVATIONS: Keys = {
@@ -70,7 +71,19 @@ export function containerOf(service: Service, variables: Variables): ContainerSp
     memoryMiB: memory === 0 ? undefined : Math.ceil(memory / 2 ** 20),
     restart: restartOf(service),
     healthcheck: healthcheckOf(fields.section('healthcheck', HEALTHCHECK)),
+    tty: fields.get('tty')?.flag(),
+    stdinOpen: fields.get('stdin_open')?.flag(),
     hostConfig: hostConfigOf(fields, limits),
+  };
+}
+
+/** The container of an item of `pre_start`. It inherits only the variables of its service. */
+export function hookOf(hook: Section, service: ContainerSpec, variables: Variables): ContainerSpec {
+  return {
+    args: wordsOf(hook.get('command')),
+    env: { ...service.env, ...environmentOf(hook, variables) },
+    user: hook.text('user'),
+    workingDirectory: hook.text('working_dir'),
   };
 }
 
@@ -79,8 +92,8 @@ export function commandOf({ fields }: Service): string[] {
   return ['entrypoint', 'command'].flatMap((name) => wordsOf(fields.get(name)) ?? []);
 }
 
-/** A piece of a word: in single quotes, in double quotes, escaped, or plain. */
-const PIECE = /'[^']*'|"(?:[^"\\]|\\.)*"|\\.|[^\s'"\\;&|<>]/gs;
+/** A piece of a word: in single quotes, in double quotes, in `$(…)` or backticks, escaped, or plain. */
+const PIECE = /'[^']*'|"(?:[^"\\]|\\.)*"|\$\([^)]*\)|`[^`]*`|\\.|[^\s'"\\;&|<>]/gs;
 const WORD = new RegExp(`(?:${PIECE.source})+`, 'gs');
 const ESCAPES: Readonly<Partial<Record<string, string>>> = { n: '\n', t: '\t' };
 
@@ -96,6 +109,7 @@ function wordsOf(field: Field | undefined): string[] | undefined {
         : `no shell reads this text, so "${stray}" has no effect; quote it, or write sh -c '…'`,
     );
   const unquoted = (piece: string): string => {
+    if (/^[$`]/.test(piece)) return piece;
     const inner = /^['"]/.test(piece) ? piece.slice(1, -1) : piece;
     return piece.startsWith("'")
       ? inner
@@ -138,10 +152,21 @@ export function restartOf({ fields, deploy }: Service): ContainerSpec['restart']
     always: 'always',
     'unless-stopped': 'always',
   } as const;
+  if (fields.text('restart')?.includes(':') === true) fields.need('restart').ignore('the count of restart');
   return fields.get('restart')?.choice(policies, fields.text('restart')?.replace(/:\d+$/, '') ?? 'no');
 }
 
-function healthcheckOf(check: Section): string[] | undefined {
+function healthcheckOf(check: Section): Healthcheck {
+  const [intervalMs, timeoutMs, startPeriodMs, startIntervalMs] = [
+    'interval',
+    'timeout',
+    'start_period',
+    'start_interval',
+  ].map((name) => check.get(name)?.milliseconds());
+  return { test: testOf(check), intervalMs, timeoutMs, startPeriodMs, startIntervalMs };
+}
+
+function testOf(check: Section): string[] | undefined {
   if (check.get('disable')?.flag() === true) return ['NONE'];
   const test = check.get('test');
   if (test?.form === 'a text') return ['CMD-SHELL', test.text()];
@@ -156,7 +181,7 @@ function hostConfigOf(fields: Section, limits: Section): Record<string, unknown>
   const cpus = Number(
     (limits.get('cpus') ?? fields.get('cpus'))?.match(/^(\d*\.?\d+)$/, 'a number such as 0.5')[0] ?? 0,
   );
-  const ulimits = new Map(fields.all('ulimits').flatMap((field) => field.entries()));
+  const ulimits = fields.named('ulimits');
   for (const option of fields.items('security_opt'))
     if (/^seccomp[:=](?!unconfined$)/.test(option.text()))
       option.refuse('a seccomp file is not supported; remove it');
@@ -165,8 +190,8 @@ function hostConfigOf(fields: Section, limits: Section): Record<string, unknown>
     ...(cpus > 0 && { CpuPeriod: CPU_PERIOD_MICROS, CpuQuota: Math.round(cpus * CPU_PERIOD_MICROS) }),
     PidsLimit: (limits.get('pids') ?? fields.get('pids_limit'))?.integer(),
     ShmSize: bytesOf(fields.get('shm_size')),
-    Ulimits: [...ulimits].map(([name, field]) => {
-      const limit = new Section([field], { read: 'soft hard', short: 'soft' });
+    Ulimits: [...ulimits].map(([name, layers]) => {
+      const limit = new Section(layers.slice(-1), { read: 'soft hard', short: 'soft' });
       return {
         Name: name,
         Soft: limit.need('soft').integer(),

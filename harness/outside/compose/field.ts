@@ -3,27 +3,27 @@
  * views of the YAML syntax tree. That keeps scalars as they are written (`1.10`, `0777`), and an alias costs nothing
  * until it is read.
  */
-import { dirname, resolve } from 'node:path';
-import {
-  LineCounter,
-  type Node,
-  type Pair,
-  isAlias,
-  isMap,
-  isNode,
-  isScalar,
-  isSeq,
-  parseDocument,
-  visit,
-} from 'yaml';
+import { resolve } from 'node:path';
+import { type LineCounter, type Node, type Pair, isAlias, isMap, isNode, isScalar, isSeq, visit } from 'yaml';
 import { didYouMean } from '../../base/errors.ts';
 import { ensureHome } from '../../base/home.ts';
 import { type Refuse, readText, refuseAt } from './text-file.ts';
 import { type Variables, interpolate } from './variables.ts';
+import { parseYaml } from './yaml.ts';
 
-interface Source {
-  readonly file: string;
+/** What all files of a project share. */
+export interface Context {
   readonly variables: Variables;
+  /** Differences from what the user may expect, which do not stop the test. */
+  readonly warnings: Set<string>;
+  /** The names of the settings that have no effect in a test. */
+  readonly ignored: Set<string>;
+}
+
+interface Source extends Context {
+  readonly file: string;
+  /** Where relative paths start. */
+  readonly directory: string;
   readonly lines: LineCounter;
   readonly aliased: Map<unknown, Node>;
   /** The pairs of each map that was read, with those of its merge keys. */
@@ -31,12 +31,10 @@ interface Source {
 }
 
 /** @param refuseFile throws an error located at the field that names the file */
-export function readFields(file: string, variables: Variables, refuseFile: Refuse): Field {
-  const lines = new LineCounter();
+export function readFields(file: string, directory: string, context: Context, refuseFile: Refuse): Field {
+  const { document, lines } = parseYaml(readText(file, refuseFile));
   const refuse = (offset: number, problem: string): never =>
     refuseAt(`${file}:${lines.linePos(offset).line}`)(problem);
-  const options = { lineCounter: lines, prettyErrors: false, uniqueKeys: false };
-  const document = parseDocument(readText(file, refuseFile), options);
   for (const { code, pos, message } of document.errors)
     refuse(
       pos[0],
@@ -47,8 +45,8 @@ export function readFields(file: string, variables: Variables, refuseFile: Refus
   visit(document, {
     Node(_, node, parents) {
       const fail = (problem: string): never => refuse(offsetOf(node), problem);
-      if (node.tag?.startsWith('!') === true)
-        fail('tags such as !reset are not supported; quote a text that begins with "!"');
+      if (/^!(?!reset$|override$)/.test(node.tag ?? ''))
+        fail('the only tags are !reset and !override; quote a text that begins with "!"');
       if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? ''))
         fail('a no-break space stands where YAML needs a plain one; replace it');
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
@@ -61,10 +59,20 @@ export function readFields(file: string, variables: Variables, refuseFile: Refus
       aliased.set(node, anchor);
     },
   });
-  return new Field({ file, variables, lines, aliased, merged: new Map() }, '', document.contents);
+  return new Field({ ...context, file, directory, lines, aliased, merged: new Map() }, '', document.contents);
 }
 
 const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0);
+
+/** The fields that count, of those that several files give for one place. A tag discards the earlier ones. */
+export function inForce(layers: readonly Field[]): Field[] {
+  const last = layers.findLastIndex(({ tag }) => tag === '!reset' || tag === '!override');
+  return layers.slice(Math.max(last, 0)).filter(({ tag }) => tag !== '!reset');
+}
+
+/** Plain values that Compose reads as a number, a flag or a date, and then spells another way. */
+const RESPELT =
+  /^(?:[-+]?0[\dxob]\w*|\+[\d.]+|-?\d*\.\d*0|-?[\d.]+e[-+]?\d+|\d+(?:_\d+)+|\d{4}-\d\d-\d\d|T(?:rue|RUE)|F(?:alse|ALSE))$/;
 
 export class Field {
   readonly #source: Source;
@@ -92,6 +100,24 @@ export class Field {
     return isScalar(this.#node) && this.#node.value !== null ? 'a text' : 'nothing';
   }
 
+  get tag(): string | undefined {
+    return isNode(this.#node) ? this.#node.tag : undefined;
+  }
+
+  /** The text of a value without quotes, before its variables are replaced. */
+  get #plain(): string {
+    return isScalar(this.#node) && this.#node.type === 'PLAIN' ? (this.#node.source ?? '') : '';
+  }
+
+  warn(words: string): void {
+    this.#source.warnings.add(`${this.place}: ${words}`);
+  }
+
+  /** Records that a test ignores this setting. */
+  ignore(name: string): void {
+    this.#source.ignored.add(name);
+  }
+
   readonly refuse: Refuse = (problem) => refuseAt(this.place)(problem);
 
   /** The text as it is written, with its variables replaced. */
@@ -101,6 +127,13 @@ export class Field {
         `expected a text, got ${this.form}${this.form === 'a map' ? '; quote a text that has ": "' : ''}`,
       );
     return interpolate(this.#node.source ?? '', this.#source.variables, this.refuse);
+  }
+
+  /** The value of a variable. The message does not quote it, because it may be a password. */
+  value(): string | undefined {
+    if (RESPELT.test(this.#plain))
+      this.warn('stays as written, but Compose would change its spelling; quote it');
+    return this.form === 'nothing' ? undefined : this.text();
   }
 
   /** The pattern's capture groups. Throws if the text does not match. */
@@ -124,9 +157,30 @@ export class Field {
     return Number(this.match(/^(-?\d{1,15})$/, 'a whole number')[0]);
   }
 
-  /** An absolute path of this machine. Relative paths start at the file that has this field. */
+  /** The mode of a file. As in Compose, a plain number without a leading 0 is decimal. */
+  mode(): number {
+    if (/^[1-9]\d*$/.test(this.#plain)) return this.integer();
+    return parseInt(this.match(/^(?:0o)?([0-7]{1,6})$/, 'an octal mode such as 0440')[0], 8);
+  }
+
+  milliseconds(): number {
+    this.match(/^(0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, 'a time such as 500ms or 1m30s');
+    const units: Record<string, number> = {
+      ns: 1e-6,
+      us: 1e-3,
+      µs: 1e-3,
+      ms: 1,
+      s: 1000,
+      m: 60_000,
+      h: 3_600_000,
+    };
+    const parts = [...this.text().matchAll(/([\d.]+)([^\d.]+)/g)];
+    return Math.ceil(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * units[unit], 0));
+  }
+
+  /** An absolute path of this machine. */
   localPath(text = this.text()): string {
-    return resolve(dirname(this.#source.file), text.replace(/^~(?=\/|$)/, ensureHome));
+    return resolve(this.#source.directory, text.replace(/^~(?=\/|$)/, ensureHome));
   }
 
   /** The items of a list. A text counts as a list of one. */

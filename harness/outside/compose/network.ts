@@ -1,32 +1,30 @@
 /**
  * The ports and host names of a service. All services share the one network of the run, because faults act on its
- * links. Ports of the host are ignored: the run publishes on free ports of the loopback address.
+ * links. Clients come through free ports of the loopback address; advertised.ts chooses which ports of the host stay.
  */
 import type { NodeId } from '../../node/program.ts';
-import type { PodSpec } from '../pods/spec.ts';
+import type { HostPort, PodSpec } from '../pods/spec.ts';
 import type { Field } from './field.ts';
 import type { Project, Service } from './project.ts';
 import { type Keys, Section } from './section.ts';
 
 const PORT: Keys = {
   short: 'target',
-  read: 'target protocol name',
-  ignored: 'published host_ip mode app_protocol',
+  read: 'target published host_ip protocol name',
+  ignored: 'mode app_protocol',
 };
 const ATTACHMENT: Keys = {
-  read: 'aliases',
+  short: 'name',
+  read: 'aliases ipv4_address',
   ignored: 'priority gw_priority driver_opts',
   refused: {
-    'ipv4_address ipv6_address link_local_ips mac_address interface_name':
-      'each run has addresses of its own, so let the services use host names',
+    'ipv6_address link_local_ips mac_address interface_name':
+      'remove it, and let the services use host names',
   },
 };
 const NETWORK: Keys = {
-  read: '',
-  ignored: 'name driver driver_opts ipam internal attachable labels enable_ipv4 enable_ipv6',
-  refused: {
-    external: 'a test stays on a network of its own, so remove it and add the services that it needs',
-  },
+  read: 'ipam',
+  ignored: 'name external driver driver_opts internal attachable labels enable_ipv4 enable_ipv6',
 };
 const PORT_MAX = 65_535;
 /** How many ports of a range are published: each costs a process. Services still reach each other on all ports. */
@@ -35,6 +33,29 @@ const RANGE_PUBLISHED = 16;
 /** The TCP ports that the file lists, by their number and by their name. */
 export function listedPorts({ fields }: Service): Map<string, number> {
   return new Map([...fields.items('ports'), ...fields.items('expose')].flatMap(portsIn));
+}
+
+/** The TCP ports that the file publishes at a given port of the host. */
+export function publishedPorts({ ids, fields }: Service): Omit<HostPort, 'isAdvertised'>[] {
+  const ports = fields.items('ports').flatMap((item) => {
+    const port = new Section([item], PORT);
+    const short = /^(?:(.*):)?([^:]*):[^:]*$/.exec(port.need('target').text());
+    const [host, range = ''] = [port.text('host_ip') ?? short?.at(1), port.text('published') ?? short?.at(2)];
+    if (!/^0?$|^\d+(-\d+)?$/.test(range) || range.split('-').some((number) => Number(number) > PORT_MAX))
+      item.refuse(`expected a port of the host from 1 up to ${PORT_MAX}, got "${range}"`);
+    const [first, last = first] = range.split('-').map(Number) as [number, number?];
+    const inner = [...new Set(portsIn(item).map(([, number]) => number))];
+    // A range of the host for one port of the container gives a port to each replica.
+    const targets =
+      inner.length === 1
+        ? ids.map((pod) => ({ pod, inner: inner[0] }))
+        : inner.map((one) => ({ pod: ids[0], inner: one }));
+    const loopback = /^127(\.\d+){3}$/.test(host ?? '') && host !== '127.0.0.1' ? host : undefined;
+    return targets
+      .slice(0, first === 0 ? 0 : last - first + 1)
+      .map((target, index) => ({ ...target, outer: first + index, loopback, place: item.place }));
+  });
+  return [...new Map(ports.map((port) => [`${port.loopback}:${port.outer}`, port])).values()];
 }
 
 function portsIn(item: Field): [string, number][] {
@@ -58,9 +79,10 @@ function portsIn(item: Field): [string, number][] {
 
 export function hostNamesOf(
   id: NodeId,
-  { name, ids, fields }: Service,
+  service: Service,
   project: Project,
 ): Pick<PodSpec, 'hostname' | 'aliases' | 'extraHosts'> {
+  const { name, ids, fields } = service;
   const links = project.services
     .flatMap((other) => other.fields.texts('links'))
     .map((link) => link.split(':'));
@@ -68,7 +90,7 @@ export function hostNamesOf(
     name,
     fields.text('container_name') ?? `${project.name}-${name}-${ids.indexOf(id) + 1}`,
     ...links.flatMap(([linked, ...alias]) => (linked === name ? alias : [])),
-    ...networkAliases(fields, project),
+    ...attachmentsOf(service, project).flatMap(({ settings }) => settings.texts('aliases')),
   ];
   const extraHosts = fields.assignments('extra_hosts', /[=:]/).map(([host, address]) => {
     if (address === undefined) return fields.need('extra_hosts').refuse(`expected ${host}=address`);
@@ -81,11 +103,39 @@ export function hostNamesOf(
   };
 }
 
-function networkAliases(fields: Section, project: Project): string[] {
-  const attachments = fields.named('networks', ATTACHMENT);
-  for (const name of attachments.size === 0 ? ['default'] : attachments.keys()) {
-    if (name === 'default' && !project.defines('networks', name)) continue;
-    project.definition('networks', name, NETWORK, fields.get('networks') ?? fields);
-  }
-  return [...attachments.values()].flatMap((attachment) => attachment.texts('aliases'));
+/** The networks of a service: its settings in each, and the network's definition, if the file has one. */
+export function attachmentsOf(
+  { fields }: Service,
+  project: Project,
+): { settings: Section; network: Section | undefined }[] {
+  const mode = fields.text('network_mode') ?? 'bridge';
+  if (mode !== 'bridge' && mode !== 'default')
+    fields
+      .need('network_mode')
+      .refuse(
+        `${mode} is not supported; remove it: faults need all services on the network of the run, where they find each other by name`,
+      );
+  const named = networksOf(fields);
+  const place = fields.get('networks');
+  if (
+    project.services.some(
+      (other) =>
+        !networksOf(other.fields)
+          .keys()
+          .some((name) => named.has(name)),
+    )
+  )
+    place?.ignore('separate networks');
+  return [...named].map(([name, layers]) => ({
+    settings: new Section(layers, ATTACHMENT),
+    network:
+      name === 'default' && !project.defines('networks', name)
+        ? undefined
+        : project.definition('networks', name, NETWORK, place ?? fields),
+  }));
+}
+
+function networksOf(fields: Section): Map<string, Field[]> {
+  const named = fields.named('networks');
+  return named.size === 0 ? named.set('default', []) : named;
 }

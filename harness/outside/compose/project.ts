@@ -7,7 +7,8 @@ import { didYouMean } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isFile } from '../pods/copy.ts';
 import type { Compose } from '../system.ts';
-import { type Field, readFields } from './field.ts';
+import { type Context, type Field, inForce, readFields } from './field.ts';
+import { filesOf } from './files.ts';
 import { type Keys, Section } from './section.ts';
 import { refuseAt } from './text-file.ts';
 import { type Variables, readVariables } from './variables.ts';
@@ -15,17 +16,18 @@ import { type Variables, readVariables } from './variables.ts';
 const FILE: Keys = {
   read: 'name services volumes networks secrets configs',
   ignored: 'version models',
-  refused: { include: 'join the files with `docker compose config`, or use extends' },
+  refused: { include: 'use extends, or join the files with `docker compose config`' },
 };
 
 const SERVICE: Keys = {
   read: `image build command entrypoint environment env_file ports expose volumes tmpfs secrets configs depends_on
     healthcheck restart hostname container_name links networks extra_hosts profiles extends scale deploy user group_add
-    working_dir init read_only mem_limit cpus pids_limit shm_size ulimits sysctls cap_add cap_drop security_opt`,
-  ignored: `labels label_file annotations logging attach develop pull_policy pull_refresh_after platform tty stdin_open
+    working_dir init read_only mem_limit cpus pids_limit shm_size ulimits sysctls cap_add cap_drop security_opt
+    tty stdin_open network_mode pre_start`,
+  ignored: `labels label_file annotations logging attach develop pull_policy pull_refresh_after platform
     stop_signal stop_grace_period pre_stop mem_reservation mem_swappiness memswap_limit cpu_shares oom_score_adj`,
   refused: {
-    'network_mode mac_address domainname dns dns_opt dns_search external_links':
+    'mac_address domainname dns dns_opt dns_search external_links':
       'remove it: faults need all services on the network of the run, where they find each other by name',
     privileged: 'name the capabilities in cap_add',
     volumes_from: 'mount a named volume in both services',
@@ -41,6 +43,8 @@ const DEPLOY: Keys = {
   read: 'replicas resources restart_policy',
   ignored: 'mode labels placement endpoint_mode update_config rollback_config',
 };
+
+const DEPENDENCY: Keys = { short: 'name', read: 'condition required', ignored: 'restart' };
 
 const CONDITIONS = {
   service_started: 'started',
@@ -71,8 +75,7 @@ export class Project {
   readonly variables: Variables;
   /** In the order of the file. */
   readonly services: readonly Service[];
-  /** Differences from what the user may expect, which do not stop the test. */
-  readonly warnings = new Set<string>();
+  readonly #context: Context;
   readonly #top: Section;
   readonly #declared: ReadonlyMap<string, readonly Field[]>;
   readonly #active: ReadonlySet<string>;
@@ -82,28 +85,34 @@ export class Project {
   constructor(file: string, options: Compose) {
     const refuse = refuseAt('system.file');
     const values = new Map(Object.entries({ ...process.env, ...options.env }));
+    const warnings = new Set<string>();
     this.variables = {
       get: (name) => values.get(name),
-      missed: (name) => this.warnings.add(`${file}: the variable ${name} is not set, and counts as empty`),
+      missed: (name) => warnings.add(`${file}: the variable ${name} is not set, and counts as empty`),
     };
+    this.#context = { variables: this.variables, warnings, ignored: new Set() };
     const dotEnv = join(dirname(file), '.env');
     for (const [name, value] of isFile(dotEnv) ? readVariables(dotEnv, this.variables, refuse) : [])
       if (!values.has(name)) values.set(name, value);
-    const root = readFields(file, this.variables, refuse);
-    this.#top = new Section([root], FILE);
+    const roots = filesOf(file, this.#context).map((one) =>
+      readFields(one, dirname(file), this.#context, refuse),
+    );
+    this.#top = new Section(roots, FILE);
     const folder = basename(dirname(file))
       .toLowerCase()
       .replaceAll(/[^\w-]/g, '');
     this.name = values.get('COMPOSE_PROJECT_NAME') ?? this.#top.text('name') ?? folder;
     values.set('COMPOSE_PROJECT_NAME', this.name);
-    const override = file.replace(/\.ya?ml$/, '.override$&');
-    if (override !== file && isFile(override))
-      this.warnings.add(`${override} is not read; \`docker compose config\` joins the two files`);
-    const declared = this.#top
-      .need('services')
-      .entries()
-      .filter(([name]) => !name.startsWith('x-'));
-    this.#declared = new Map(declared.map(([name, field]) => [name, this.#layersOf([field], root)]));
+    this.#top.need('services').entries();
+    const layersOf = (name: string): Field[] =>
+      inForce(
+        roots.flatMap((root) => {
+          const field = root.entry('services')?.entry(name);
+          return field === undefined ? [] : this.#layersOf([field], root);
+        }),
+      );
+    const names = [...this.#top.named('services').keys()].filter((name) => !name.startsWith('x-'));
+    this.#declared = new Map(names.map((name) => [name, layersOf(name)]));
     this.#active = this.#activeNames(options);
     this.services = [...this.#active]
       .map((name) => this.#service(name, []))
@@ -112,13 +121,24 @@ export class Project {
       this.#top.need('services').refuse('no service would start; see system.profiles');
   }
 
+  /** Complete once all fields have been read. */
+  get warnings(): string[] {
+    const { warnings, ignored } = this.#context;
+    const names = [...ignored].sort().join(', ');
+    return [
+      ...warnings,
+      ...(names === '' ? [] : [`a test ignores these settings of the compose file: ${names}`]),
+    ];
+  }
+
   defines(kind: Resource, name: string): boolean {
-    return this.#top.get(kind)?.entry(name) !== undefined;
+    return this.#top.named(kind).has(name);
   }
 
   /** Finds and checks a top-level definition. If it is missing, the error points to `user`, which refers to it. */
   definition(kind: Resource, name: string, keys: Keys, user: Field | Section): Section {
-    return new Section([entryOf(this.#top.get(kind), kind, name, user)], keys);
+    const defined = this.#top.named(kind);
+    return new Section(defined.get(name) ?? user.refuse(notAmong(kind, name, [...defined.keys()])), keys);
   }
 
   /** Prepends the services that the first layer extends. */
@@ -130,9 +150,12 @@ export class Project {
     const other =
       file === undefined
         ? root
-        : (this.#extended.get(file) ?? readFields(file, this.variables, field.refuse));
+        : (this.#extended.get(file) ?? readFields(file, dirname(file), this.#context, field.refuse));
     if (file !== undefined) this.#extended.set(file, other);
-    const base = entryOf(other.entry('services'), 'services', link.need('service').text(), field);
+    const [name, services] = [link.need('service').text(), other.entry('services')];
+    const base =
+      services?.entry(name) ??
+      field.refuse(notAmong('services', name, services?.entries().map(([key]) => key) ?? []));
     if (layers.some(({ place }) => place === base.place))
       field.refuse('the service extends itself; break the cycle');
     return this.#layersOf([base, ...layers], other);
@@ -140,7 +163,9 @@ export class Project {
 
   #activeNames({ profiles, strike = [], clients = [] }: Compose): Set<string> {
     const profilesOf = (layers: readonly Field[]): string[] =>
-      layers.flatMap((layer) => layer.entry('profiles')?.items() ?? []).map((item) => item.text());
+      inForce(layers.flatMap((layer) => layer.entry('profiles') ?? [])).flatMap((field) =>
+        field.items().map((item) => item.text()),
+      );
     const known = [...new Set([...this.#declared.values()].flatMap(profilesOf))];
     for (const name of profiles ?? [])
       if (name !== '*' && !known.includes(name))
@@ -186,7 +211,21 @@ export class Project {
       return this.#service(name, waiting);
     };
     const linked = fields.items('links').map((link) => find(link.text().split(':')[0], link));
-    const awaited = [...fields.named('depends_on', { read: 'condition required', ignored: 'restart' })]
+    const awaited = [...fields.named('depends_on')]
+      // A name in a list stands for the default settings, so it replaces earlier ones.
+      .map(
+        ([name, layers]) =>
+          [
+            name,
+            layers.slice(
+              Math.max(
+                0,
+                layers.findLastIndex(({ form }) => form === 'a text'),
+              ),
+            ),
+          ] as const,
+      )
+      .map(([name, layers]) => [name, new Section(layers, DEPENDENCY)] as const)
       .filter(([name, how]) => this.#active.has(name) || how.get('required')?.flag() !== false)
       .map(([name, how]) => ({
         service: find(name, how),
@@ -201,10 +240,6 @@ function idsOf(name: string, replicas: Field | undefined): NodeId[] {
   if (count < 0 || count > REPLICAS_MAX)
     replicas?.refuse(`expected 0 to ${REPLICAS_MAX} replicas, got ${count}`);
   return count === 1 ? [name] : Array.from({ length: count }, (_, index) => `${name}-${index + 1}`);
-}
-
-function entryOf(map: Field | undefined, kind: string, name: string, user: Field | Section): Field {
-  return map?.entry(name) ?? user.refuse(notAmong(kind, name, map?.entries().map(([key]) => key) ?? []));
 }
 
 export function notAmong(kind: string, name: string, known: readonly string[]): string {

@@ -1,6 +1,6 @@
 /**
  * The runtime of a compose file: its services run in pods, under their own names. splitbrain reads the file itself,
- * because the Compose plugin may be missing, and because each container must join the network of its pod.
+ * even where the Compose plugin is installed: a file then gives the same run on every machine, and errors name its lines.
  */
 import { resolve } from 'node:path';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -9,8 +9,8 @@ import type { Compose } from '../system.ts';
 import { translate } from './translate.ts';
 
 export function composeRuntime(system: Compose & { readonly file: string }, base: string): Runtime {
-  const { warnings, ...spec } = translate(resolve(base, system.file), system);
-  const runtime = podsRuntime(spec, system);
+  const { warnings, subnet, ...spec } = translate(resolve(base, system.file), system);
+  const runtime = podsRuntime(spec, system, { subnet });
   return {
     ...runtime,
     nodes: spec.nodes,

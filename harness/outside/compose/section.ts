@@ -1,15 +1,15 @@
 /**
  * A map of a compose file whose keys are known, such as a service. Each key is read, ignored or refused, so none is
- * dropped by mistake. With `extends`, a section has several layers. They are never merged into one, because each field
- * must keep its file and its line.
+ * dropped by mistake. With `extends` or an override file, a section has several layers. They are never merged into one,
+ * because each field must keep its file and its line.
  */
 import { didYouMean } from '../../base/errors.ts';
-import type { Field } from './field.ts';
+import { type Field, inForce } from './field.ts';
 
 /** The keys of a section, as names separated by spaces. Keys that begin with `x-` are always allowed. */
 export interface Keys {
   readonly read: string;
-  /** Keys that change nothing for the programs in a test. */
+  /** Keys that have no effect in a test. The run names them at its start. */
   readonly ignored?: string;
   /** Unsupported keys, each group with its remedy. */
   readonly refused?: Readonly<Record<string, string>>;
@@ -36,6 +36,7 @@ export class Section {
     for (const [names, remedy] of Object.entries(refused))
       for (const field of namesIn(names).flatMap((name) => this.get(name) ?? []))
         if (!isOff(field)) field.refuse(`is not supported; ${remedy}`);
+    for (const name of namesIn(ignored)) this.get(name)?.ignore(name);
   }
 
   refuse(problem: string): never {
@@ -44,11 +45,10 @@ export class Section {
 
   /** The field of this name from every layer that sets it, in the order of the layers. */
   all(name: string): Field[] {
-    return this.#layers
-      .flatMap((layer) =>
-        this.#isShort(layer) ? (name === this.#short ? layer : []) : (layer.entry(name) ?? []),
-      )
-      .filter((field) => field.form !== 'nothing');
+    const fields = this.#layers.flatMap((layer) =>
+      this.#isShort(layer) ? (name === this.#short ? layer : []) : (layer.entry(name) ?? []),
+    );
+    return inForce(fields).filter((field) => field.form !== 'nothing');
   }
 
   get(name: string): Field | undefined {
@@ -77,33 +77,34 @@ export class Section {
     return new Section(this.all(name), keys);
   }
 
-  /** A list of names, or a map from names to their settings. */
-  named(name: string, keys: Keys): Map<string, Section> {
-    const entries = this.all(name).flatMap((field) =>
-      field.form === 'a map'
-        ? field.entries().map(([key, value]) => [key, new Section([value], keys)] as const)
-        : field
-            .items()
-            .map((item) => [item.text(), new Section([item], { ...keys, short: 'name' })] as const),
-    );
-    return new Map(entries);
+  /** A list of names, or a map from names to their settings. Returns the layers of each name. */
+  named(name: string): Map<string, Field[]> {
+    const layers = new Map<string, Field[]>();
+    for (const field of this.all(name))
+      for (const [key, value] of field.form === 'a map'
+        ? field.entries()
+        : field.items().map((item) => [item.text(), item] as const))
+        layers.set(key, inForce([...(layers.get(key) ?? []), value]));
+    return new Map([...layers].filter(([, fields]) => fields.length > 0));
   }
 
   /** A list of `NAME=value`, or a map. A name alone has no value. */
   assignments(name: string, separator = /=/): [string, string | undefined][] {
-    return this.all(name).flatMap((field): [string, string | undefined][] => {
-      if (field.form === 'a map')
-        return field
-          .entries()
-          .map(([key, value]) => [key, value.form === 'nothing' ? undefined : value.text()]);
+    return this.all(name).reduce((earlier: [string, string | undefined][], field) => {
+      if (field.form === 'a map') {
+        const entries = field.entries().filter(([, value]) => value.tag !== '!reset');
+        const kept = earlier.filter(([key]) => field.entry(key)?.tag !== '!reset');
+        return [...kept, ...entries.map(([key, value]): (typeof earlier)[number] => [key, value.value()])];
+      }
       if (field.form === 'a text')
         field.refuse('expected lines of "- NAME=value" or of "NAME: value", got a text');
-      return field.items().map((item) => {
+      const listed = field.items().map((item): (typeof earlier)[number] => {
         const text = item.text();
         const at = text.search(separator);
         return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
       });
-    });
+      return [...earlier, ...listed];
+    }, []);
   }
 
   #isShort(layer: Field): boolean {

@@ -8,13 +8,14 @@ import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync
 import { join, posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { Mount } from '../pods/spec.ts';
+import type { ContainerSpec, Mount, Permissions } from '../pods/spec.ts';
 import { bytesOf } from './container.ts';
 import type { Field } from './field.ts';
 import type { Project } from './project.ts';
 import { type Keys, Section } from './section.ts';
 
-const MOUNT: Keys = { read: 'type source target read_only volume tmpfs', ignored: 'bind consistency image' };
+const MOUNT: Keys = { read: 'type source target read_only volume tmpfs bind', ignored: 'consistency image' };
+const BIND_OPTIONS: Keys = { read: 'create_host_path', ignored: 'propagation selinux recursive' };
 const VOLUME_OPTIONS: Keys = { read: '', ignored: 'labels', refused: { 'nocopy subpath': 'remove it' } };
 const VOLUME: Keys = {
   read: 'driver',
@@ -24,7 +25,7 @@ const VOLUME: Keys = {
       'a test never touches existing volumes, so remove it, or mount a directory, which is copied',
   },
 };
-const GRANT: Keys = { short: 'source', read: 'source target', ignored: 'uid gid mode' };
+const GRANT: Keys = { short: 'source', read: 'source target uid gid mode' };
 const CONTENT: Keys = {
   read: 'file environment content',
   ignored: 'name labels',
@@ -35,9 +36,8 @@ const CONTENT: Keys = {
 const MODE = /^(r[ow]|[zZ]|cached|delegated|consistent|r?(shared|slave|private))$/;
 const COPY_MIB_MAX = 1024;
 
-interface Storage {
+interface Storage extends Pick<ContainerSpec, 'files' | 'permissions'> {
   readonly mounts: readonly Mount[];
-  readonly files: Readonly<Record<string, string>>;
   /** Options of each tmpfs, by its path. */
   readonly tmpfs: Readonly<Record<string, string>>;
 }
@@ -50,6 +50,12 @@ interface Volume {
   readonly target: string;
   readonly readOnly: boolean;
   readonly options?: string;
+  /** Whether Compose refuses a missing source. Otherwise it makes an empty directory. */
+  readonly needsSource?: boolean;
+}
+
+interface Content extends Permissions {
+  readonly text: string;
 }
 
 export class Volumes {
@@ -77,19 +83,22 @@ export class Volumes {
       .filter(({ type }) => type === 'tmpfs')
       .map(({ target, options = '' }) => [target, options] as const);
     const files: Record<string, string> = {};
+    const permissions: Record<string, Permissions> = {};
     for (const [path, content] of grants)
-      if (typeof content === 'string') files[path] = content;
-      else mounts.push(content);
+      if ('text' in content) {
+        const { text, ...rest } = content;
+        [files[path], permissions[path]] = [text, rest];
+      } else mounts.push(content);
     const copied =
       mounts.find((mount) => mount.type === 'copy' && existsSync(mount.source))?.target ??
       Object.keys(files).at(0);
     const readOnly = fields.get('read_only');
     if (copied !== undefined && readOnly?.flag() === true)
       readOnly.refuse(`the engine cannot copy ${copied} into a read-only container; remove this field`);
-    return { mounts, files, tmpfs: Object.fromEntries(tmpfs) };
+    return { mounts, files, permissions, tmpfs: Object.fromEntries(tmpfs) };
   }
 
-  #mount(id: NodeId, { item, type, source, target, readOnly }: Volume): Mount {
+  #mount(id: NodeId, { item, type, source, target, readOnly, needsSource }: Volume): Mount {
     if (source === undefined) return { type: 'volume', name: nameFor(`${id}:${target}`), target, readOnly };
     if (type === 'volume') {
       const driver = this.#project.definition('volumes', source, VOLUME, item).get('driver');
@@ -98,28 +107,34 @@ export class Volumes {
     }
     const path = item.localPath(source);
     const outer = [...this.#copied.keys()].find((other) => path.startsWith(`${other}/`));
-    if (outer !== undefined)
-      this.#project.warnings.add(
-        `${item.place}: does not share changes with the mount of ${outer}, which is a copy`,
-      );
-    if (this.#copied.has(path)) return { type: 'copy', name: nameFor(path), source: path, target };
+    if (outer !== undefined) item.warn(`does not share changes with the mount of ${outer}, which is a copy`);
+    const isEmpty = !existsSync(path) && needsSource !== true;
+    if (isEmpty && readOnly && !this.#copied.has(path))
+      item.warn(`there is no ${path}, so the mount is an empty directory`);
+    if (isEmpty || this.#copied.has(path)) return { type: 'copy', name: nameFor(path), source: path, target };
     return { type: 'bind', source: requirePlain(path, item), target };
   }
 
   /** The text or the file of each secret or config, by its path in the container. */
-  #grants(fields: Section, kind: 'secrets' | 'configs', directory: string): Map<string, string | Mount> {
-    const grants = fields.items(kind).map((item): [string, string | Mount] => {
+  #grants(fields: Section, kind: 'secrets' | 'configs', directory: string): Map<string, Content | Mount> {
+    const grants = fields.items(kind).map((item): [string, Content | Mount] => {
       const grant = new Section([item], GRANT);
       const name = grant.need('source').text();
       const target = posix.resolve(directory, grant.text('target') ?? name);
       const definition = this.#project.definition(kind, name, CONTENT, item);
       const [content, variable] = [definition.get('content'), definition.text('environment')];
-      if (content !== undefined) return [target, content.text()];
-      if (variable !== undefined)
+      const text =
+        content?.text() ??
+        (variable &&
+          (this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`)));
+      const [mode, uid, gid] = ['mode', 'uid', 'gid'].map((key) => grant.get(key));
+      if (text !== undefined)
         return [
           target,
-          this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`),
+          { text, mode: mode?.mode() ?? 0o444, uid: uid?.integer() ?? 0, gid: gid?.integer() ?? 0 },
         ];
+      if ((mode ?? uid ?? gid) !== undefined)
+        item.warn('as in Compose, a file keeps its own mode, uid and gid');
       const file = definition.need('file');
       return [target, { type: 'bind', source: requirePlain(file.localPath(), file), target }];
     });
@@ -171,12 +186,13 @@ function longForm(item: Field): Volume {
   if (type === 'bind' && source === undefined) item.refuse('a bind mount needs a source');
   mount.section('volume', VOLUME_OPTIONS);
   const tmpfs = mount.section('tmpfs', { read: 'size mode' });
-  const mode = tmpfs.get('mode')?.match(/^(?:0o)?([0-7]+)$/, 'an octal mode such as 01777')[0];
+  const mode = tmpfs.get('mode')?.mode().toString(8);
   const options = Object.entries({ size: bytesOf(tmpfs.get('size')), mode })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`))
     .join(',');
   const readOnly = mount.get('read_only')?.flag() === true;
-  return { item, type, source, target: containerPath(mount.need('target')), readOnly, options };
+  const needsSource = mount.section('bind', BIND_OPTIONS).get('create_host_path')?.flag() !== true;
+  return { item, type, source, target: containerPath(mount.need('target')), readOnly, options, needsSource };
 }
 
 export function containerPath(field: Field, text = field.text()): string {

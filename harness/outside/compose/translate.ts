@@ -1,19 +1,28 @@
 /** Translates a compose file into pods. It starts nothing, so each mistake in the file shows before the test begins. */
+import type { Subnet } from '../../engine/docker/network.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isFile } from '../pods/copy.ts';
 import type { Mount, PodSpec, PodsSpec } from '../pods/spec.ts';
 import type { Compose } from '../system.ts';
-import { containerOf, imageOf } from './container.ts';
+import { withHostPorts } from './advertised.ts';
+import { containerOf, hookOf, imageOf } from './container.ts';
 import { hostNamesOf } from './network.ts';
 import { Project, type Service } from './project.ts';
 import { portsOf, rolesOf } from './roles.ts';
+import { type Keys, Section } from './section.ts';
 import { Volumes, containerPath } from './storage.ts';
+import { subnetOf } from './subnet.ts';
 
 interface Translation extends PodsSpec {
   readonly nodes: readonly NodeId[];
+  readonly subnet: Subnet | undefined;
   readonly warnings: readonly string[];
 }
 
+const HOOK: Keys = {
+  read: 'command image user working_dir environment',
+  refused: { 'privileged per_replica': 'remove it' },
+};
 const IF_JOB = '; if it is a job, leave it out of system.strike';
 
 /** Throws a UsageError that names the file, the line and the field, or else the option. */
@@ -25,7 +34,7 @@ export function translate(file: string, options: Compose): Translation {
     service.ids.map((id) => ({ id, service, ...volumes.storageOf(id, service.fields) })),
   );
   const inUse = replicas.flatMap(({ service, mounts }) => (lasting.includes(service) ? mounts : []));
-  const pods = replicas.map(({ id, service, mounts, files, tmpfs }): PodSpec => {
+  const own = replicas.map(({ id, service, mounts, files, permissions, tmpfs }): PodSpec => {
     const container = containerOf(service, project.variables);
     const hostConfig = { ...container.hostConfig, ...(Object.keys(tmpfs).length > 0 && { Tmpfs: tmpfs }) };
     return {
@@ -37,13 +46,42 @@ export function translate(file: string, options: Compose): Translation {
       isJob: jobs.includes(id),
       ifCompleted: nodes.includes(id) && !entries.includes(id) ? IF_JOB : undefined,
       data: nodes.includes(id) ? dataOf(service, mounts, inUse) : undefined,
-      after: Object.fromEntries(
-        service.needs.flatMap((need) => need.service.ids.map((other) => [other, need.until])),
-      ),
-      container: () => ({ ...container, files, hostConfig }),
+      after: afterOf(service),
+      container: () => ({ ...container, files, permissions, hostConfig }),
     };
   });
-  return { pods, nodes, entries, warnings: [...project.warnings] };
+  const hooks = project.services.flatMap((service) => hooksOf(service, own, project));
+  const pods = withHostPorts(project.services, [...own, ...hooks]);
+  return { pods, nodes, entries, subnet: subnetOf(project, pods), warnings: project.warnings };
+}
+
+const hookId = ({ name }: Service, index: number): NodeId => `${name}.pre-start-${index + 1}`;
+
+/** What a service, or its item of `pre_start` with this index, waits for. */
+function afterOf(
+  service: Service,
+  hooks = service.fields.items('pre_start').length,
+): NonNullable<PodSpec['after']> {
+  const needs = service.needs.flatMap((need) => need.service.ids.map((id) => [id, need.until] as const));
+  return { ...Object.fromEntries(needs), ...(hooks > 0 && { [hookId(service, hooks - 1)]: 'completed' }) };
+}
+
+/** Each item of `pre_start` is a job with the mounts of the service's first replica. */
+function hooksOf(service: Service, pods: readonly PodSpec[], { variables }: Project): PodSpec[] {
+  const [first] = pods.filter(({ id }) => id === service.ids[0]);
+  return service.fields.items('pre_start').map((item, index) => {
+    const hook = new Section([item], HOOK);
+    const container = hookOf(hook, first.container(new Map()), variables);
+    return {
+      id: hookId(service, index),
+      image: hook.text('image') ?? first.image,
+      ports: new Map(),
+      mounts: first.mounts,
+      isJob: true,
+      after: afterOf(service, index),
+      container: () => container,
+    };
+  });
 }
 
 const DATA = /data\d*(\/|$)|^\/var\/lib\//;

@@ -14,12 +14,12 @@ interface Owner {
 }
 
 /**
- * Writes the files. The container's user becomes the owner of them, of any new parent directories, and of the data
- * directory. Other directories of the image stay as they are.
+ * Writes the files. The container's user becomes the owner of those without `permissions`, of any new parent
+ * directories, and of the data directory. Other directories of the image stay as they are.
  */
 export async function furnish(
   container: Container,
-  files: ContainerSpec['files'] = {},
+  { files = {}, permissions }: ContainerSpec,
   data?: string,
 ): Promise<void> {
   const { Config, HostConfig } = await container.ask('inspect', (made) => made.inspect());
@@ -32,7 +32,7 @@ export async function furnish(
     if ((await modeOf(container, path)) === undefined) entries.push({ path, mode: 0o755, ...owner });
   for (const [path, content] of Object.entries(files)) {
     const isScript = Buffer.from(content.slice(0, 2)).toString() === '#!';
-    entries.push({ path, content, mode: isScript ? 0o755 : 0o644, ...owner });
+    entries.push({ path, content, mode: isScript ? 0o755 : 0o644, ...owner, ...permissions?.[path] });
   }
   if (entries.length === 0) return;
   await container.askPatiently('write files of', (made) =>

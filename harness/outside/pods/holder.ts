@@ -12,7 +12,7 @@ import { Container } from '../../engine/docker/container.ts';
 import type { Infrastructure } from '../../engine/engine-run.ts';
 import { labelsFor } from '../../engine/docker/labels.ts';
 import { AGENT_PATH, CAPABILITIES, DATA_DIRECTORY } from '../../engine/docker/layout.ts';
-import { onFreePorts } from '../../engine/docker/reach.ts';
+import { isPortConflict, onFreePorts } from '../../engine/docker/reach.ts';
 import { RESTORE } from '../../engine/docker/rules.ts';
 import { Shell } from '../../engine/docker/shell.ts';
 import { volumeMount } from '../../engine/docker/volumes.ts';
@@ -22,8 +22,9 @@ import type { Json } from '../../base/json.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
 import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH } from './detour.ts';
+import { closeToDrivers, portIsTaken, redirections, takenAmong } from './host-ports.ts';
 import { dataVolumeOf } from './mounts.ts';
-import type { PodSpec } from './spec.ts';
+import type { HostPort, PodSpec } from './spec.ts';
 
 const CHAIN = 'SPLITBRAIN';
 
@@ -44,6 +45,9 @@ type Bindings = ReadonlyMap<number, number>;
 export function namesOf({ id, hostname = id, aliases = [] }: PodSpec): string[] {
   return [...new Set([hostname, id, ...aliases])];
 }
+
+const hostPortsOf = ({ id, hostPorts = [] }: PodSpec): HostPort[] =>
+  hostPorts.filter(({ pod }) => pod === id);
 
 /** `host:port` for each named port. */
 export function addressesAt(
@@ -67,17 +71,35 @@ export class Holder {
   #hasChain = false;
   #shell: Shell | undefined;
   #agent: Agent<AgentOrder> | undefined;
+  #reopenPorts: (() => void) | undefined;
 
-  static start(plan: HolderPlan): Promise<Holder> {
+  static async start(plan: HolderPlan): Promise<Holder> {
+    const { pod, infra, hosts } = plan;
+    const { hostPorts = [], extraHosts = [] } = pod;
+    const taken = await takenAmong(hostPortsOf(pod));
+    const holder = await Holder.#publish(plan);
+    const script = redirections(hostPorts, infra.network.gateway, [...extraHosts, ...hosts]);
+    if (script !== undefined) await holder.#run(script);
+    holder.#reopenPorts = closeToDrivers(taken);
+    return holder;
+  }
+
+  static #publish(plan: HolderPlan): Promise<Holder> {
     const { pod, infra } = plan;
     const ports = [...new Set(pod.ports.values())];
-    return onFreePorts(pod.id, infra.published, ports.length, async (free) => {
+    const pickPort = async (): Promise<number> => {
+      const port = await infra.published.pickPort();
+      return pod.hostPorts?.some(({ outer }) => outer === port) === true ? pickPort() : port;
+    };
+    return onFreePorts(pod.id, { ...infra.published, pickPort }, ports.length, async (free) => {
       const bindings = new Map(ports.map((port, index) => [port, free[index]]));
       const container = await Container.make(infra.engine, `the pod of ${pod.id}`, optionsOf(plan, bindings));
       try {
         await container.askPatiently('start', (made) => made.start());
       } catch (error) {
         await container.remove();
+        const named = hostPortsOf(pod).find(({ outer }) => new RegExp(`:${outer}\\b`).test(messageOf(error)));
+        if (named !== undefined && isPortConflict(error)) throw portIsTaken(named);
         if (!messageOf(error).includes(TUN_PATH)) throw error;
         throw new UsageError(
           `the faults slow-link and packets need ${TUN_PATH} on the machine of the Docker engine; ` +
@@ -142,6 +164,7 @@ export class Holder {
   }
 
   close(): void {
+    this.#reopenPorts?.();
     this.#shell?.close();
     this.#agent?.close();
   }
@@ -171,8 +194,14 @@ function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreate
   const { pod, ip, hosts, hasDetour } = plan;
   const { runId, image, network, published } = plan.infra;
   const volume = dataVolumeOf(pod, runId);
-  const byPort = <T>(value: (outer: number) => T): Record<string, T> =>
-    Object.fromEntries([...bindings].map(([inner, outer]) => [`${inner}/tcp`, value(outer)]));
+  const all = [
+    ...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })),
+    ...hostPortsOf(pod).filter(({ isAdvertised }) => isAdvertised),
+  ];
+  const byPort = <T>(value: (ports: typeof all) => T): Record<string, T> =>
+    Object.fromEntries(
+      [...Map.groupBy(all, ({ inner }) => inner)].map(([inner, ports]) => [`${inner}/tcp`, value(ports)]),
+    );
   return {
     name: `splitbrain-${runId}.pod-${pod.id}`,
     Image: image,
@@ -190,7 +219,12 @@ function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreate
       Mounts: volume && [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }],
       CapAdd: CAPABILITIES,
       ExtraHosts: [...(pod.extraHosts ?? []), ...hosts],
-      PortBindings: byPort((outer) => [{ HostIp: published.boundTo, HostPort: String(outer) }]),
+      PortBindings: byPort((ports) =>
+        ports.map(({ outer, loopback }) => ({
+          HostIp: loopback ?? published.boundTo,
+          HostPort: String(outer),
+        })),
+      ),
       ...(hasDetour && DETOUR_CONFIG),
     },
   };

@@ -2,15 +2,13 @@
  * Starts the programs of all pods, each as soon as the pods that it comes `after` allow it, and waits until they have
  * settled.
  *
- * The harness runs health checks itself, and only while a pod waits. The engine's usual interval is 30 s, and a short
- * one would cost processor time during the whole test.
+ * While a pod waits, the harness runs the health check itself. The engine's first check often comes only after 30 s.
  */
-import { execIn } from '../../engine/docker/exec.ts';
 import { allOrAbort } from '../../base/settle.ts';
-import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
+import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
-import type { Pod } from './pod.ts';
+import { type Pod, healthcheckOf } from './pod.ts';
 
 const POLL_MS = 200;
 const PROGRESS_MS = 2000;
@@ -118,32 +116,14 @@ async function whyIncomplete(pod: Pod): Promise<string | undefined> {
 }
 
 async function whyUnhealthy(pod: Pod): Promise<string | undefined> {
+  const { id } = pod.plan.spec;
   const command = await healthcheckOf(pod);
+  if (command === undefined)
+    throw new UsageError(
+      `another service waits for ${id} to be healthy, but ${id} has no health check; give it a \`healthcheck\``,
+    );
   if ((await pod.program.state()) === 'down') throw await endOf(pod);
-  try {
-    const { exitCode, output } = await execIn(pod.plan.infra.engine, pod.program.container.id, command);
-    if (exitCode === 0) return undefined;
-    const words = output.trim().slice(-200);
-    return `its health check ended with exit code ${exitCode}${words === '' ? '' : ` (${words})`}`;
-  } catch (error) {
-    return messageOf(error);
-  }
-}
-
-async function healthcheckOf({ plan: { infra, image, inside, spec } }: Pod): Promise<readonly string[]> {
-  const { Config } = await infra.engine.ask(`inspect image ${image}`, (docker) =>
-    docker.getImage(image).inspect(),
-  );
-  const { Healthcheck, Shell = ['/bin/sh', '-c'] } = Config as {
-    Healthcheck?: { Test?: string[] };
-    Shell?: string[];
-  };
-  const [form, ...words] = inside.healthcheck ?? Healthcheck?.Test ?? [];
-  if (form === 'CMD') return words;
-  if (form === 'CMD-SHELL') return [...Shell, ...words];
-  throw new UsageError(
-    `another service waits for ${spec.id} to be healthy, but ${spec.id} has no health check; give it a \`healthcheck\``,
-  );
+  return pod.check(command);
 }
 
 async function endOf({ plan: { spec, log }, program }: Pod): Promise<HarnessError> {

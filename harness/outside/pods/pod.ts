@@ -4,9 +4,10 @@ import type Docker from 'dockerode';
 import { Container } from '../../engine/docker/container.ts';
 import type { Infrastructure } from '../../engine/engine-run.ts';
 import { EngineError } from '../../engine/docker/engine.ts';
-import { assignments } from '../../engine/docker/exec.ts';
+import { assignments, execIn } from '../../engine/docker/exec.ts';
 import { labelsFor } from '../../engine/docker/labels.ts';
-import { UsageError } from '../../base/errors.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import { NANOS_PER_MS, sleep } from '../../base/time.ts';
 import { copyData } from './collect.ts';
 import { copyInto, isFile } from './copy.ts';
 import { furnish } from './files.ts';
@@ -16,7 +17,7 @@ import { Program, type ProgramOptions } from './program.ts';
 import type { Resources } from './resources/resources.ts';
 import type { ContainerSpec, PodSpec } from './spec.ts';
 
-export interface PodPlan extends Omit<ProgramOptions, 'restart'> {
+export interface PodPlan extends Omit<ProgramOptions, 'restart' | 'tty' | 'onStart'> {
   readonly infra: Infrastructure;
   readonly spec: PodSpec;
   readonly inside: ContainerSpec;
@@ -25,6 +26,9 @@ export interface PodPlan extends Omit<ProgramOptions, 'restart'> {
   readonly holder: Holder;
   readonly additions: ReturnType<Resources['additions']>;
 }
+
+/** The engine's default. */
+const START_INTERVAL_MS = 5000;
 
 const isLoopback = (ip: string): boolean => ip.startsWith('127.') || ip === '[::1]';
 
@@ -42,7 +46,7 @@ export class Pod {
         if (!isFile(mount.source)) filled.add(mount.name);
         await container.askPatiently(`copy ${mount.source} into`, (made) => copyInto(made, mount));
       }
-      await furnish(container, inside.files, spec.data);
+      await furnish(container, inside, spec.data);
       return new Pod(plan, container);
     } catch (error) {
       throw explained(error, plan);
@@ -51,7 +55,10 @@ export class Pod {
 
   private constructor(plan: PodPlan, container: Container) {
     this.plan = plan;
-    this.program = new Program(container, { ...plan, restart: plan.inside.restart });
+    const { restart, tty = false } = plan.inside;
+    // If the early checks fail to run, the engine's own checks remain.
+    const onStart = (): void => void this.#checkEarly().catch(() => undefined);
+    this.program = new Program(container, { ...plan, restart, tty, onStart });
   }
 
   /** Starts the program for the first time. */
@@ -67,13 +74,40 @@ export class Pod {
     return !(await this.plan.holder.listeners(port)).every(isLoopback);
   }
 
+  /** Runs the health check once. Returns why it failed, or undefined if it passed. */
+  check(command: readonly string[]): Promise<string | undefined> {
+    return execIn(this.plan.infra.engine, this.program.container.id, command).then(
+      ({ exitCode, output }) => failureOf(exitCode, output),
+      messageOf,
+    );
+  }
+
+  /** Carries out `startIntervalMs`, which only newer engines know. */
+  async #checkEarly(): Promise<void> {
+    const { inside, stopped } = this.plan;
+    const { startPeriodMs = 0, startIntervalMs = START_INTERVAL_MS } = inside.healthcheck ?? {};
+    const deadline = performance.now() + startPeriodMs;
+    const { container } = this.program;
+    while (performance.now() < deadline) {
+      await sleep(startIntervalMs || START_INTERVAL_MS, stopped);
+      if (stopped.aborted) return;
+      const { Running, Paused, Health } = await container.inspect();
+      if (!Running || Paused || Health?.Status === 'healthy') return;
+      const command = await healthcheckOf(this);
+      if (command === undefined || (await this.check(command)) === undefined) return;
+    }
+  }
+
   /** Why clients cannot reach a program that runs, if the pod shows a reason. */
   async hint(): Promise<string | undefined> {
     const port = this.#firstPort;
     if (port === undefined) return undefined;
     const ips = await this.plan.holder.listeners(port);
     if (ips.length === 0) return `nothing listens on port ${port} in its container`;
-    if (!ips.every(isLoopback)) return undefined;
+    if (!ips.every(isLoopback)) {
+      const last = (await this.program.container.inspect()).Health?.Log?.at(-1);
+      return last && failureOf(last.ExitCode, last.Output);
+    }
     return `it listens only on ${ips[0]}:${port}, which no client or peer can reach; make it listen on 0.0.0.0`;
   }
 
@@ -94,9 +128,29 @@ export class Pod {
   }
 }
 
+/** The command of the container's health check, which may come from its image. */
+export async function healthcheckOf({ plan: { infra, image, inside } }: Pod): Promise<string[] | undefined> {
+  const { Config } = await infra.engine.ask(`inspect image ${image}`, (docker) =>
+    docker.getImage(image).inspect(),
+  );
+  const { Healthcheck, Shell = ['/bin/sh', '-c'] } = Config as {
+    Healthcheck?: { Test?: string[] };
+    Shell?: string[];
+  };
+  const [form, ...words] = inside.healthcheck?.test ?? Healthcheck?.Test ?? [];
+  return form === 'CMD' ? words : form === 'CMD-SHELL' ? [...Shell, ...words] : undefined;
+}
+
+function failureOf(exitCode: number, output: string): string | undefined {
+  if (exitCode === 0) return undefined;
+  const words = output.trim().slice(-200);
+  return `its health check ended with exit code ${exitCode}${words === '' ? '' : ` (${words})`}`;
+}
+
 function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
   const { infra, spec, inside, image, holder, additions } = plan;
   const memory = (inside.memoryMiB ?? 0) * 2 ** 20;
+  const { test = [], intervalMs = 0, timeoutMs = 0 } = inside.healthcheck ?? { test: ['NONE'] };
   return {
     name: `splitbrain-${infra.runId}-${spec.id}`,
     Image: image,
@@ -107,8 +161,10 @@ function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
     User: inside.user,
     WorkingDir: inside.workingDirectory,
     Labels: labelsFor(infra.runId, spec.id),
-    // The check runs only while another pod waits for it (launch-order.ts).
-    Healthcheck: { Test: ['NONE'] },
+    Tty: inside.tty,
+    OpenStdin: inside.stdinOpen,
+    // The engine takes each empty value from the image.
+    Healthcheck: { Test: [...test], Interval: intervalMs * NANOS_PER_MS, Timeout: timeoutMs * NANOS_PER_MS },
     HostConfig: {
       Memory: memory,
       MemorySwap: memory,

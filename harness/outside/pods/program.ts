@@ -5,7 +5,7 @@
  * The harness carries out `restart` itself. The engine's own policy would start the container unwatched, and would race
  * with the kills and pauses of the nemesis. A restart does not excuse the crash before it.
  */
-import { once } from 'node:events';
+import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { Container } from '../../engine/docker/container.ts';
@@ -25,6 +25,9 @@ const DRAIN_MS = 10_000;
 export interface ProgramOptions {
   readonly log: OutputLog;
   readonly restart: ContainerSpec['restart'];
+  readonly tty: boolean;
+  /** Called after each start. */
+  readonly onStart: () => void;
   /** Whether the program may be a job, which ends with exit code 0. */
   readonly mayComplete: boolean;
   /** Advice to add to the message if the program exits with code 0. */
@@ -130,13 +133,14 @@ export class Program {
   }
 
   async #begin(): Promise<void> {
-    const { log } = this.#options;
+    const { log, tty, onStart } = this.#options;
     this.#isKilled = false;
     this.#isDue = false;
-    const { drained } = await this.container.ask('follow', (container) => follow(container, log));
+    const { drained } = await this.container.ask('follow', (container) => follow(container, log, tty));
     log.started();
     await this.container.askPatiently('start', (container) => container.start());
     this.#incarnation = this.#inBackground(drained.then(() => this.#ended()));
+    onStart();
   }
 
   async #ended(): Promise<void> {
@@ -175,10 +179,17 @@ export class Program {
 }
 
 /** Logs the output of the container's next incarnation. The engine closes the stream at its exit. */
-async function follow(container: Docker.Container, log: OutputLog): Promise<{ drained: Promise<unknown> }> {
+async function follow(
+  container: Docker.Container,
+  log: OutputLog,
+  tty: boolean,
+): Promise<{ drained: Promise<unknown> }> {
   const stream = await container.attach({ hijack: true, stream: true, stdout: true, stderr: true });
   letIdle(stream);
-  const outputs = outputsOf(container, stream);
+  // A terminal has one output, which the engine sends without frames.
+  const outputs = tty ? [(stream as Readable).on('error', () => undefined)] : outputsOf(container, stream);
   for (const output of outputs) log.follow(output);
-  return { drained: Promise.all(outputs.map((output) => once(output, 'close'))) };
+  return {
+    drained: Promise.all(outputs.map((output) => new Promise((resolve) => output.once('close', resolve)))),
+  };
 }

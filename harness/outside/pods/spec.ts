@@ -10,20 +10,54 @@ export type Mount =
   /** A copy of a path of this machine, which the program may change. A directory becomes the volume of this name. */
   | { readonly type: 'copy'; readonly name: string; readonly source: string; readonly target: string };
 
+export interface Permissions {
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** An undefined field keeps the setting of the image, or else the engine's default. */
+export interface Healthcheck {
+  /** As the engine takes it: `['CMD', …]`, `['CMD-SHELL', '…']` or `['NONE']`. */
+  readonly test?: readonly string[] | undefined;
+  readonly intervalMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** For this long after a start, the check also runs every `startIntervalMs`, until it passes. */
+  readonly startPeriodMs?: number | undefined;
+  readonly startIntervalMs?: number | undefined;
+}
+
+/** A TCP port that a compose file publishes on the host. */
+export interface HostPort {
+  readonly outer: number;
+  /** The address on the host, if it is a loopback address other than 127.0.0.1. */
+  readonly loopback?: string | undefined;
+  readonly pod: NodeId;
+  readonly inner: number;
+  /** Whether drivers may be sent to this port. Only then does the test publish it. */
+  readonly isAdvertised: boolean;
+  /** The file, the line and the field, for messages. */
+  readonly place: string;
+}
+
 /** The user's container. An undefined field keeps the default of the image. */
 export interface ContainerSpec {
   readonly entrypoint?: readonly string[] | undefined;
   readonly args?: readonly string[] | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Contents by absolute path. They are written once, and belong to the container's user. */
+  /** Contents by absolute path. They are written once. */
   readonly files?: Readonly<Record<string, string | Uint8Array>> | undefined;
+  /** Permissions of `files`, by path. Other files belong to the container's user. */
+  readonly permissions?: Readonly<Record<string, Permissions>> | undefined;
   readonly user?: string | undefined;
   readonly workingDirectory?: string | undefined;
   readonly memoryMiB?: number | undefined;
   /** Whether a program that has exited by itself is started again. Does not apply to kills by the nemesis. */
   readonly restart?: 'always' | 'on-failure' | undefined;
-  /** As the engine takes it: `['CMD', …]`, `['CMD-SHELL', '…']` or `['NONE']`. */
-  readonly healthcheck?: readonly string[] | undefined;
+  /** Without this field, not even the image's check runs. */
+  readonly healthcheck?: Healthcheck | undefined;
+  readonly tty?: boolean | undefined;
+  readonly stdinOpen?: boolean | undefined;
   /** Further fields of the engine's `HostConfig`, such as `ShmSize` and `Ulimits`. */
   readonly hostConfig?: Readonly<Record<string, unknown>> | undefined;
 }
@@ -40,6 +74,8 @@ export interface PodSpec {
   readonly image: Image;
   /** TCP ports inside the pod, the first port first. All are published. Several names may share a number. */
   readonly ports: ReadonlyMap<string, number>;
+  /** The host ports of all pods. */
+  readonly hostPorts?: readonly HostPort[];
   readonly mounts?: readonly Mount[] | undefined;
   /**
    * Where the node's volume is mounted. That is the volume in `mounts` with this target, or else a new one. Disk faults

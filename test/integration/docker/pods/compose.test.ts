@@ -48,6 +48,7 @@ describe('a compose file in containers', function () {
       JSON.parse(stored('results.json')).faults.map(({ description, confirmed }) => confirmed && description),
       ['api | db-1 cut both ways', 'api paused', 'db-1 killed'],
     );
+    assert.match(stored('nodes/api/node.log'), /"text":"terminal true, token 440 of 7"/);
     assert.deepEqual(readdirSync(join(SHOP, 'seed')), ['old.jsonl']);
     assert.deepEqual(await containersOf(JSON.parse(stored('test.json')).runId), []);
   });

@@ -52,7 +52,7 @@ describe('the start of pods', function () {
         pod('b', { args: ['80'], user: '77:88' }, { after: { job: 'completed' }, data: '/var/b' }),
         pod(
           'db',
-          { args: ['80', 'a'], healthcheck: ['CMD', '/chatter', 'has', '/common/done'] },
+          { args: ['80', 'a'], healthcheck: { test: ['CMD', '/chatter', 'has', '/common/done'] } },
           { aliases: ['store'] },
         ),
         pod('job', { args: ['touch', '/common/done'] }, { after: { db: 'started' }, ports: new Map() }),

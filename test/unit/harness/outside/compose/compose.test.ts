@@ -54,10 +54,170 @@ describe('a compose file', () => {
     assert.deepEqual(args, Object.values(forms));
   });
 
-  it('should warn of an unset variable and of an override file', () => {
-    assert.deepEqual(read(fileWith('user: ${SB_U:-}')).warnings, []);
-    const { warnings } = read(fileWith('user: $SB_U'), {}, { 'compose.override.yml': '' });
-    assert.match(warnings.join(), /override.yml is not read.*SB_U is not set/);
+  it('should name an unset variable, a value that Compose respells, and each ignored setting', () => {
+    const warningsOf = (fields, rest = '') => read(fileWith(fields, rest)).warnings.join('\n');
+    assert.equal(warningsOf('user: ${SB_U:-}\nenvironment: { A: 1.5, B: "1.10", C: true, D: 0 }'), '');
+    assert.match(warningsOf('user: $SB_U'), /SB_U is not set/);
+    assert.match(warningsOf('environment: { A: 1.10 }'), /:5: services.a.environment.A: stays as written/);
+    assert.match(
+      warningsOf(
+        'labels: [a]\ndeploy: { mode: global }\nports: [1:80]\nnetworks: [n]',
+        '  b: { image: x }\nnetworks: { n: { external: true } }',
+      ),
+      /ignores .*: external, host ports that nothing advertises, labels, mode, separate networks$/,
+    );
+  });
+
+  describe('with an override file', () => {
+    const BASE = fileWith(
+      'user: base\nenvironment: { A: a, B: b }\ncap_add: [A]\ncap_drop: [A]\nnetworks: { default: { aliases: [x] } }\ndepends_on: { b: { condition: service_healthy } }',
+      '  b: { image: x }\n  c: { image: x }',
+    );
+
+    for (const name of ['compose.override.yml', 'compose.override.yaml', 'docker-compose.override.yaml'])
+      it(`should find ${name}`, () => {
+        const { a, warnings } = read(BASE, {}, { [name]: 'services: { a: { user: other } }' });
+        assert.deepEqual([a.user, warnings], ['other', [`${at(name)} overrides compose.yml`]]);
+      });
+
+    it('should merge, reset and override as Compose does', () => {
+      const override = `services:
+  a:
+    user: !reset
+    environment: { A: !reset null, C: c }
+    cap_add: [B]
+    cap_drop: !override [B]
+    networks: [default]
+    depends_on: [b]
+    volumes: [v:/v]
+  c: !reset
+  d: { image: y }
+volumes: { v: }`;
+      const { a, nodes } = read(BASE, {}, { 'compose.override.yml': override });
+      assert.deepEqual(
+        [nodes, a.user, a.env, a.after],
+        [['a', 'b', 'd'], undefined, { B: 'b', C: 'c' }, { b: 'started' }],
+      );
+      assert.deepEqual([a.hostConfig, a.aliases.at(-1)], [{ CapAdd: ['A', 'B'], CapDrop: ['B'] }, 'x']);
+    });
+
+    it('should read only the first one, or else the files of COMPOSE_FILE', () => {
+      const files = {
+        'compose.override.yml': 'services: { a: { user: first } }',
+        'compose.override.yaml': 'services: { a: { user: second } }',
+        'ci/more.yml': 'services: { a: { volumes: [./d:/d] } }',
+      };
+      const found = read(BASE, {}, files);
+      assert.equal(found.a.user, 'first');
+      assert.match(found.warnings.join(), /override.yaml is not read/);
+      const { a } = read(BASE, { env: { COMPOSE_FILE: 'compose.yml:ci/more.yml' } });
+      assert.deepEqual([a.user, a.mounts[0].source], ['base', at('d')]);
+    });
+  });
+
+  it('should ignore the indentation inside brackets and quotes, and keep the lines of errors', () => {
+    const text = `${fileWith('')}    command: [a, # it's ]\n"b ]",\n\tit's\n]\n    user: 'c''\nd'\n    environment: {\n  A: "x\ny" }\n`;
+    const { a } = read(text);
+    assert.deepEqual([a.args, a.user, a.env], [['a', 'b ]', "it's"], "c' d", { A: 'x y' }]);
+    refused(() => read(`${text}    init: a: b`), /:15: invalid YAML/);
+    refused(() => serviceWith('user: "a\nhostname: "b"'), /:5: invalid YAML/);
+    refused(() => serviceWith('command: [a\nuser: b'), /:6: invalid YAML/);
+  });
+
+  for (const [fields, advertised, files] of [
+    ['environment: { L: "IN://a:19092,OUT://localhost:7000" }', [7000]],
+    ['environment: { URL: "http://kafka.localtest.me:7000/" }', [7000]],
+    ['environment: { OUTSIDE_PORT: 7001 }', [7001]],
+    ['environment: { NODE_NAME: 127.0.0.1 }', [7000, 7001]],
+    ['hostname: localhost', [7000, 7001]],
+    ['command: redis --cluster-announce-ip 192.0.2.5 --port 7000', [7000, 7001]],
+    ['command: etcd --advertise-client-urls http://0.0.0.0:7000', [7000]],
+    [
+      `healthcheck: { test: "mongosh --eval \\"rs.initiate({members:[{host:'localhost:7000'}]})\\"" }`,
+      [7000],
+    ],
+    [
+      'volumes: [./conf:/conf:ro]',
+      [7000],
+      { 'conf/server.properties': 'advertised.listeners=A://localhost:7000' },
+    ],
+    ['x-splitbrain-advertised: [7001]\nenvironment: { A: "localhost:7000" }', [7001]],
+    ['x-splitbrain-advertised: []\nhostname: localhost', []],
+    ['command: etcd --listen http://0.0.0.0:7000 --advertise http://a:7000 --port 7000', []],
+    ['healthcheck: { test: "curl localhost:7000" }', []],
+    [
+      'volumes: [./conf:/conf:ro]',
+      [],
+      { 'conf/a': '# advertised=localhost:7000\nproxy_pass http://localhost:7000' },
+    ],
+  ])
+    it(`should publish the host ports [${advertised}] for ${JSON.stringify(fields)}`, () => {
+      const { hostPorts } = serviceWith(`ports: [7000:7000, "127.0.0.1:7001:80"]\n${fields}`, files);
+      assert.deepEqual(
+        hostPorts.flatMap(({ outer, isAdvertised }) => (isAdvertised ? outer : [])),
+        advertised,
+      );
+    });
+
+  it("should publish Kafka's port unless the file advertises another", () => {
+    const isKept = (fields) => serviceWith(`ports: [9092:9092]\n${fields}`).hostPorts[0].isAdvertised;
+    assert.deepEqual([isKept(''), isKept('environment: [ADVERTISED=a:9092]')], [true, false]);
+  });
+
+  it('should know the ports of the host in all forms', () => {
+    const ports =
+      'ports: [1, ":2", 3:3/udp, 4-5:6-7, "[::1]:4:6", 8-9:8, "127.0.0.2:10:10", { target: 1, published: "11" }]';
+    const { hostPorts } = read(fileWith(`scale: 2\n${ports}`))['a-1'];
+    assert.deepEqual(
+      hostPorts.map(({ loopback = '', outer, pod, inner }) => `${loopback}:${outer}>${pod}:${inner}`),
+      [':4>a-1:6', ':5>a-1:7', ':8>a-1:8', ':9>a-2:8', '127.0.0.2:10>a-1:10', ':11>a-1:1'],
+    );
+  });
+
+  it('should use the subnet of fixed addresses, and only then', () => {
+    const withAddress = (ip, other = '') =>
+      read(
+        fileWith(
+          `networks: { n: { ipv4_address: ${ip} } }`,
+          `  b: { image: x, ${other} }
+networks:
+  n: { ipam: { config: [{ subnet: "2001:db8::/64" }, { subnet: 192.0.2.0/29 }] } }
+  m: { ipam: { config: [{ subnet: 192.0.2.8/29 }] } }`,
+        ),
+      ).subnet;
+    const { cidr, gateway, addresses } = withAddress('192.0.2.2');
+    assert.deepEqual([cidr, gateway, addresses], ['192.0.2.0/29', '192.0.2.1', ['192.0.2.2', '192.0.2.3']]);
+    assert.equal(withAddress(''), undefined);
+    refused(() => withAddress('192.0.2.1'), /:5: .*reserved/);
+    refused(() => withAddress('192.0.2.2', 'scale: 5'), /too few addresses/);
+    refused(
+      () => withAddress('192.0.2.2', 'networks: { n: { ipv4_address: 192.0.2.2 } }'),
+      /:6: .*two containers/,
+    );
+    refused(
+      () => withAddress('192.0.2.2', 'networks: { m: { ipv4_address: 192.0.2.10 } }'),
+      /:6: .*one subnet/,
+    );
+  });
+
+  it('should run the items of pre_start in order, after the dependencies, on the same volumes', () => {
+    const fields =
+      'environment: [A=a]\nvolumes: [/v]\ndepends_on: [b]\npre_start: [{ command: x }, { image: y, environment: [B=b] }]';
+    const {
+      a,
+      nodes,
+      'a.pre-start-1': first,
+      'a.pre-start-2': second,
+    } = read(fileWith(fields, '  b: { image: x }'));
+    assert.deepEqual(
+      [nodes, first.after, second.after['a.pre-start-1']],
+      [['a', 'b'], { b: 'started' }, 'completed'],
+    );
+    assert.equal(a.after['a.pre-start-2'], 'completed');
+    assert.deepEqual(
+      [first.image, second.image, second.env, second.mounts],
+      ['x', 'y', { A: 'a', B: 'b' }, a.mounts],
+    );
   });
 
   it('should read files of variables, and let the nearer source win', () => {
@@ -108,6 +268,7 @@ describe('a compose file', () => {
   it('should split commands as Compose does', () => {
     const { args, entrypoint } = serviceWith(`entrypoint: ""\ncommand: sh "a && \\$$b" '' c\\ d --e='\\f'`);
     assert.deepEqual([entrypoint, args], [[], ['sh', 'a && $b', '', 'c d', '--e=\\f']]);
+    assert.deepEqual(serviceWith("command: a $$(b 'c; d')e `f g`").args, ['a', "$(b 'c; d')e", '`f g`']);
   });
 
   it('should pass on limits, restarts and health checks', () => {
@@ -118,8 +279,12 @@ tmpfs: /run:size=1m
 restart: on-failure:3
 privileged: false
 read_only: true
-healthcheck: { test: a || b, interval: 1s }`);
-    assert.deepEqual([a.memoryMiB, a.restart, a.healthcheck], [1536, 'on-failure', ['CMD-SHELL', 'a || b']]);
+healthcheck: { test: a || b, interval: 1m1.5s, timeout: 20ms }`);
+    assert.deepEqual([a.healthcheck.intervalMs, a.healthcheck.timeoutMs], [61_500, 20]);
+    assert.deepEqual(
+      [a.memoryMiB, a.restart, a.healthcheck.test],
+      [1536, 'on-failure', ['CMD-SHELL', 'a || b']],
+    );
     assert.deepEqual(a.hostConfig, {
       ShmSize: 1024,
       ReadonlyRootfs: true,
@@ -254,14 +419,18 @@ services:
 
   it('should supply secrets and configs', () => {
     const rest = 'secrets: { s: { file: s }, t: { environment: SB_T } }\nconfigs: { c: { content: x$SB_T } }';
-    const text = fileWith('secrets: [s, { source: t, target: u }]\nconfigs: [c]', rest);
+    const text = fileWith('secrets: [s, { source: t, target: u, mode: 288, gid: 5 }]\nconfigs: [c]', rest);
     const { a } = read(text, { env: { SB_T: 't' } }, { s: '' });
     assert.deepEqual(a.files, { '/run/secrets/u': 't', '/c': 'xt' });
+    assert.deepEqual(Object.values(a.permissions), [
+      { mode: 0o440, uid: 0, gid: 5 },
+      { mode: 0o444, uid: 0, gid: 0 },
+    ]);
     assert.deepEqual(a.mounts, [{ type: 'bind', source: at('s'), target: '/run/secrets/s' }]);
   });
 
   for (const [fields, message, rest] of [
-    ['network_mode: host', /compose.yml:5: services.a.network_mode: is not supported; remove it/],
+    ['network_mode: host', /compose.yml:5: services.a.network_mode: host is not supported; remove it/],
     ['read_only: true\nvolumes: [.:/v]', /:5: .*cannot copy \/v/],
     ['privileged: true', /:5: .*cap_add/],
     ['enviroment: []', /:5: .*did you mean environment/],
@@ -271,7 +440,10 @@ services:
     ['user: \u00a0a', /:5: a no-break space/],
     ['user: *none', /:5: there is no anchor/],
     ['labels: &l { <<: *l }', /:5: .*inside its own anchor/],
-    ['ports: !reset []', /:5: tags/],
+    ['user: !me', /:5: the only tags/],
+    ['healthcheck: { interval: 5 }', /:5: .*a time such as/],
+    ['ports: [70000:80]', /:5: .*a port of the host/],
+    ['x-splitbrain-advertised: [80]', /:5: .*publishes under ports/],
     ['ports: [70000]', /ports\[0\]: expected ports from 1/],
     ['user: ${SB_U:?say who}', /:5: .*SB_U has no value \(say who\)/],
     ['user: ${SB_U', /:5: .*has no "}"/],
@@ -285,8 +457,8 @@ services:
     ['depends_on: [c]', /:5: .*profile of c/, '  c: { image: x, profiles: [p] }'],
     ['volumes: [v:/v]', /:6: volumes.v.external: is not supported/, 'volumes: { v: { external: true } }'],
     ['volumes: [w:/v]', /:5: .*"w" is not among the volumes/],
-    ['volumes: [./none:/v:ro]', /:5: .*no file or directory/],
-    ['networks: { default: { ipv4_address: 192.0.2.1 } }', /:5: .*use host names/],
+    ['volumes: [{ type: bind, source: none, target: /v, read_only: true }]', /:5: .*no file or directory/],
+    ['networks: { default: { ipv4_address: 192.0.2.1 } }', /:5: .*ipam.config/],
   ])
     it(`should refuse ${JSON.stringify(fields)}`, () => refused(() => read(fileWith(fields, rest)), message));
 });

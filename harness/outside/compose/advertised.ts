@@ -1,0 +1,124 @@
+/**
+ * Decides which ports of the host a test publishes as the file has them. Drivers of Kafka, MongoDB or Redis Cluster
+ * dial the addresses that a server advertises, such as localhost:9092. Such a port must lead to the test. The other
+ * ports stay free, so that a test can run beside the user's own stack.
+ *
+ * The rule looks for any sign that a program knows its port on the host. A false sign only makes the test need that
+ * port. A missed one is caught when a driver dials the port (pods/host-ports.ts).
+ */
+import { readFileSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isFile } from '../pods/copy.ts';
+import { namesOf } from '../pods/holder.ts';
+import { HOST_NAME } from '../pods/host-ports.ts';
+import type { HostPort, PodSpec } from '../pods/spec.ts';
+import { publishedPorts } from './network.ts';
+import type { Service } from './project.ts';
+
+/** Words of settings that tell clients or peers an address. */
+const ANNOUNCES = /advert|announc|broadcast|initiate|rs\.add|\bhost["']?\s*:\s*["']|cluster (create|meet)/i;
+const THIS_MACHINE = String.raw`(?:localhost|127(?:\.\d+){3}|::1|host\.docker\.internal)`;
+/** A value that is only a name of this machine, or an announced address without a port. */
+const BARE_HOST = new RegExp(
+  String.raw`(?:^|=)${THIS_MACHINE}$|(?:advert|announc|broadcast)\S*?[\s=:"']+(?:${THIS_MACHINE}|\d+(?:\.\d+){3})(?![\w.:])`,
+  'i',
+);
+const ADDRESS = /([\w.-]+|\[::1\]):(\d+)\b/g;
+/** Kafka's images advertise this port on localhost, unless the file says otherwise. */
+const KAFKA_PORT = 9092;
+const FILE_BYTES_MAX = 2 ** 17;
+const FILES_MAX = 50;
+
+/** Tells each pod the ports of the host that the file publishes. */
+export function withHostPorts(services: readonly Service[], pods: readonly PodSpec[]): PodSpec[] {
+  const settings = new Map(pods.map((pod) => [pod.id, settingsOf(pod)]));
+  const hostPorts = hostPortsOf(services, pods, settings);
+  const isNamed = [...settings.values()].flat().some((text) => text.includes(HOST_NAME));
+  return pods.map((pod) => {
+    const { extraHosts = [] } = pod;
+    // Only some engines know this name by themselves.
+    const lacksName = isNamed && !extraHosts.some((entry) => entry.startsWith(`${HOST_NAME}:`));
+    return {
+      ...pod,
+      hostPorts,
+      extraHosts: lacksName ? [...extraHosts, `${HOST_NAME}:host-gateway`] : extraHosts,
+    };
+  });
+}
+
+function hostPortsOf(
+  services: readonly Service[],
+  pods: readonly PodSpec[],
+  settings: ReadonlyMap<string, string[]>,
+): HostPort[] {
+  const inside = new Set(pods.flatMap(namesOf));
+  const outside = [...settings.values()]
+    .flat()
+    .flatMap((text) =>
+      [...text.matchAll(ADDRESS)].flatMap(([, host, port]) =>
+        inside.has(host) || (host === '0.0.0.0' && !ANNOUNCES.test(text)) ? [] : Number(port),
+      ),
+    );
+  // People map the names of services to this machine, so that their drivers can follow them.
+  const local = new Set(['localhost', ...textOf('/etc/hosts').replaceAll(/#.*/g, '').split(/\s+/)]);
+  return services.flatMap((service) => {
+    const given = service.fields.get('x-splitbrain-advertised')?.items();
+    const ports = publishedPorts(service);
+    for (const item of given ?? [])
+      if (!ports.some(({ outer }) => outer === item.integer()))
+        item.refuse('expected a port of the host that this service publishes under ports');
+    const names = pods.filter(({ id }) => service.ids.includes(id)).flatMap(namesOf);
+    const own = settings.get(service.ids[0]) ?? [];
+    const knowsHost = own.some((text) => BARE_HOST.test(text)) || names.some((name) => local.has(name));
+    const isLikely = ({ outer, inner }: (typeof ports)[number]): boolean =>
+      knowsHost ||
+      outside.includes(outer) ||
+      (outer !== inner && own.some((text) => new RegExp(`(?<![\\w.])${outer}(?![\\w.])`).test(text))) ||
+      (outer === KAFKA_PORT && !own.some((text) => ANNOUNCES.test(text)));
+    return ports.map((port) => {
+      const isAdvertised = given?.some((item) => item.integer() === port.outer) ?? isLikely(port);
+      if (!isAdvertised) service.fields.need('ports').ignore('host ports that nothing advertises');
+      return { ...port, isAdvertised };
+    });
+  });
+}
+
+/**
+ * The texts from which a program may learn its address. Health checks and files often name localhost for other
+ * reasons, so only their announcing lines count.
+ */
+function settingsOf(pod: PodSpec): string[] {
+  const { env = {}, entrypoint = [], args = [], healthcheck, files = {} } = pod.container(new Map());
+  const mounted = (pod.mounts ?? []).flatMap((mount) => ('source' in mount ? filesIn(mount.source) : []));
+  const lines = [...(healthcheck?.test ?? []), ...Object.values(files).map(String), ...mounted.map(textOf)]
+    .flatMap((text) => text.split('\n'))
+    .filter((line) => ANNOUNCES.test(line) && !/^\s*(#|\/\/)/.test(line));
+  // An option and its value belong together.
+  const options = [...entrypoint, ...args].join(' ').split(/\s+(?=--)/);
+  return [
+    ...Object.entries(env).map((pair) => pair.join('=')),
+    ...options,
+    ...lines.map((line) => line.trim()),
+  ];
+}
+
+/** The path itself, or the first files directly in it. */
+function filesIn(path: string): string[] {
+  try {
+    return readdirSync(path)
+      .sort()
+      .slice(0, FILES_MAX)
+      .map((name) => join(path, name));
+  } catch {
+    return [path];
+  }
+}
+
+/** Empty for a file that is large or unreadable. */
+function textOf(file: string): string {
+  try {
+    return isFile(file) && statSync(file).size <= FILE_BYTES_MAX ? readFileSync(file, 'utf8') : '';
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Keeps a test away from the user's own stack, which may run from the same compose file, on the same ports of the host.
+ * An advertised port must be free, because the test publishes it. A port that is taken is closed to this process's
+ * drivers. Inside the pods, all these ports lead to the pods of the test.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { type Socket, createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { UsageError } from '../../base/errors.ts';
+import type { HostPort } from './spec.ts';
+
+export const HOST_NAME = 'host.docker.internal';
+
+const ownAddresses = (): string[] =>
+  Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+
+export function portIsTaken({ place, outer, pod }: HostPort): UsageError {
+  return new UsageError(
+    `${place}: ${pod} seems to advertise port ${outer} of the host, so the test needs that port, but it is taken. ` +
+      'Stop your own stack (docker compose stop) or the other test. If no driver dials that port, ' +
+      'write x-splitbrain-advertised: [] in the service.',
+  );
+}
+
+/** The ports on which another program listens. Throws a UsageError if one of them is advertised. */
+export async function takenAmong(ports: readonly HostPort[]): Promise<HostPort[]> {
+  const taken: HostPort[] = [];
+  for (const port of ports) {
+    if (!(await isTaken(port))) continue;
+    if (port.isAdvertised) throw portIsTaken(port);
+    taken.push(port);
+  }
+  return taken;
+}
+
+/** Tries each address, because some systems let a program listen on one address while another listens on all. */
+async function isTaken({ outer: port, loopback }: HostPort): Promise<boolean> {
+  for (const host of loopback === undefined ? ['0.0.0.0', ...ownAddresses()] : [loopback]) {
+    const code = await new Promise((resolve) => {
+      const server = createServer((socket) => socket.destroy());
+      server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code));
+      server.listen({ port, host, exclusive: true }, () => server.close(resolve));
+    });
+    if (code === 'EADDRINUSE') return true;
+  }
+  return false;
+}
+
+/** Ends each connection of this process to these ports before it carries a byte, until the returned function is called. */
+export function closeToDrivers(ports: readonly HostPort[]): () => void {
+  const own = ['0.0.0.0', '::', ...ownAddresses()];
+  const watch = (message: unknown): void => {
+    const { socket } = message as { socket: Socket };
+    socket.on('connectionAttempt', (ip: string, number: number) => {
+      const port = ports.find(({ outer }) => outer === number);
+      if (port === undefined || !(ip.startsWith('127.') || own.includes(ip))) return;
+      const words =
+        `${port.place}: a driver dialled port ${number} of this machine, which belongs to another program. If ` +
+        `${port.pod} advertises that port, stop your own stack, and write x-splitbrain-advertised: [${number}] in the service.`;
+      // Node.js still uses the socket's handle after this event.
+      process.nextTick(() => socket.destroy(new Error(words)));
+    });
+  };
+  if (ports.length > 0) subscribe('net.client.socket', watch);
+  return () => void unsubscribe('net.client.socket', watch);
+}
+
+/**
+ * A script for the holder, which turns connections to the host's ports into direct ones between pods. By way of the
+ * host, they would also escape the faults on links. Undefined if the pod has no name for the host.
+ *
+ * @param gateway the host's address in the run's network
+ * @param hosts the pod's host entries, as `name:address`
+ */
+export function redirections(
+  ports: readonly HostPort[],
+  gateway: string,
+  hosts: readonly string[],
+): string | undefined {
+  const entries = hosts.map((entry) => entry.split(':'));
+  const names = entries.flatMap(([name, address]) =>
+    address === 'host-gateway' && /^[\w.-]+$/.test(name) ? name : [],
+  );
+  if (ports.length === 0 || names.length === 0) return undefined;
+  const rules = ports.map(({ outer, inner, pod }) => {
+    const target = `${entries.findLast(([name]) => name === pod)?.[1]}:${inner}`;
+    return `iptables -w 5 -t nat -A OUTPUT -d $host -p tcp --dport ${outer} -j DNAT --to-destination ${target}`;
+  });
+  const addresses = `${gateway} $(getent -s files ahostsv4 ${names.join(' ')} | cut -d' ' -f1 | sort -u)`;
+  // Packets pass the kernel twice on the detour (detour.ts). Tracking them again would change their ports.
+  const untracked = 'iptables -w 5 -t raw -A PREROUTING -i detour -j NOTRACK';
+  return `(${untracked}; for host in ${addresses}; do ${rules.join(' && ')} || exit; done)`;
+}
