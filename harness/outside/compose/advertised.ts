@@ -18,12 +18,10 @@ import type { Service } from './project.ts';
 /** Words of settings that tell clients or peers an address. */
 const ANNOUNCES = /advert|announc|broadcast|initiate|rs\.add|\bhost["']?\s*:\s*["']|cluster (create|meet)/i;
 const THIS_MACHINE = String.raw`(?:localhost|127(?:\.\d+){3}|::1|host\.docker\.internal)`;
+const ANNOUNCED_HOST = String.raw`(?:advert|announc|broadcast)\S*?[\s=:"']+(?:${THIS_MACHINE}|\d+(?:\.\d+){3})`;
 /** A value that is only a name of this machine, or an announced address without a port. */
-const BARE_HOST = new RegExp(
-  String.raw`(?:^|=)${THIS_MACHINE}$|(?:advert|announc|broadcast)\S*?[\s=:"']+(?:${THIS_MACHINE}|\d+(?:\.\d+){3})(?![\w.:])`,
-  'i',
-);
-const ADDRESS = /([\w.-]+|\[::1\]):(\d+)\b/g;
+const BARE_HOST = new RegExp(String.raw`(?:^|=)${THIS_MACHINE}$|${ANNOUNCED_HOST}(?![\w.:])`, 'i');
+const ADDRESS = /((?<![\w.-])[\w.-]+|\[::1\]):(\d+)\b/g;
 /** Kafka's images advertise this port on localhost, unless the file says otherwise. */
 const KAFKA_PORT = 9092;
 const FILE_BYTES_MAX = 2 ** 17;
@@ -85,14 +83,14 @@ function hostPortsOf(
 
 /**
  * The texts from which a program may learn its address. Health checks and files often name localhost for other
- * reasons, so only their announcing lines count.
+ * reasons, so only lines count that announce something or name the host.
  */
 function settingsOf(pod: PodSpec): string[] {
   const { env = {}, entrypoint = [], args = [], healthcheck, files = {} } = pod.container(new Map());
   const mounted = (pod.mounts ?? []).flatMap((mount) => ('source' in mount ? filesIn(mount.source) : []));
   const lines = [...(healthcheck?.test ?? []), ...Object.values(files).map(String), ...mounted.map(textOf)]
     .flatMap((text) => text.split('\n'))
-    .filter((line) => ANNOUNCES.test(line) && !/^\s*(#|\/\/)/.test(line));
+    .filter((line) => (ANNOUNCES.test(line) || line.includes(HOST_NAME)) && !/^\s*(#|\/\/)/.test(line));
   // An option and its value belong together.
   const options = [...entrypoint, ...args].join(' ').split(/\s+(?=--)/);
   return [

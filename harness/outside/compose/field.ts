@@ -30,16 +30,21 @@ interface Source extends Context {
   readonly merged: Map<unknown, ReadonlyMap<string, Pair>>;
 }
 
+const NO_BREAK = 'a no-break space stands where YAML needs a plain one; replace it';
+
 /** @param refuseFile throws an error located at the field that names the file */
 export function readFields(file: string, directory: string, context: Context, refuseFile: Refuse): Field {
-  const { document, lines } = parseYaml(readText(file, refuseFile));
+  const text = readText(file, refuseFile);
+  const { document, lines } = parseYaml(text);
   const refuse = (offset: number, problem: string): never =>
     refuseAt(`${file}:${lines.linePos(offset).line}`)(problem);
-  for (const { code, pos, message } of document.errors)
+  for (const { code, pos, message } of document.errors) {
+    if (text.slice(...pos).includes('\u00a0')) refuse(pos[0], NO_BREAK);
     refuse(
       pos[0],
       code === 'MULTIPLE_DOCS' ? 'a second document begins; join the two' : `invalid YAML: ${message}`,
     );
+  }
   const anchors = new Map<string, Node>();
   const aliased = new Map<unknown, Node>();
   visit(document, {
@@ -47,8 +52,7 @@ export function readFields(file: string, directory: string, context: Context, re
       const fail = (problem: string): never => refuse(offsetOf(node), problem);
       if (/^!(?!reset$|override$)/.test(node.tag ?? ''))
         fail('the only tags are !reset and !override; quote a text that begins with "!"');
-      if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? ''))
-        fail('a no-break space stands where YAML needs a plain one; replace it');
+      if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? '')) fail(NO_BREAK);
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
       if (!isAlias(node)) return;
       const { source: name } = node;
@@ -72,7 +76,7 @@ export function inForce(layers: readonly Field[]): Field[] {
 
 /** Plain values that Compose reads as a number, a flag or a date, and then spells another way. */
 const RESPELT =
-  /^(?:[-+]?0[\dxob]\w*|\+[\d.]+|-?\d*\.\d*0|-?[\d.]+e[-+]?\d+|\d+(?:_\d+)+|\d{4}-\d\d-\d\d|T(?:rue|RUE)|F(?:alse|ALSE))$/;
+  /^(?:[-+]?0[\dxob]\w*|\+[\d.]+|-?\d*\.\d*0|-?[\d.]+e[-+]?\d+|\d+(?:_\d+)+|\d{4}-\d\d-\d\d|True|TRUE|False|FALSE)$/;
 
 export class Field {
   readonly #source: Source;

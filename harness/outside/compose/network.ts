@@ -1,11 +1,11 @@
 /**
  * The ports and host names of a service. All services share the one network of the run, because faults act on its
- * links. Clients come through free ports of the loopback address; advertised.ts chooses which ports of the host stay.
+ * links. Clients come through free loopback ports, and advertised.ts chooses which ports of the host stay.
  */
 import type { NodeId } from '../../node/program.ts';
 import type { HostPort, PodSpec } from '../pods/spec.ts';
 import type { Field } from './field.ts';
-import type { Project, Service } from './project.ts';
+import { ONE_NETWORK, type Project, type Service } from './project.ts';
 import { type Keys, Section } from './section.ts';
 
 const PORT: Keys = {
@@ -110,22 +110,12 @@ export function attachmentsOf(
 ): { settings: Section; network: Section | undefined }[] {
   const mode = fields.text('network_mode') ?? 'bridge';
   if (mode !== 'bridge' && mode !== 'default')
-    fields
-      .need('network_mode')
-      .refuse(
-        `${mode} is not supported; remove it: faults need all services on the network of the run, where they find each other by name`,
-      );
+    fields.need('network_mode').refuse(`${mode} is not supported; ${ONE_NETWORK}`);
   const named = networksOf(fields);
   const place = fields.get('networks');
-  if (
-    project.services.some(
-      (other) =>
-        !networksOf(other.fields)
-          .keys()
-          .some((name) => named.has(name)),
-    )
-  )
-    place?.ignore('separate networks');
+  const isNeighbour = (other: Service): boolean =>
+    [...networksOf(other.fields)].some(([name]) => named.has(name));
+  if (!project.services.every(isNeighbour)) place?.ignore('separate networks');
   return [...named].map(([name, layers]) => ({
     settings: new Section(layers, ATTACHMENT),
     network:

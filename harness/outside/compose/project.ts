@@ -19,6 +19,9 @@ const FILE: Keys = {
   refused: { include: 'use extends, or join the files with `docker compose config`' },
 };
 
+export const ONE_NETWORK =
+  'remove it: faults need all services on the network of the run, where they find each other by name';
+
 const SERVICE: Keys = {
   read: `image build command entrypoint environment env_file ports expose volumes tmpfs secrets configs depends_on
     healthcheck restart hostname container_name links networks extra_hosts profiles extends scale deploy user group_add
@@ -27,8 +30,7 @@ const SERVICE: Keys = {
   ignored: `labels label_file annotations logging attach develop pull_policy pull_refresh_after platform
     stop_signal stop_grace_period pre_stop mem_reservation mem_swappiness memswap_limit cpu_shares oom_score_adj`,
   refused: {
-    'mac_address domainname dns dns_opt dns_search external_links':
-      'remove it: faults need all services on the network of the run, where they find each other by name',
+    'mac_address domainname dns dns_opt dns_search external_links': ONE_NETWORK,
     privileged: 'name the capabilities in cap_add',
     volumes_from: 'mount a named volume in both services',
     post_start: 'use system.setup, or a service that runs once',
@@ -103,6 +105,7 @@ export class Project {
       .replaceAll(/[^\w-]/g, '');
     this.name = values.get('COMPOSE_PROJECT_NAME') ?? this.#top.text('name') ?? folder;
     values.set('COMPOSE_PROJECT_NAME', this.name);
+    // Refuses a missing field, and a list in place of the map.
     this.#top.need('services').entries();
     const layersOf = (name: string): Field[] =>
       inForce(
@@ -212,20 +215,7 @@ export class Project {
     };
     const linked = fields.items('links').map((link) => find(link.text().split(':')[0], link));
     const awaited = [...fields.named('depends_on')]
-      // A name in a list stands for the default settings, so it replaces earlier ones.
-      .map(
-        ([name, layers]) =>
-          [
-            name,
-            layers.slice(
-              Math.max(
-                0,
-                layers.findLastIndex(({ form }) => form === 'a text'),
-              ),
-            ),
-          ] as const,
-      )
-      .map(([name, layers]) => [name, new Section(layers, DEPENDENCY)] as const)
+      .map(([name, layers]) => [name, dependencyOf(layers)] as const)
       .filter(([name, how]) => this.#active.has(name) || how.get('required')?.flag() !== false)
       .map(([name, how]) => ({
         service: find(name, how),
@@ -233,6 +223,12 @@ export class Project {
       }));
     return [...linked.map((service) => ({ service, until: 'started' as const })), ...awaited];
   }
+}
+
+/** A name in a list stands for the default settings, so it replaces earlier ones. */
+function dependencyOf(layers: readonly Field[]): Section {
+  const listed = layers.findLastIndex(({ form }) => form === 'a text');
+  return new Section(layers.slice(Math.max(listed, 0)), DEPENDENCY);
 }
 
 function idsOf(name: string, replicas: Field | undefined): NodeId[] {

@@ -1,6 +1,7 @@
 /**
  * The runtime of a compose file: its services run in pods, under their own names. splitbrain reads the file itself,
- * even where the Compose plugin is installed: a file then gives the same run on every machine, and errors name its lines.
+ * even where the Compose plugin is installed: a file then gives the same run on every machine, and errors
+ * name its lines.
  */
 import { resolve } from 'node:path';
 import type { Runtime } from '../../cluster/cluster.ts';

@@ -46,7 +46,7 @@ async function isTaken({ outer: port, loopback }: HostPort): Promise<boolean> {
   return false;
 }
 
-/** Ends each connection of this process to these ports before it carries a byte, until the returned function is called. */
+/** Ends this process's connections to these ports before they carry a byte. The returned function stops that. */
 export function closeToDrivers(ports: readonly HostPort[]): () => void {
   const own = ['0.0.0.0', '::', ...ownAddresses()];
   const watch = (message: unknown): void => {
@@ -56,7 +56,8 @@ export function closeToDrivers(ports: readonly HostPort[]): () => void {
       if (port === undefined || !(ip.startsWith('127.') || own.includes(ip))) return;
       const words =
         `${port.place}: a driver dialled port ${number} of this machine, which belongs to another program. If ` +
-        `${port.pod} advertises that port, stop your own stack, and write x-splitbrain-advertised: [${number}] in the service.`;
+        `${port.pod} advertises that port, stop your own stack, and write ` +
+        `x-splitbrain-advertised: [${number}] in the service.`;
       // Node.js still uses the socket's handle after this event.
       process.nextTick(() => socket.destroy(new Error(words)));
     });

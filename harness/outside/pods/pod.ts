@@ -105,7 +105,9 @@ export class Pod {
     const ips = await this.plan.holder.listeners(port);
     if (ips.length === 0) return `nothing listens on port ${port} in its container`;
     if (!ips.every(isLoopback)) {
-      const last = (await this.program.container.inspect()).Health?.Log?.at(-1);
+      const { Health } = await this.program.container.inspect();
+      // The log is null before the first check.
+      const last = Array.isArray(Health?.Log) ? Health.Log.at(-1) : undefined;
       return last && failureOf(last.ExitCode, last.Output);
     }
     return `it listens only on ${ips[0]}:${port}, which no client or peer can reach; make it listen on 0.0.0.0`;

@@ -5,7 +5,8 @@
  * The harness carries out `restart` itself. The engine's own policy would start the container unwatched, and would race
  * with the kills and pauses of the nemesis. A restart does not excuse the crash before it.
  */
-import type { Readable } from 'node:stream';
+import { once } from 'node:events';
+import { PassThrough, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { Container } from '../../engine/docker/container.ts';
@@ -186,10 +187,16 @@ async function follow(
 ): Promise<{ drained: Promise<unknown> }> {
   const stream = await container.attach({ hijack: true, stream: true, stdout: true, stderr: true });
   letIdle(stream);
-  // A terminal has one output, which the engine sends without frames.
-  const outputs = tty ? [(stream as Readable).on('error', () => undefined)] : outputsOf(container, stream);
+  const outputs = tty ? [terminalOf(stream)] : outputsOf(container, stream);
   for (const output of outputs) log.follow(output);
   return {
-    drained: Promise.all(outputs.map((output) => new Promise((resolve) => output.once('close', resolve)))),
+    drained: Promise.all(outputs.map((output) => once(output, 'close'))),
   };
+}
+
+/** A terminal has one output, which the engine sends without frames. */
+function terminalOf(stream: NodeJS.ReadableStream): Readable {
+  const output = new PassThrough();
+  stream.on('error', () => undefined).once('close', () => output.end());
+  return stream.pipe(output);
 }

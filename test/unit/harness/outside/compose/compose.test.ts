@@ -70,7 +70,8 @@ describe('a compose file', () => {
 
   describe('with an override file', () => {
     const BASE = fileWith(
-      'user: base\nenvironment: { A: a, B: b }\ncap_add: [A]\ncap_drop: [A]\nnetworks: { default: { aliases: [x] } }\ndepends_on: { b: { condition: service_healthy } }',
+      'user: base\nenvironment: { A: a, B: b }\ncap_add: [A]\ncap_drop: [A]\n' +
+        'networks: { default: { aliases: [x] } }\ndepends_on: { b: { condition: service_healthy } }',
       '  b: { image: x }\n  c: { image: x }',
     );
 
@@ -116,7 +117,9 @@ volumes: { v: }`;
   });
 
   it('should ignore the indentation inside brackets and quotes, and keep the lines of errors', () => {
-    const text = `${fileWith('')}    command: [a, # it's ]\n"b ]",\n\tit's\n]\n    user: 'c''\nd'\n    environment: {\n  A: "x\ny" }\n`;
+    const text =
+      `${fileWith('')}    command: [a, # it's ]\n"b ]",\n\tit's\n]\n` +
+      `    user: 'c''\nd'\n    environment: {\n  A: "x\ny" }\n`;
     const { a } = read(text);
     assert.deepEqual([a.args, a.user, a.env], [['a', 'b ]', "it's"], "c' d", { A: 'x y' }]);
     refused(() => read(`${text}    init: a: b`), /:15: invalid YAML/);
@@ -202,7 +205,8 @@ networks:
 
   it('should run the items of pre_start in order, after the dependencies, on the same volumes', () => {
     const fields =
-      'environment: [A=a]\nvolumes: [/v]\ndepends_on: [b]\npre_start: [{ command: x }, { image: y, environment: [B=b] }]';
+      'environment: [A=a]\nvolumes: [/v]\ndepends_on: [b]\n' +
+      'pre_start: [{ command: x }, { image: y, environment: [B=b] }]';
     const {
       a,
       nodes,
@@ -438,6 +442,7 @@ services:
     ['image: y', /:5: .*given twice/],
     ['user: a: b', /:5: invalid YAML/],
     ['user: \u00a0a', /:5: a no-break space/],
+    ['user:\u00a0a\ninit: true', /:5: a no-break space/],
     ['user: *none', /:5: there is no anchor/],
     ['labels: &l { <<: *l }', /:5: .*inside its own anchor/],
     ['user: !me', /:5: the only tags/],
