@@ -119,7 +119,7 @@ export class Pods implements Deployment {
       images.set(id, await ensureUserImage(this.#run.engine, image, { progress, signal }));
     });
     const infra = await this.#run.prepare(stopped);
-    progress(`a pod for each node on network ${infra.network.prefix}.0/24`);
+    progress(`a pod for each node on network ${infra.network.cidr}`);
     await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
     await launchInOrder([...images.keys()], (id) => of(this.#pods, id), this.#launchOptions);

@@ -203,7 +203,7 @@ export class DockerCluster extends RealCluster implements Cluster {
       });
       this.#members.set(id, node);
     }
-    progress(`a container for each node on network ${network.prefix}.0/24`);
+    progress(`a container for each node on network ${network.cidr}`);
     try {
       await allOrAbort(this.nodes, signal, (node, over) => this.#member(node).launch(over));
     } catch (error) {
