@@ -6,6 +6,7 @@
 import type { Validity } from '../harness/history/checker.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import type { RunResults } from '../harness/store/results.ts';
+import { isJsonObject } from '../harness/base/json.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
 import { brokenClaim, groupStory, problemGroups, storyOf } from './story.ts';
@@ -66,6 +67,7 @@ const SHORTENED_FIRST = [
   'Problem',
   'Run',
   'Stopped',
+  'Latency',
   'Note',
   'Cause',
   '',
@@ -133,6 +135,7 @@ export function terminalSummary(record: RunRecord, options: TerminalOptions): st
     text('Served', hasFailed ? '' : servedWords(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
     text('Stopped', stopped === undefined ? '' : stoppedWords(stopped), 2, 1),
+    text('Latency', latencyWords(results), 1, 1),
     text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
     text('Faults', faultWords(results), 2, 1),
   ];
@@ -203,6 +206,13 @@ function operationLines(results: RunResults, room: number, linesMax: number): st
   const duration = formatDuration(results.durationNs / 1e6);
   const total = `${formatCount(totals.all)} in ${duration}${pace}: ${outcomeWords(totals).join(', ')}`;
   return capped([cut(total, room), ...(rows.length > 1 && linesMax > 2 ? rows : [])], linesMax);
+}
+
+/** The stable latency, if a checker has measured it. */
+function latencyWords({ checks }: RunResults): string {
+  const latency = checks.map(({ details }) => details?.['stableLatency']).find(isJsonObject);
+  if (latency === undefined) return '';
+  return `stable after ${Number(latency['medianMs'])} ms (median), ${Number(latency['maxMs'])} ms (maximum)`;
 }
 
 function faultWords(results: RunResults): string {

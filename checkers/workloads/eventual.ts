@@ -52,13 +52,13 @@ const END_WITH_READS = `Let the test end with a ${FINAL_READ} on every node.`;
 
 const isRead = ({ invoke: { f } }: Call): boolean => f === 'read' || f === FINAL_READ;
 
-/** The time from the proof that an element is in the set to the last read that lacks it. */
+/** The time from the proof that an element is in the set to the last read that lacks it, as in Jepsen. */
 function stableLatency(
   members: readonly Member[],
   latestFirst: readonly Answered[],
 ): { medianMs: number; maxMs: number } {
   const ms = members
-    .map((member) => Math.round((member.gap(latestFirst)?.ns ?? 0) / NANOS_PER_MS))
+    .map((member) => Math.floor((member.gap(latestFirst)?.ns ?? 0) / NANOS_PER_MS))
     .sort((a, b) => a - b);
   return { medianMs: ms[ms.length >> 1], maxMs: ms[ms.length - 1] };
 }

@@ -9,16 +9,13 @@ import { HarnessError, messageOf } from '../base/errors.ts';
 import type { LogEntry } from '../history/checker.ts';
 import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
+import { CrashReader } from './crash.ts';
 
 /** Programs report a wrong argument first, above their usage text, and other errors last. */
 const LINES_SHOWN = { first: 2, last: 7 };
 const SHOWN_LENGTH_MAX = 300;
 /** Longer lines become several entries. */
 const LINE_LENGTH_MAX = 10_000;
-/** Finds the line that names the cause of a crash. A stack trace or a version often follows that line. */
-const TELLING = /^\S.*(?:error|exception|panic|fatal)|^(?:error|exception|panic|fatal)/i;
-/** Number of last lines that are searched for that cause. */
-const LINES_SEARCHED = 40;
 
 export class OutputLog {
   readonly #file: string;
@@ -26,6 +23,7 @@ export class OutputLog {
   #shown: readonly string[] = [];
   /** The last lines of the current incarnation. */
   #latest: readonly string[] = [];
+  #crash = new CrashReader();
   #failure: string | undefined;
 
   /**
@@ -47,6 +45,7 @@ export class OutputLog {
 
   started(): void {
     this.#latest = [];
+    this.#crash = new CrashReader();
     this.event('info', 'started');
   }
 
@@ -58,12 +57,12 @@ export class OutputLog {
    */
   ended(level: LogEntry['level'], ending: string, fields: JsonObject = {}): void {
     const message = `${ending}: ${this.tellingLine ?? 'it printed nothing'}`;
-    this.event(level, 'ended', { ending, message, output: this.#latest.slice(-LINES_SHOWN.last), ...fields });
+    this.event(level, 'ended', { ending, message, output: this.#latest, ...fields });
   }
 
   /** The line that most likely explains why the program last exited. */
   get tellingLine(): string | undefined {
-    return (this.#latest.findLast((line) => TELLING.test(line)) ?? this.#latest.at(-1))?.trim();
+    return this.#crash.error ?? this.#crash.lastLine;
   }
 
   /** Records whole lines of the program's output. */
@@ -72,9 +71,9 @@ export class OutputLog {
     const all = [...this.#shown, ...lines];
     const { first, last } = LINES_SHOWN;
     this.#shown = all.length > first + last ? [...all.slice(0, first), '…', ...all.slice(-last)] : all;
-    this.#latest = [...this.#latest, ...lines]
-      .slice(-LINES_SEARCHED)
-      .map((line) => line.slice(0, SHOWN_LENGTH_MAX));
+    const short = lines.map((line) => line.slice(0, SHOWN_LENGTH_MAX));
+    this.#latest = [...this.#latest, ...short].slice(-last);
+    for (const line of short) this.#crash.read(line);
     this.#append(lines.map((line) => ({ time, level: 'info', event: 'output', text: line })));
   }
 
@@ -91,10 +90,14 @@ export class OutputLog {
     stream.once('close', () => this.output(rest));
   }
 
-  /** The first and last lines of the output, for the message about a node that does not start. */
+  /** The first and last lines of the output, and the error if they lack it. For a node that does not start. */
   lastWords(): string {
     if (this.#shown.length === 0) return 'It printed nothing.';
-    return ['It printed:', ...this.#shown.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join('\n    ');
+    const shown = ['It printed:', ...this.#shown.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join(
+      '\n    ',
+    );
+    const { error } = this.#crash;
+    return error === undefined || shown.includes(error) ? shown : `${shown}\n  Its error: ${error}`;
   }
 
   /** Records that the harness failed to capture the output. The system under test is not to blame. */

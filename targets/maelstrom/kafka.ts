@@ -14,7 +14,6 @@ import {
   type Step,
   type Thread,
   Wrapper,
-  fromFunction,
   isOperation,
   nothing,
   op,
@@ -26,11 +25,13 @@ import {
 import type { Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { SETTLING } from './eventual.ts';
+import { COUNT, type PoolOptions, onKeyPool } from './key-pool.ts';
 import { type Requests, VALUE, adjustable, listOf, workloadOf } from './workload.ts';
 
-const LOGS = 4;
-/** After this many operations a new log replaces the oldest one, so that logs stay short. */
-const OPERATIONS_PER_LOG = 100;
+const OPTIONS = SETTLING.extend({ keyCount: COUNT.default(4), maxWritesPerKey: COUNT.default(50) });
+/** A test at a high rate leaves hundreds of logs, and many programs return only a few messages for each poll. */
+const DRAIN_MS = 30_000;
+const LOGS_PER_POLL = 4;
 const SEND_SHARE = 0.5;
 const LIST_SHARE = 0.08;
 
@@ -43,13 +44,14 @@ function lastOffsets(polled: Json): Map<string, number> {
 }
 
 /** Here a poll names only its logs. `Consumers` fills in the offsets. */
-const drafts = fromFunction((index, { random }) => {
-  const oldest = Math.floor(index / OPERATIONS_PER_LOG);
-  const logs = Array.from({ length: LOGS }, (_, place) => String(oldest + place));
-  const draw = random.next();
-  if (draw < SEND_SHARE) return { f: 'send', key: random.pick(logs), value: index };
-  return { f: draw < SEND_SHARE + LIST_SHARE ? 'list-committed' : 'poll', value: logs };
-});
+function drafts(pool: PoolOptions): Generator {
+  return onKeyPool(pool, ({ index, random, read, write }) => {
+    const draw = random.next();
+    if (draw < SEND_SHARE) return { f: 'send', key: String(write().key), value: index };
+    const logs = new Set(Array.from({ length: LOGS_PER_POLL }, () => String(read())));
+    return { f: draw < SEND_SHARE + LIST_SHARE ? 'list-committed' : 'poll', value: [...logs] };
+  });
+}
 
 interface Consumer {
   /** Where the next poll begins. Default: 0. */
@@ -148,7 +150,7 @@ const poll: Requests[string] = ({ value }) => ({
   result: ['msgs', POLLED],
 });
 
-export const kafka = adjustable(SETTLING, ({ settleMs }) =>
+export const kafka = adjustable(OPTIONS, ({ settleMs, ...pool }) =>
   workloadOf({
     name: 'kafka',
     summary: 'append to and poll logs, and commit offsets; no message may be lost, moved or skipped',
@@ -159,7 +161,8 @@ export const kafka = adjustable(SETTLING, ({ settleMs }) =>
       commit: '{ value: { log: offset } } marks the messages up to these offsets as processed',
       'list-committed': '{ value: [log, …] } returns { log: offset }',
     },
-    generator: () => new Consumers(drafts, new Map()),
+    generator: () => new Consumers(drafts(pool), new Map()),
+    finalLimitMs: settleMs + DRAIN_MS,
     finalGenerator: ({ keys, concurrency }) => phases(sleep(settleMs), drainAll(keys, concurrency)),
     requests: {
       send: ({ key, value }) => ({

@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import { uniqueIds as idsDiffer } from '../../checkers/index.ts';
 import { fromFunction, op, repeat } from '../../harness/generator/index.ts';
-import { VALUE, workloadOf } from './workload.ts';
+import { VALUE, plain } from './workload.ts';
 
-export const echo = workloadOf({
+export const echo = plain({
   name: 'echo',
   summary: 'nodes send a text back unchanged',
   operations: { echo: '{ value } returns the value' },
@@ -21,7 +21,7 @@ export const echo = workloadOf({
 
 const ID = VALUE.refine((id) => id !== null, 'expected an id');
 
-export const uniqueIds = workloadOf({
+export const uniqueIds = plain({
   name: 'unique-ids',
   summary: 'nodes generate ids; all must differ',
   operations: { generate: 'returns an id of any type' },

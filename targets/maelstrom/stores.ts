@@ -6,10 +6,13 @@
 import { z } from 'zod';
 import { type Level, isolationLevels } from '../../checkers/index.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { nothing } from '../../harness/generator/index.ts';
+import type { Checker } from '../../harness/history/checker.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { register } from '../workloads/register.ts';
 import { type TransactionWorkload, listAppend, rwRegister } from '../workloads/transactions.ts';
-import { type Adjustable, VALUE, adjustable, listOf, workloadOf } from './workload.ts';
+import { COUNT, onKeyPool } from './key-pool.ts';
+import { type Adjustable, VALUE, adjustable, listOf, plain, workloadOf } from './workload.ts';
 
 const KEY_DOES_NOT_EXIST = 20;
 
@@ -19,7 +22,7 @@ function withoutProgress(workload: Workload): Workload {
   return copy;
 }
 
-export const linKv = workloadOf({
+export const linKv = plain({
   ...withoutProgress(register),
   name: 'lin-kv',
   requests: {
@@ -47,17 +50,56 @@ function completed(steps: readonly Step[], read: z.ZodType<Json>): z.ZodType<Jso
   return z.tuple([first, ...rest]);
 }
 
-const OPTIONS = z.strictObject({ consistency: z.enum(isolationLevels).default('strict-serializable') });
+const LEVEL = z.enum(isolationLevels);
+const OPTIONS = z.strictObject({
+  consistency: z
+    .union([LEVEL, z.array(LEVEL).min(1)], `expected one or a list of ${isolationLevels.join(', ')}`)
+    .default('strict-serializable'),
+  keyCount: COUNT.optional(),
+  maxTxnLength: COUNT.optional(),
+  maxWritesPerKey: COUNT.optional(),
+});
+
+type Options = z.output<typeof OPTIONS>;
+
+/** Transactions as Maelstrom draws them, with its defaults. No final reads follow. */
+function pooled(
+  f: string,
+  { keyCount = 10, maxTxnLength = 4, maxWritesPerKey = 16 }: Omit<Options, 'consistency'>,
+): Pick<Workload, 'generator' | 'finalGenerator'> {
+  const generator = onKeyPool({ keyCount, maxWritesPerKey }, ({ random, read, write }) => ({
+    f: 'txn',
+    value: Array.from({ length: 1 + random.int(maxTxnLength) }, () => {
+      if (random.chance(0.5)) return ['r', read(), null];
+      const { key, nth } = write();
+      return [f, key, nth];
+    }),
+  }));
+  return { generator: () => generator, finalGenerator: () => nothing };
+}
+
+/** Maelstrom checks only isolation levels, not durability: a totally available node need not replicate writes. */
+function isolationCheckers(stock: TransactionWorkload, levels: readonly Level[]): Checker[] {
+  return levels.flatMap((consistency) =>
+    stock
+      .with({ consistency })
+      .checkers.filter(({ name }) => name !== 'durability')
+      .map((checker) => (levels.length === 1 ? checker : { ...checker, name: consistency })),
+  );
+}
 
 function transactions(
   stock: TransactionWorkload,
+  write: string,
   read: z.ZodType<Json>,
-): Adjustable<{ consistency?: Level }> {
-  return adjustable(OPTIONS, ({ consistency }) =>
-    workloadOf({
+): Adjustable<z.input<typeof OPTIONS>> {
+  return adjustable(OPTIONS, ({ consistency, ...keys }) => {
+    const levels = [...new Set([consistency].flat())];
+    return workloadOf({
       ...withoutProgress(stock.with({})),
+      ...(Object.keys(keys).length > 0 && pooled(write, keys)),
       name: `txn-${stock.name}`,
-      summary: `transactions over several keys; must satisfy ${consistency}`,
+      summary: `transactions over several keys; must satisfy ${levels.join(' and ')}`,
       requests: {
         txn: ({ value }) => ({
           type: 'txn',
@@ -65,11 +107,10 @@ function transactions(
           result: ['txn', completed(value as readonly Step[], read)],
         }),
       },
-      // Maelstrom checks only the isolation level, not durability: a totally available node need not replicate writes.
-      checkers: stock.with({ consistency }).checkers.filter(({ name }) => name !== 'durability'),
-    }),
-  );
+      checkers: isolationCheckers(stock, levels),
+    });
+  });
 }
 
-export const txnListAppend = transactions(listAppend, listOf(z.int()));
-export const txnRwRegister = transactions(rwRegister, z.int().nullable());
+export const txnListAppend = transactions(listAppend, 'append', listOf(z.int()));
+export const txnRwRegister = transactions(rwRegister, 'w', z.int().nullable());

@@ -21,6 +21,7 @@ import { pairCalls } from '../../harness/history/operation.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Workload } from '../../harness/run/target.ts';
+import { availability } from './availability.ts';
 
 /** Operations per second. Programs that were written for Maelstrom log every message, and expect no higher rate. */
 const RATE = 100;
@@ -56,11 +57,13 @@ export type Requests = Readonly<
   Record<string, (operation: Required<Invocation>, nodes: readonly NodeId[]) => Request>
 >;
 
+type WithClient = Workload & Required<Pick<Workload, 'client'>>;
+
 export function workloadOf({
   requests,
   checkers,
   ...rest
-}: Workload & { readonly requests: Requests }): Workload {
+}: Workload & { readonly requests: Requests }): WithClient {
   return {
     ...rest,
     rate: RATE,
@@ -130,23 +133,55 @@ const answers: Checker = {
   },
 };
 
+/** The options that every workload has. */
+const COMMON = z.object({
+  availability: z
+    .union([z.literal('total'), z.number().min(0).max(1)], "expected 'total', or 0 to 1")
+    .optional(),
+  stickyClients: z.boolean().optional(),
+});
+
 /** A workload with its default options. */
 export interface Adjustable<Options> extends Workload {
   /** The same workload with other options. Throws a UsageError for a wrong one. */
-  with(options: Options): Workload;
+  with(options: Options & z.input<typeof COMMON>): Workload;
 }
 
 export function adjustable<Options, Given>(
   shape: z.ZodType<Options, Given>,
-  make: (options: Options) => Workload,
+  make: (options: Options) => WithClient,
 ): Adjustable<Given> {
   const usual = make(shape.parse({}));
+  const parsed = <T>(part: z.ZodType<T>, given: unknown): T => {
+    const options = part.safeParse(given);
+    if (options.success) return options.data;
+    throw new UsageError(`options of the workload ${usual.name}: ${flawOf(options.error)}`);
+  };
   return {
     ...usual,
     with(given) {
-      const options = shape.safeParse(given);
-      if (options.success) return make(options.data);
-      throw new UsageError(`options of the workload ${usual.name}: ${flawOf(options.error)}`);
+      const common = parsed(COMMON, given);
+      const own = Object.entries(given).filter(([name]) => !Object.hasOwn(COMMON.shape, name));
+      return withCommon(make(parsed(shape, Object.fromEntries(own))), common);
     },
   };
+}
+
+/** Clients that leave a node after a time-out would hide how long it is unavailable, so `availability` keeps them. */
+function withCommon(
+  { checkers, client, ...rest }: WithClient,
+  { availability: least, stickyClients = least !== undefined }: z.output<typeof COMMON>,
+): Workload {
+  const sticky: typeof client = (context) =>
+    client({ ...context, node: context.nodes[context.process % context.nodes.length] });
+  return {
+    ...rest,
+    client: stickyClients ? sticky : client,
+    checkers: least === undefined ? checkers : [...checkers, availability(least === 'total' ? 1 : least)],
+  };
+}
+
+/** For a workload without options of its own. */
+export function plain(parts: Parameters<typeof workloadOf>[0]): Adjustable<unknown> {
+  return adjustable(z.strictObject({}), () => workloadOf(parts));
 }

@@ -30,8 +30,8 @@ export function serveCommand(): Command {
   return new Command('serve')
     .description('browse, watch, compare, download and delete runs in the browser')
     .argument('[store]', 'the directory with the runs', 'store')
-    .option('--port <number>', 'the port; 0 takes any free one', '8080')
-    .option('--host <address>', 'the address to listen on', '127.0.0.1')
+    .option('-p, --port <number>', 'the port; 0 takes any free one', '8080')
+    .option('-b, --host <address>', 'the address to listen on', '127.0.0.1')
     .option('--baseline <store>', 'a failure is new if this store lacks it (default: earlier commits)')
     .addHelpText('after', EXAMPLES)
     .action(serve);

@@ -9,11 +9,13 @@ import { settleAll } from '../../base/settle.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { isJsonObject, type JsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
-import { createRandom } from '../../base/random.ts';
+import { createRandom, type Random } from '../../base/random.ts';
 import { realTime, startTimer } from '../../base/time.ts';
+import { formatCount, plural, printable } from '../../base/words.ts';
+import type { Maelstrom } from '../system.ts';
 import { Clients } from './clients.ts';
 import { excerpt, parseMessage, type Message } from './message.ts';
-import { Network } from './network.ts';
+import { type Latency, Network, drawLatency } from './network.ts';
 import { MaelstromNode, type Program } from './node.ts';
 import { createServices, type Service } from './services.ts';
 
@@ -22,8 +24,14 @@ const PROGRESS_MS = 2000;
 
 interface Settings {
   readonly program: Program;
-  readonly latencyMs: number;
+  readonly latency: Latency;
+  readonly print: NonNullable<Maelstrom['print']>;
   readonly readyTimeoutMs: number;
+}
+
+/** On a terminal, the text replaces the live line, which its next update draws again. */
+function print(text: string): void {
+  process.stderr.write(`${process.stderr.isTTY ? '\r\u001b[2K' : ''}${printable(text)}\n`);
 }
 
 export class MaelstromCluster implements Cluster {
@@ -37,7 +45,8 @@ export class MaelstromCluster implements Cluster {
   readonly #marks: RunMarks;
   readonly #network: Network;
   readonly #services: ReadonlyMap<string, Service>;
-  readonly #clients = new Clients((message) => this.#node(message.dest).write(this.#lineOf(message)));
+  readonly #latencies: Random;
+  readonly #clients = new Clients((message) => this.#write(this.#node(message.dest), this.#sent(message)));
   readonly #members = new Map<NodeId, MaelstromNode>();
   /** The last `topology` request to each node, which a restarted node needs again. */
   readonly #topologies = new Map<NodeId, JsonObject>();
@@ -52,6 +61,7 @@ export class MaelstromCluster implements Cluster {
     this.#marks = new RunMarks(plan.runId);
     this.#services = createServices(random.fork('services'));
     this.#network = new Network(random.fork('network'));
+    this.#latencies = random.fork('latencies');
     this.links = this.#network.links;
     for (const id of plan.nodes) {
       const node = new MaelstromNode({
@@ -60,6 +70,7 @@ export class MaelstromCluster implements Cluster {
         directory: plan.directory,
         marks: this.#marks,
         onLine: (line) => this.#accept(id, line),
+        onLog: settings.print.includes('stderr') ? (line) => print(`${id}: ${line}`) : undefined,
         onFailure: (why) => this.#clients.abandon(id, why),
       });
       this.#members.set(id, node);
@@ -71,8 +82,8 @@ export class MaelstromCluster implements Cluster {
     if (operations === 0) return [];
     const dropped = [this.#network, ...this.#members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
     return [
-      `${(messages / operations).toFixed(1)} messages per operation: ${messages} among nodes and services, ` +
-        `for ${operations} operations.${dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`}`,
+      `${(messages / operations).toFixed(2)} messages per operation: ${formatCount(messages)} among nodes and services, ` +
+        `for ${plural(operations, 'operation')}.${dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`}`,
     ];
   }
 
@@ -189,14 +200,16 @@ export class MaelstromCluster implements Cluster {
 
   /** Uses the link of the real sender, because a node that forwards a request leaves the client in `src`. */
   #route(sender: string, message: Message): void {
-    const { dest } = message;
+    const { src, dest } = message;
+    const line = this.#sent(message);
     if (this.#clients.has(dest)) {
+      this.#received(line);
       this.#clients.receive(message);
       return;
     }
-    this.#counts.messages++;
-    const line = this.#lineOf(message);
-    const { latencyMs } = this.#settings;
+    // Maelstrom counts a forwarded request as a message of its client.
+    if (!this.#clients.has(src)) this.#counts.messages++;
+    const latencyMs = drawLatency(this.#settings.latency, this.#latencies);
     const arrive = (): void => this.#deliver(sender, message, line);
     this.#network.carry({ from: sender, to: dest }, { bytes: line.length, latencyMs, arrive });
   }
@@ -206,16 +219,28 @@ export class MaelstromCluster implements Cluster {
     if (service === undefined) {
       const node = this.#node(dest);
       // A restarting node gets no gossip until it has its topology, but does get answers to its own requests.
-      if (node.phase !== 'restarting' || sender === dest || 'in_reply_to' in body) node.write(line);
+      if (node.phase !== 'restarting' || sender === dest || 'in_reply_to' in body) this.#write(node, line);
     } else if (!this.#services.has(sender)) {
+      this.#received(line);
       const answer = { ...service(src, body), in_reply_to: body['msg_id'] ?? null };
       this.#route(dest, { src: dest, dest: src, body: answer });
     }
   }
 
-  /** Maelstrom numbers its messages, and some programs require that field. */
-  #lineOf(message: Message): string {
-    return JSON.stringify({ id: this.#counts.lines++, ...message });
+  /** The line of a new message. Maelstrom numbers its messages, and some programs require that field. */
+  #sent(message: Message): string {
+    const line = JSON.stringify({ id: this.#counts.lines++, ...message });
+    if (this.#settings.print.includes('send')) print(`sent ${line}`);
+    return line;
+  }
+
+  #received(line: string): void {
+    if (this.#settings.print.includes('receive')) print(`received ${line}`);
+  }
+
+  #write(node: MaelstromNode, line: string): void {
+    this.#received(line);
+    node.write(line);
   }
 
   #probe(node: MaelstromNode, name: string, { to, nonce, times = 1 }: JsonObject): Reply {

@@ -2,7 +2,7 @@
  * Maelstrom's messages: one JSON object on each line. JavaScript would round a 64-bit integer and turn 1.0 into 1,
  * which programs in other languages notice. So such numbers keep their text on their way through the harness.
  */
-import { isJsonObject, type JsonObject } from '../../base/json.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 
 export interface Message {
   readonly src: string;
@@ -14,6 +14,7 @@ export interface Message {
 const ExactJson = JSON as unknown as {
   parse(text: string, revive: (name: string, value: unknown, at: { source: string }) => unknown): unknown;
   rawJSON(text: string): unknown;
+  isRawJSON(value: unknown): boolean;
 };
 
 /** Finds numbers that `JSON.parse` might change. Lines without any take the fast path. */
@@ -49,6 +50,15 @@ export function plainBody({ body }: Message): JsonObject {
   return parseNumbers(JSON.stringify(body), (value, source) =>
     Number.isSafeInteger(value) || /[.eE]/.test(source) ? value : source,
   ) as JsonObject;
+}
+
+/** A value as Clojure prints it, which is how Maelstrom's error texts show it. */
+export function inClojure(value: Json): string {
+  if (value === null) return 'nil';
+  if (typeof value !== 'object' || ExactJson.isRawJSON(value)) return JSON.stringify(value);
+  if (!isJsonObject(value)) return `[${value.map(inClojure).join(' ')}]`;
+  const fields = Object.entries(value).map(([name, field]) => `${inClojure(name)} ${inClojure(field)}`);
+  return `{${fields.join(', ')}}`;
 }
 
 /** The beginning of a program's output, for a message to its author. */

@@ -5,6 +5,7 @@
  */
 import { linkName, type Link, type LinkShape, type Parts } from '../../cluster/cluster.ts';
 import type { Random } from '../../base/random.ts';
+import type { Maelstrom } from '../system.ts';
 
 /** Beyond this many delayed bytes the network is congested, and loses messages. */
 const DELAYED_BYTES_MAX = 64 * 2 ** 20;
@@ -12,6 +13,17 @@ const DELAYED_BYTES_MAX = 64 * 2 ** 20;
 const OVERHEAD_BYTES = 500;
 /** How many probes to remember: enough for every link among 200 nodes. */
 const PROBES_MAX = 40_000;
+
+export interface Latency {
+  readonly meanMs: number;
+  readonly distribution: NonNullable<Maelstrom['latencyDistribution']>;
+}
+
+/** The delay of one message without any fault. As in Maelstrom, a drawn delay is rounded down to milliseconds. */
+export function drawLatency({ meanMs, distribution }: Latency, random: Random): number {
+  if (distribution === 'constant' || meanMs === 0) return meanMs;
+  return Math.floor(distribution === 'uniform' ? random.between(0, 2 * meanMs) : random.exponential(meanMs));
+}
 
 interface Parcel {
   readonly bytes: number;

@@ -5,6 +5,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeProcess, type NodeProcessPlan } from '../../engine/process/node-process.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
@@ -28,6 +29,8 @@ interface NodePlan {
   readonly marks: RunMarks;
   /** Takes a line of standard output. Returns an error message if the line is invalid. */
   readonly onLine: (line: string) => string | undefined;
+  /** Takes each line of standard error. */
+  readonly onLog: ((line: string) => void) | undefined;
   /** Called when the node will never answer its open requests. */
   readonly onFailure: (why: string) => void;
 }
@@ -68,7 +71,7 @@ export class MaelstromNode {
   }
 
   spawn(): void {
-    const { id, program, directory, marks, onFailure } = this.#plan;
+    const { id, program, directory, marks, onLog, onFailure } = this.#plan;
     const cwd = join(directory, 'nodes', id, 'data');
     mkdirSync(cwd, { recursive: true });
     const incarnation = new NodeProcess({
@@ -82,7 +85,9 @@ export class MaelstromNode {
     this.#incarnation = incarnation;
     this.#unfinished = '';
     this.log.started();
-    if (incarnation.pipes.stderr !== null) this.log.follow(incarnation.pipes.stderr);
+    const { stderr } = incarnation.pipes;
+    if (stderr !== null) this.log.follow(stderr);
+    if (stderr !== null && onLog !== undefined) createInterface({ input: stderr }).on('line', onLog);
     incarnation.pipes.stdout?.setEncoding('utf8').on('data', (chunk: string) => this.#read(chunk));
     void incarnation.ended.then(() => {
       this.phase = 'down';

@@ -4,7 +4,7 @@
  */
 import { canonical, equal, type Json, type JsonObject } from '../../base/json.ts';
 import type { Random } from '../../base/random.ts';
-import { DEFINITE_ERRORS } from './message.ts';
+import { DEFINITE_ERRORS, inClojure } from './message.ts';
 
 export type Service = (client: string, request: JsonObject) => JsonObject;
 
@@ -14,13 +14,15 @@ const REPLICAS = 3;
 /** The clocks of lww-kv tick with each request, and differ by up to this many ticks. */
 const SKEW_MAX = 8;
 
+export const SERVICES: Readonly<Record<string, (random: Random) => Service>> = {
+  'lin-kv': (random) => sequentialStore(0, random),
+  'seq-kv': (random) => sequentialStore(LAG_MAX, random.fork('seq-kv')),
+  'lww-kv': (random) => lastWriteWins(random.fork('lww-kv')),
+  'lin-tso': timestamps,
+};
+
 export function createServices(random: Random): ReadonlyMap<string, Service> {
-  return new Map([
-    ['lin-kv', sequentialStore(0, random)],
-    ['seq-kv', sequentialStore(LAG_MAX, random.fork('seq-kv'))],
-    ['lww-kv', lastWriteWins(random.fork('lww-kv'))],
-    ['lin-tso', timestamps()],
-  ]);
+  return new Map(Object.entries(SERVICES).map(([name, create]) => [name, create(random)]));
 }
 
 function error(name: keyof typeof DEFINITE_ERRORS, text: string): JsonObject {
@@ -37,10 +39,12 @@ function apply(request: JsonObject, held: Json | undefined): { answer: JsonObjec
     return { answer: error('not-supported', 'expected read, write or cas') };
   if (type === 'cas' && (held === undefined ? creates === true : equal(held, from)))
     return { answer: { type: 'cas_ok' }, written: to };
-  // Programs compare this text, so it is the same as Maelstrom's.
+  // Programs parse the texts of these two errors, so they are Maelstrom's.
   if (held === undefined) return { answer: error('key-does-not-exist', 'key does not exist') };
   if (type === 'read') return { answer: { type: 'read_ok', value: held } };
-  return { answer: error('precondition-failed', `the value is ${JSON.stringify(held)}`) };
+  return {
+    answer: error('precondition-failed', `current value ${inClojure(held)} is not ${inClojure(from)}`),
+  };
 }
 
 /**

@@ -88,6 +88,18 @@ describe("splitbrain test on Maelstrom's programs", () => {
     assert.deepEqual([correct, lossy.split(',')[0], dropping], ['pass', 'kafka', 'kafka-kept']);
   });
 
+  it("should run Maelstrom's command line without a target file, and check the stored run again", async () => {
+    const cwd = mkdtempSync(join(directory.path, 'run-'));
+    const flags = '-w unique-ids --node-count 2 --time-limit 1 --rate 50 --availability total --log-stderr';
+    const program = ['--bin', process.execPath, join(FIXTURES, 'glomers.js'), 'ids'];
+    const run = await splitbrain(['maelstrom', 'test', ...flags.split(' '), ...program], { cwd });
+    assert.equal(run.code, 0, run.stdout + run.stderr);
+    assert.match(run.stdout, /2 clients.*messages per operation.*Repeat +npx splitbrain maelstrom test /s);
+    assert.match(run.stderr, /^n1: n1 runs ids$/m);
+    const again = await splitbrain(['check', join(cwd, 'store/latest')]);
+    assert.match(again.stdout, /availability +PASS .*\(100%\)/);
+  });
+
   for (const workloads of [
     ['g-counter', 'pn-counter'],
     ['txn-list-append', 'txn-rw-register'],

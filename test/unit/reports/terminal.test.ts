@@ -37,6 +37,14 @@ function excessive(): RunRecord {
 }
 
 describe('terminal summary', () => {
+  it('should give the stable latency if a checker measured it', () => {
+    const record = sampleRecord({ valid: true });
+    const checks = [{ ...record.results.checks[0], details: { stableLatency: { medianMs: 3, maxMs: 8 } } }];
+    const summary = terminalSummary({ ...record, results: { ...record.results, checks } }, plain);
+    assert.match(summary, /^Latency +stable after 3 ms \(median\), 8 ms \(maximum\)$/m);
+    assert.doesNotMatch(terminalSummary(record, plain), /Latency/);
+  });
+
   for (const valid of VALIDITIES) {
     it(`should fit on a screen and begin with the verdict of a run that is ${valid}`, () => {
       const lines = terminalSummary(sampleRecord({ valid }), plain).split('\n');

@@ -32,6 +32,58 @@ describe('the end of a program', () => {
     }
   });
 
+  const frames = (text: string): string => `${text}\n`.repeat(100);
+  const HARMLESS = 'Received {n1 n0 {"type":"error","code":22,"in_reply_to":4}}\n';
+  const CRASHES: Record<string, [output: string, error: string]> = {
+    'a panic in Go': [
+      'panic: runtime error: invalid memory address\n[signal SIGSEGV: segmentation violation]\n\n' +
+        frames(
+          'goroutine 7 [running]:\npanic({0x4a, 0x5b})\n\t/go/panic.go:770 +0x132\n' +
+            'main.(*Node).onError(0x0)\n\t/a/main.go:9 +0x1\ncreated by main.handleError in goroutine 1',
+        ) +
+        'exit status 2',
+      'panic: runtime error: invalid memory address',
+    ],
+    'log.Fatal in Go': ['2026/01/01 No handler for read', '2026/01/01 No handler for read'],
+    'a traceback in Python': [
+      `Traceback (most recent call last):\n${frames('  File "a.py", line 1\n    raise error')}Stop: first\nsecond`,
+      'Stop: first',
+    ],
+    'a stack in Node.js': [
+      `a.js:1\nthrow new Error(text);\n^\n\nError: closed\n${frames('    at f (a.js:1:1)')}  code: 1\n}\n\nNode.js v24.0.0`,
+      'Error: closed',
+    ],
+    'a panic in Rust': [
+      `thread 'main' panicked at a.rs:1:2:\nno such key\nstack backtrace:\n${frames('   1: core::panicking::panic')}` +
+        'note: Some details are omitted, run with `RUST_BACKTRACE=full` for a verbose backtrace.',
+      "no such key (thread 'main' panicked at a.rs:1:2)",
+    ],
+    'an exception in Java': [
+      [
+        'Exception in thread "main" a.Failed: x',
+        'Caused by: a.BException',
+        'Caused by: java.io.IOException: disk',
+      ]
+        .map((line) => `${line}\n${frames('\tat a.B.c(B.java:1)')}`)
+        .join(''),
+      'Exception in thread "main" a.Failed: x; Caused by: java.io.IOException: disk',
+    ],
+    'an error that was survived': [`Error: old\n${frames('working')}bye`, 'bye'],
+  };
+  for (const [name, [output, error]] of Object.entries(CRASHES)) {
+    it(`should name the cause after ${name}`, () => {
+      const directory = temporaryDirectory();
+      try {
+        const log = new OutputLog(directory.path, 'a');
+        log.output(HARMLESS.repeat(3) + output);
+        assert.equal(log.tellingLine, error);
+        assert.ok(log.lastWords().includes(error), log.lastWords());
+      } finally {
+        directory.remove();
+      }
+    });
+  }
+
   it('should be explained by faults on its dependencies, until some time after the last', () => {
     let nowMs = 0;
     const pods = [

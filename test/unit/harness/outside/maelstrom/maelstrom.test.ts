@@ -3,9 +3,16 @@ import assert from 'node:assert/strict';
 import { checkLinearizable, checkSequential, models } from '../../../../../checkers/index.ts';
 import type { ClientContext, Completion } from '../../../../../harness/client/client.ts';
 import type { Reply } from '../../../../../harness/cluster/cluster.ts';
-import { clients, invocationsOf, perfectOutcomes, simulate } from '../../../../../harness/generator/index.ts';
+import {
+  clients,
+  invocationsOf,
+  limit,
+  perfectOutcomes,
+  simulate,
+} from '../../../../../harness/generator/index.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import type { Json, JsonObject } from '../../../../../harness/base/json.ts';
+import { drawLatency } from '../../../../../harness/outside/maelstrom/network.ts';
 import { createServices, type Service } from '../../../../../harness/outside/maelstrom/services.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import type { Workload } from '../../../../../harness/run/target.ts';
@@ -66,6 +73,27 @@ describe("Maelstrom's services", () => {
       cas,
     );
     assert.deepEqual(codes, [20, undefined, 22, undefined, 20, 10]);
+  });
+
+  it("should use Maelstrom's texts for the errors 20 and 22", () => {
+    const store = serviceOf('lin-kv');
+    const cas = (from: Json): Json => store('n0', { type: 'cas', key: 1, from, to: 0 })['text'];
+    assert.equal(cas(1), 'key does not exist');
+    store('n0', { type: 'write', key: 1, value: 5 });
+    assert.equal(cas(4), 'current value 5 is not 4');
+    assert.equal(cas({ a: [1, 'b'], c: null }), 'current value 5 is not {"a" [1 "b"], "c" nil}');
+  });
+});
+
+describe("the latency of Maelstrom's network", () => {
+  it('should vary around its mean as its distribution says', () => {
+    const random = createRandom(1);
+    const spreads = (['constant', 'uniform', 'exponential'] as const).map((distribution) => {
+      const delays = Array.from({ length: 5000 }, () => drawLatency({ meanMs: 100, distribution }, random));
+      assert.ok(Math.abs(delays.reduce((sum, ms) => sum + ms) / delays.length - 100) < 5, distribution);
+      return [Math.min(...delays), Math.min(300, Math.max(...delays))];
+    });
+    assert.equal(spreads.join(' '), '100,100 0,199 0,300');
   });
 });
 
@@ -148,6 +176,61 @@ describe("Maelstrom's workloads", () => {
     const weak = txnRwRegister.with({ consistency: 'read-uncommitted' });
     assert.equal((await judged(txnRwRegister.checkers[1], ...stale)).valid, false);
     assert.equal((await judged(weak.checkers[1], ...stale)).valid, true);
+  });
+
+  it('should require the share of successes that is asked for', async () => {
+    const calls = ['ok', 'ok', 'fail', 'info'].flatMap((type, process) => [
+      [process, 'invoke', 'generate'],
+      [process, type, 'generate', process],
+    ]);
+    const verdict = async (availability: 'total' | number, count: number): Promise<unknown> =>
+      (await judged(uniqueIds.with({ availability }).checkers[2], ...calls.slice(0, 2 * count))).valid;
+    const verdicts = [verdict('total', 2), verdict('total', 3), verdict(0.5, 4), verdict(0.51, 4)];
+    assert.deepEqual(await Promise.all(verdicts), [true, false, true, false]);
+  });
+
+  it('should keep a client with its node after a time-out, if availability is checked', async () => {
+    const nodeOf = async ({ client }: Workload): Promise<unknown> => {
+      const call = async (): Promise<Reply> => ({ kind: 'answer', body: { type: 'generate_ok', id: 1 } });
+      const context = { process: 6, node: '2', nodes: NODES, call } as unknown as ClientContext;
+      return (await client(context).invoke({ f: 'generate', value: null }, 1000)).node;
+    };
+    assert.deepEqual(
+      [await nodeOf(uniqueIds), await nodeOf(uniqueIds.with({ availability: 0.5 }))],
+      ['2', '1'],
+    );
+  });
+
+  it('should keep to the limits of keys, steps and writes', () => {
+    const drawn = (workload: Workload): Operation[] =>
+      invocationsOf(
+        simulate(clients(limit(500, workload.generator({ concurrency: 2 }))), perfectOutcomes, {
+          clients: 2,
+        }),
+      );
+    const txns = drawn(txnRwRegister.with({ keyCount: 3, maxTxnLength: 2, maxWritesPerKey: 4 })).map(
+      ({ value }) => value as [string, number, number][],
+    );
+    assert.deepEqual(new Set(txns.map(({ length }) => length)), new Set([1, 2]));
+    const writes = Map.groupBy(
+      txns.flat().filter(([f]) => f === 'w'),
+      ([, key]) => key,
+    );
+    const values = [...writes.values()].map((own) => own.map(([, , value]) => value).join(''));
+    assert.ok(values.every((own) => '1234'.startsWith(own)));
+    assert.ok(values.filter((own) => own !== '1234').length <= 3);
+    const send = kafka.with({ keyCount: 1, maxWritesPerKey: 2 }).generator({ concurrency: 1 });
+    const answers = () => ({ type: 'fail' as const, value: null, tookNs: 1 });
+    const sends = invocationsOf(simulate(clients(limit(50, send)), answers, { clients: 1 })).filter(
+      ({ f }) => f === 'send',
+    );
+    assert.equal(
+      sends
+        .slice(0, 5)
+        .map(({ key }) => key)
+        .join(''),
+      '00112',
+    );
   });
 
   it('should name a wrong option', () => {

@@ -1,0 +1,83 @@
+/**
+ * `splitbrain maelstrom`: Maelstrom's command line, so that the command of a challenge runs as it is. `test` writes a
+ * target into the store, and hands it to `splitbrain test`.
+ */
+import { createHash } from 'node:crypto';
+import { renameSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Command } from 'commander';
+import { TOPOLOGIES } from '../../../targets/maelstrom/topology.ts';
+import { UsageError } from '../../base/errors.ts';
+import { outDirectory } from '../common/options.ts';
+import { prepare } from '../common/plan.ts';
+import { runPrepared } from '../test.ts';
+import { type Flags, addFlags, givenIn, repeatOf, withDashesMended } from './flags.ts';
+import type { Translation } from './translate.ts';
+
+const EXAMPLES = `
+Examples:
+  splitbrain maelstrom test -w echo --bin ./node --node-count 1 --time-limit 10
+  splitbrain maelstrom test -w broadcast --bin ./node --node-count 25 --time-limit 20 --rate 100 --latency 100
+  splitbrain maelstrom test -w g-counter --bin python3 --nemesis partition,pause -- counter.py --verbose`;
+
+const EXIT_CODES = `
+
+Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
+
+/** Maelstrom's other commands, and what to do instead. */
+const REFUSED = {
+  analyze: 'check a stored run again with "splitbrain check store/latest"',
+  demo: 'it needs the programs that come with Maelstrom; try "splitbrain demo"',
+  doc: "it writes Maelstrom's own manual; see docs/guides/maelstrom.md",
+};
+
+/** @param serve the command `splitbrain serve` */
+export function maelstromCommand(serve: Command): Command {
+  const test = new Command('test')
+    .description("test a program that speaks Maelstrom's protocol, with Maelstrom's flags and defaults")
+    .argument('[arguments...]', 'arguments for the program; put -- before them if one begins with a dash')
+    .addHelpText('after', EXAMPLES + EXIT_CODES)
+    .action(async (args: string[]) => {
+      process.exitCode = await runTests(test, args);
+    });
+  const command = new Command('maelstrom')
+    .description("Maelstrom's command line: test a solution to Gossip Glomers, without a target file")
+    .addHelpText('after', EXAMPLES)
+    .addCommand(addFlags(test, TOPOLOGIES))
+    .addCommand(serve);
+  for (const [name, remedy] of Object.entries(REFUSED)) {
+    const refused = command.command(name, { hidden: true }).allowUnknownOption().allowExcessArguments();
+    refused.action(() => {
+      throw new UsageError(`there is no "maelstrom ${name}": ${remedy}`);
+    });
+  }
+  return command;
+}
+
+async function runTests(command: Command, words: string[]): Promise<number> {
+  const note = (text: string): void => void process.stderr.write(`note: ${text}\n`);
+  const args = withDashesMended(command, words, note);
+  const { translate } = await import('./translate.ts');
+  const translation = translate(command.opts<Flags>(), args);
+  const { options, rate, idle } = translation;
+  for (const option of givenIn(command)) {
+    const reason = idle[option.attributeName()];
+    if (reason !== undefined) note(`--${option.name()}: ${reason}`);
+  }
+  const prepared = await prepare(writeTarget(translation), options);
+  return runPrepared(
+    { ...prepared, plan: { ...prepared.plan, rate }, command: (seed) => repeatOf(command, args, seed) },
+    // The plan was made without this option, so it ends the series at a failure, and each run goes on to its end.
+    { ...options, failFast: true },
+  );
+}
+
+/** The file is named by its content, so a later command never changes the target of a stored run. */
+function writeTarget({ name, module, options }: Translation): string {
+  const hash = createHash('sha256').update(module).digest('hex').slice(0, 12);
+  const file = resolve(outDirectory(join(outDirectory(options.out), name)), `target-${hash}.mjs`);
+  // Another command may be loading the same file.
+  writeFileSync(`${file}.${process.pid}`, module);
+  renameSync(`${file}.${process.pid}`, file);
+  return file;
+}

@@ -1,0 +1,194 @@
+/**
+ * Turns Maelstrom's flags into a target and the options of `splitbrain test`. The target is the text of an ordinary
+ * module, because checkers, `check` and `replay` load a run's target again by its path.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { requireLevel } from '../../../checkers/isolation/level-names.ts';
+import type * as workloads from '../../../targets/maelstrom/index.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import type { Json, JsonObject } from '../../base/json.ts';
+import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
+import { anchored, requireNodeNames } from '../../outside/maelstrom/runtime.ts';
+import { nodeNames } from '../../run/cluster-nodes.ts';
+import { duration, wholeNumber } from '../common/options.ts';
+import type { TestOptions } from '../common/plan.ts';
+import { type Flags, WORKLOADS } from './flags.ts';
+
+export interface Translation {
+  readonly name: string;
+  /** The text of the target's module. */
+  readonly module: string;
+  readonly options: TestOptions;
+  /** It may be a fraction, which `splitbrain test` does not take. */
+  readonly rate: number;
+  /** What to tell a user who gives one of the flags that have no effect on this test. */
+  readonly idle: Readonly<Partial<Record<string, string>>>;
+}
+
+const NODES = 5;
+const TIMEOUT_MS = 5000;
+const TRANSACTIONS = ['txn-list-append', 'txn-rw-register'];
+
+/** The flags that only some workloads use. */
+const USED_BY = {
+  topology: ['broadcast'],
+  consistencyModels: TRANSACTIONS,
+  maxTxnLength: TRANSACTIONS,
+  keyCount: [...TRANSACTIONS, 'kafka'],
+  maxWritesPerKey: [...TRANSACTIONS, 'kafka'],
+};
+
+/** Throws a UsageError that names the flag. Paths start at the working directory. */
+export function translate(flags: Flags, args: readonly string[]): Translation {
+  const nodes = nodesOf(flags);
+  const latencyMs = wholeNumber('--latency', flags.latency, 0);
+  const nemesis = nemesisOf(flags.nemesis, nodes.length);
+  const timeLimitMs = duration('--time-limit', flags.timeLimit);
+  // A fault lasts half of our interval on average. The first begins within one interval, so even a short test has one.
+  const intervalMs = Math.min(2 * duration('--nemesis-interval', flags.nemesisInterval), timeLimitMs);
+  const timeoutMs = flags.workload === 'lin-kv' ? Math.max(1000, 10 * latencyMs) : TIMEOUT_MS;
+  const logs = { stderr: flags.logStderr, send: flags.logNetSend, receive: flags.logNetRecv };
+  const system = {
+    args: args.map((argument) => anchored(argument, process.cwd())),
+    // Nodes with names of their own are a fixed set. Otherwise, the target allows any number.
+    ...(nodes.some((node, place) => node !== `n${place}`) && { nodes }),
+    latencyMs,
+    latencyDistribution: flags.latencyDist,
+    print: Object.entries(logs).flatMap(([what, isOn]) => (isOn === true ? [what] : [])),
+  };
+  const name = basename(flags.bin).replaceAll(/^\W|[^\w.-]/g, '_');
+  const { concurrency, testCount, seed, out, json = false } = flags;
+  return {
+    name,
+    rate: rateOf(flags.rate),
+    module: moduleOf(name, nodes.length, flags, system),
+    options: {
+      nemesis,
+      concurrency,
+      interval: `${intervalMs}ms`,
+      timeLimit: flags.timeLimit,
+      operationTimeout: `${timeoutMs}ms`,
+      testCount,
+      out,
+      json,
+      ...(seed !== undefined && { seed }),
+    },
+    idle: idleOf(flags, { latencyMs, nemesis, nodes: nodes.length }),
+  };
+}
+
+function idleOf(
+  flags: Flags,
+  { latencyMs, nemesis, nodes }: { latencyMs: number; nemesis: string; nodes: number },
+): Translation['idle'] {
+  const { workload } = flags;
+  const unused = Object.entries(USED_BY).filter(([, users]) => !users.includes(workload));
+  return {
+    ...Object.fromEntries(unused.map(([flag]) => [flag, `the workload ${workload} does not use it`])),
+    ...(flags.nodeCount !== undefined && { nodes: '--node-count replaces it' }),
+    ...(latencyMs === 0 && { latencyDist: 'it has no effect, because the latency is 0' }),
+    ...(nemesis === 'none' && { nemesisInterval: 'it has no effect, because the test has no faults' }),
+    ...(nodes === 1 &&
+      listOf(flags.nemesis ?? '').includes('partition') && {
+        nemesis: 'one node has no links, so no partition happens',
+      }),
+  };
+}
+
+function listOf(text: string): string[] {
+  return text.split(',').map((item) => item.trim());
+}
+
+/** As in Maelstrom, `--node-count` replaces `--nodes`, and the other two flags add to either. */
+function nodesOf({ nodeCount, nodes, node = [], nodesFile }: Flags): string[] {
+  const listed = nodes === undefined ? [] : listOf(nodes);
+  if (nodeCount === undefined && /^\d+$/.test(nodes ?? ''))
+    throw new UsageError(`--nodes: expected names such as n1,n2; for a number, use --node-count ${nodes}`);
+  const names = [
+    ...(nodesFile === undefined ? [] : namesIn(nodesFile)),
+    ...(nodeCount === undefined ? listed : nodeNames(wholeNumber('--node-count', nodeCount, 1), -1)),
+    ...node,
+  ];
+  requireNodeNames('--nodes, --node or --nodes-file', names);
+  return names.length === 0 ? nodeNames(NODES) : names;
+}
+
+function namesIn(file: string): string[] {
+  try {
+    return readFileSync(file, 'utf8').trim().split(/\s+/);
+  } catch (error) {
+    throw new UsageError(`--nodes-file: cannot read ${file}: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** `partition` stands for Maelstrom's four shapes, without those that cut nothing among so few nodes. */
+function nemesisOf(text: string | undefined, nodes: number): string {
+  const kinds = ['one', 'halves', ...(nodes > 3 ? ['minority-third', 'ring'] : [])];
+  const partition = nodes === 1 ? [] : [`partition:${kinds.join('+')}`];
+  const parts = listOf(text ?? 'none').flatMap((part) => (part === 'partition' ? partition : [part]));
+  return parts.length === 0 ? 'none' : parts.join();
+}
+
+function rateOf(text: string): number {
+  const rate = Number(text);
+  if (Number.isFinite(rate) && rate > 0) return rate;
+  const reason = rate === 0 ? '; a test without operations shows nothing, so use a low rate such as 0.1' : '';
+  throw new UsageError(`--rate: expected a number above 0, got "${text}"${reason}`);
+}
+
+function availabilityOf(text: string): number {
+  const share = text === 'total' ? 1 : Number(text);
+  if (share >= 0 && share <= 1 && text.trim() !== '') return share;
+  throw new UsageError(`--availability: expected total, or a number from 0 to 1, got "${text}"`);
+}
+
+/** Maelstrom takes a bare name for a file in the working directory. Without such a file, PATH may have the program. */
+function programOf(bin: string): string {
+  const isOnPath = !bin.includes('/') && !existsSync(bin) && findOnPath(bin) !== undefined;
+  if (/\s/.test(bin) && !existsSync(bin))
+    throw new UsageError(
+      `--bin: there is no file "${bin}"; arguments for the program follow after the flags`,
+    );
+  return resolveCommand(isOnPath ? bin : resolve(bin), process.cwd(), '--bin');
+}
+
+/** The argument of the workload's `with`. The flags of other workloads are checked too. */
+function workloadOptionsOf(flags: Flags): JsonObject {
+  const levels = listOf(flags.consistencyModels).map((level) => requireLevel(level, '--consistency-models'));
+  const all: Record<keyof typeof USED_BY, JsonObject> = {
+    topology: { topology: flags.topology },
+    consistencyModels: { consistency: levels },
+    maxTxnLength: { maxTxnLength: wholeNumber('--max-txn-length', flags.maxTxnLength, 1) },
+    keyCount: { keyCount: wholeNumber('--key-count', flags.keyCount, 1) },
+    maxWritesPerKey: { maxWritesPerKey: wholeNumber('--max-writes-per-key', flags.maxWritesPerKey, 1) },
+  };
+  const used = Object.entries(USED_BY)
+    .filter(([, users]) => users.includes(flags.workload))
+    .flatMap(([flag]) => Object.entries(all[flag as keyof typeof USED_BY]));
+  return {
+    ...Object.fromEntries(used),
+    ...(flags.availability !== undefined && { availability: availabilityOf(flags.availability) }),
+    stickyClients: true,
+  };
+}
+
+/** All of the user's words enter the module as JSON. */
+function moduleOf(name: string, nodes: number, flags: Flags, system: JsonObject): string {
+  const json = (value: Json): string => JSON.stringify(value);
+  const workload: keyof typeof workloads = WORKLOADS[flags.workload];
+  return `// Written by "splitbrain maelstrom test". Stored runs need this file for "check" and "replay".
+import { defineTarget, maelstrom } from 'splitbrain';
+import { ${workload} } from 'splitbrain/maelstrom';
+
+const workload = ${workload}.with(${json(workloadOptionsOf(flags))});
+
+export default defineTarget({
+  name: ${json(name)},
+  nodes: ${nodes},
+  system: maelstrom(${json(programOf(flags.bin))}, ${json(system)}),
+  workloads: [workload],
+  claims: workload.checkers.map(({ name }) => ({ property: name, checker: name, under: 'any' })),
+});
+`;
+}

@@ -1,0 +1,61 @@
+/**
+ * Finds the line of a program's output that names the cause of its exit. That is rarely the last line: runtimes follow
+ * it with stack traces, and Go with those of all its goroutines. So the lines are read as they come, and the lines of a
+ * trace are skipped, however many there are.
+ */
+
+/** The lines of a stack trace, and those that a runtime prints around one. */
+const TRACE = [
+  /^\s|^[}\]]$/,
+  // Go
+  /^(?:goroutine \d|runtime stack:|created by |\[signal |\.\.\.\w|exit status \d)|^[^\s:]+\(.*\)$/,
+  // Rust
+  /^(?:stack backtrace:|note: (?:run with|Some details))/,
+  // Node.js
+  /^(?:Node\.js v|\(Use `node|\^)/,
+];
+const TELLING = /error|exception|panic|fatal/i;
+/** Maelstrom's programs log each message, and many of those are harmless errors. */
+const LOGGED_MESSAGE = /"in_reply_to"/;
+/** The error follows the trace, and its name can be any word. */
+const PYTHON_TRACE = /^Traceback \(most recent call last\):/;
+/** The message of the panic is on the next line. */
+const RUST_PANIC = /^thread .* panicked at .*:$/;
+/** Of a chain of exceptions, the outermost and the innermost are kept. */
+const JAVA_CAUSE = 'Caused by: ';
+/** A program that printed this many more lines has survived its error. */
+const SURVIVED_LINES = 40;
+
+export class CrashReader {
+  #error: string | undefined;
+  #linesSinceError = 0;
+  #last = '';
+  #lastOfTrace: string | undefined;
+
+  /** The latest error, unless the program has survived it. */
+  get error(): string | undefined {
+    return this.#linesSinceError < SURVIVED_LINES ? this.#error : undefined;
+  }
+
+  /** The last line that is no part of a trace, or else the very last. Undefined if there was no output. */
+  get lastLine(): string | undefined {
+    return this.#last === '' ? this.#lastOfTrace?.trim() : this.#last;
+  }
+
+  read(line: string): void {
+    const before = this.#last;
+    const isAnnounced = PYTHON_TRACE.test(before) || RUST_PANIC.test(before);
+    if (isAnnounced ? /^\s/.test(line) : TRACE.some((pattern) => pattern.test(line))) {
+      this.#lastOfTrace = line;
+      return;
+    }
+    this.#last = line;
+    this.#linesSinceError++;
+    if (!isAnnounced && (!TELLING.test(line) || LOGGED_MESSAGE.test(line))) return;
+    const outer = line.startsWith(JAVA_CAUSE) ? this.error?.split(`; ${JAVA_CAUSE}`)[0] : undefined;
+    // Summaries cut long lines, so the message comes before the place.
+    if (RUST_PANIC.test(before)) this.#error = `${line} (${before.slice(0, -1)})`;
+    else this.#error = outer === undefined ? line : `${outer}; ${line}`;
+    this.#linesSinceError = 0;
+  }
+}
