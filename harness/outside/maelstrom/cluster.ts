@@ -81,9 +81,10 @@ export class MaelstromCluster implements Cluster {
     const { operations, messages } = this.#counts;
     if (operations === 0) return [];
     const dropped = [this.#network, ...this.#members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
+    const lost = dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`;
     return [
-      `${(messages / operations).toFixed(2)} messages per operation: ${formatCount(messages)} among nodes and services, ` +
-        `for ${plural(operations, 'operation')}.${dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`}`,
+      `${(messages / operations).toFixed(2)} messages per operation: ${formatCount(messages)} ` +
+        `among nodes and services, for ${plural(operations, 'operation')}.${lost}`,
     ];
   }
 

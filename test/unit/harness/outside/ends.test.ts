@@ -50,7 +50,8 @@ describe('the end of a program', () => {
       'Stop: first',
     ],
     'a stack in Node.js': [
-      `a.js:1\nthrow new Error(text);\n^\n\nError: closed\n${frames('    at f (a.js:1:1)')}  code: 1\n}\n\nNode.js v24.0.0`,
+      'a.js:1\nthrow new Error(text);\n^\n\n' +
+        `Error: closed\n${frames('    at f (a.js:1:1)')}  code: 1\n}\n\nNode.js v24.0.0`,
       'Error: closed',
     ],
     'a panic in Rust': [
