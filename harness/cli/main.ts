@@ -37,6 +37,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   shrink: async () => (await import('./shrink/command.ts')).shrinkCommand(),
   report: async () => (await import('./report.ts')).reportCommand(),
   serve: async () => (await import('./serve/command.ts')).serveCommand(),
+  maelstrom: async () => (await import('./maelstrom/command.ts')).maelstromCommand(await COMMANDS['serve']()),
   up: async () => (await import('./up.ts')).upCommand(),
   dfs: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
   job: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),

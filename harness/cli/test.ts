@@ -101,13 +101,13 @@ export function testCommand(): Command {
     .option('--json', 'print a JSON object a line for each run')
     .addHelpText('after', EXAMPLES)
     .action(async (target: string, options: TestOptions) => {
-      process.exitCode = await runTests(target, options);
+      process.exitCode = await runPrepared(await prepare(target, options), options);
     });
 }
 
-async function runTests(reference: string, options: TestOptions): Promise<number> {
+/** Runs the test once for each seed. Returns the exit code. */
+export async function runPrepared(prepared: Prepared, options: TestOptions): Promise<number> {
   const count = wholeNumber('--test-count', options.testCount, 1);
-  const prepared = await prepare(reference, options);
   outDirectory(options.out);
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', prepared);
   if (shrinkBudget(options) !== undefined) requireSimulator('--shrink', prepared);
@@ -205,7 +205,9 @@ export async function runOnce(
   const { target, targetModule, workload, runtime, nemesis } = prepared;
   const { directory, runId, started } = createRun(options.out, target.name, seed);
   const reference = prepared.plan.target;
-  const command = commandOf({ ...prepared.plan, target: targetInCommand(reference) }, options, seed);
+  const command =
+    prepared.command?.(seed) ??
+    commandOf({ ...prepared.plan, target: targetInCommand(reference) }, options, seed);
   const plan = { ...prepared.plan, seed, runId, started, command, ...originOf(reference) };
   reportRunAways(directory);
   try {

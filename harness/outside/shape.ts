@@ -121,6 +121,9 @@ const RUNNING = only({
 const MAELSTROM = only({
   kind: z.literal('maelstrom'),
   command: TEXT,
+  nodes: LIST.min(1).optional(),
+  print: z.array(z.enum(['stderr', 'send', 'receive'])).optional(),
+  latencyDistribution: z.enum(['constant', 'uniform', 'exponential']).optional(),
   args: LIST.optional(),
   env: TEXTS.optional(),
   latencyMs: z.number().nonnegative().optional(),

@@ -133,6 +133,12 @@ export interface Running<Port extends string = string> extends Omit<Protocol<Por
 export interface Maelstrom {
   readonly args?: readonly string[];
   readonly env?: Texts;
+  /** Names of the nodes. They replace `nodes` of the target, which numbers them from n0. */
+  readonly nodes?: readonly NodeId[];
+  /** What to print while the test runs: the nodes' logs, and messages when they are sent or received. */
+  readonly print?: readonly ('stderr' | 'send' | 'receive')[];
+  /** How delays vary around `latencyMs`. Default: `constant`. */
+  readonly latencyDistribution?: 'constant' | 'uniform' | 'exponential';
   /** Delay of messages between nodes, and to and from services. Default: 0. */
   readonly latencyMs?: number;
   /** Time for a node to answer `init`. Default: 10 s. */

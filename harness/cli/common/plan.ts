@@ -65,6 +65,8 @@ export interface Prepared {
   /** The faults of the schedule file, if one is given. */
   readonly faults?: readonly GivenFault[];
   readonly plan: Omit<TestPlan, 'seed' | 'runId' | 'started' | 'command'>;
+  /** The command that repeats the run with this seed. Default: that of `splitbrain test`. */
+  readonly command?: (seed: string) => string;
 }
 
 export function requireVariant(target: Target, name: string | undefined): void {
