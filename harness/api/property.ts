@@ -6,7 +6,8 @@ import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import fc from 'fast-check';
 import { faults as stockFaults } from '../../nemesis/index.ts';
-import type { FaultFamily } from '../cluster/fault.ts';
+import { ableKinds, type FaultFamily } from '../cluster/fault.ts';
+import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { importUserModule } from '../base/entry-points.ts';
 import { UsageError } from '../base/errors.ts';
 import { rate, timeLimit } from '../generator/index.ts';
@@ -212,7 +213,7 @@ function drawing(
     ...(variant === undefined ? {} : { variant }),
     workloads: [workload.name],
     nodeCounts: [nodes],
-    parts: faults.map((family) => ({ family, kinds: Object.keys(family.kinds) })),
+    parts: faults.map((family) => ({ family, kinds: ableKinds(family, simRuntime.abilities) })),
     concurrency,
     rate: perSecond,
     timeLimitMs,

@@ -9,7 +9,10 @@ import type { NodeId } from '../node/program.ts';
 export type Addresses<Port extends string = string> = Readonly<Record<Port, string>>;
 
 export interface NodeAddresses<Port extends string = string> {
-  /** Where the harness and its clients reach the node. Partitions between nodes do not affect these addresses. */
+  /**
+   * Where to dial the node. Partitions between nodes do not affect these addresses. Under the fault `clients`, a client
+   * gets the addresses of proxies on 127.0.0.1.
+   */
   readonly reach: Addresses<Port>;
   /** Where other nodes reach this node. Redirects contain these addresses. */
   readonly advertised: Addresses<Port>;
@@ -89,6 +92,33 @@ export interface ClientSockets {
   destroy(): void;
 }
 
+/** A fault between the clients of an outside system and some of its nodes. */
+export interface ClientTrouble {
+  /** `cut-off` stalls all connections. The others drop, delay or cut an answer, or send a request twice. */
+  readonly kind: 'cut-off' | 'drop' | 'delay' | 'cut' | 'twice';
+  readonly nodes: readonly NodeId[];
+  /** The first request is always struck, and this share of the later ones. */
+  readonly share: number;
+  readonly delayMs: number;
+}
+
+/** What the proxies have seen of a trouble. */
+export interface TroubleTally {
+  /** Requests that it could have struck. */
+  readonly requests: number;
+  /** Answers that were withheld, copies that were answered, or connections that were cut off. */
+  readonly struck: number;
+  /** Why the trouble cannot have the effect that it should, with the remedy. */
+  readonly obstacle: string | undefined;
+}
+
+/** The proxies in front of the addresses that clients dial (outside/client-proxies.ts). A trouble is an object. */
+export interface ClientTroubles {
+  begin(trouble: ClientTrouble): void;
+  /** Ends this trouble, and resolves when it holds no connection any more. Calling it twice is safe. */
+  end(trouble: ClientTrouble): Promise<TroubleTally>;
+}
+
 /** The part of a cluster that clients of an outside system use (outside/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
@@ -99,4 +129,6 @@ export interface SystemAccess {
   /** Whether the harness has killed the node, and has not started it again. */
   isKilled(node: NodeId): boolean;
   sockets(): ClientSockets;
+  /** Present if the plan has the ability `client-proxy`. */
+  readonly troubles: ClientTroubles | undefined;
 }

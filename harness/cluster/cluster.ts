@@ -41,6 +41,8 @@ export type Ability =
   | 'corrupt'
   | 'slow-close'
   | 'names'
+  /** Proxies between the clients of an outside system and its nodes. */
+  | 'client-proxy'
   /** Wrong wall clocks. Monotonic clocks stay correct. */
   | 'clock'
   /** Fields of `DiskTrouble`. */

@@ -105,11 +105,11 @@ export function wayOf(
   return { means: ways.some(({ means }) => means === 'emulated') ? 'emulated' : 'native', how };
 }
 
-/** The named kinds of a family that a runtime with these abilities supports. */
+/** The kinds that are drawn on a runtime with these abilities, unless the user names some. */
 export function ableKinds(family: FaultFamily, abilities: Abilities): string[] {
-  return Object.keys(family.kinds).filter((kind) =>
-    needsOf(family, kind).every((ability) => abilities.has(ability)),
-  );
+  return Object.keys(family.kinds)
+    .filter((kind) => family.onRequest?.includes(kind) !== true)
+    .filter((kind) => needsOf(family, kind).every((ability) => abilities.has(ability)));
 }
 
 function isList(needs: FaultFamily['needs']): needs is readonly Ability[] {
@@ -144,6 +144,8 @@ export interface FaultFamily {
   readonly aimed?: Aiming;
   /** Abilities that the runtime must have, for all kinds or for each. */
   readonly needs: readonly Ability[] | Readonly<Partial<Record<string, readonly Ability[]>>>;
+  /** Abilities that the family uses where a runtime has them. That runtime prepares them, as it does for `needs`. */
+  readonly uses?: readonly Ability[];
   /** A feature that the target must have. `calls`: its clients send every request by `ClientContext.call`. */
   readonly asks?: 'membership' | 'calls';
   /** Default number of spare nodes. */
@@ -162,6 +164,8 @@ export interface FaultFamily {
   readonly intervalMsMin?: number;
   /** Kinds that are drawn twice as often as the others. */
   readonly favourites?: readonly string[];
+  /** Kinds that are drawn only if the user names them, because many correct systems fail under them. */
+  readonly onRequest?: readonly string[];
   /**
    * Says where parameters of this kind are wrong, as in `.nodes.0: expected a string`. Undefined if they are right.
    * Without this function, parameters that users write need only have the form of drawn ones.

@@ -21,12 +21,13 @@ import { isSlip, thrownWords } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
+import { ClientProxies } from './client-proxies.ts';
 import { notUnderFaketime, tryClock } from './clock-trial.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { HttpClient } from './http.ts';
 import { strictly } from './launch.ts';
 import { OutputLog } from './output-log.ts';
-import { WatchedSockets, notesOn } from './sockets.ts';
+import { ClientWatch, WatchedSockets } from './sockets.ts';
 import type { Protocol } from './system.ts';
 
 const READY_MS = 60_000;
@@ -51,7 +52,8 @@ export class OutsideCluster implements Cluster {
   readonly #protocol: Protocol;
   readonly #deployment: Deployment;
   readonly #http: HttpClient;
-  readonly #repeated = new Set<string>();
+  readonly #watch = new ClientWatch();
+  readonly #proxies: ClientProxies | undefined;
   readonly #logs = new Map<NodeId, OutputLog>();
   readonly #killed = new Set<NodeId>();
   readonly #stopping = new AbortController();
@@ -83,17 +85,20 @@ export class OutsideCluster implements Cluster {
     this.runtime = deployment.runtime;
     for (const part of Object.keys(PARTS) as (keyof Parts)[])
       Object.assign(this, { [part]: deployment[part] });
+    if (plan.abilities?.has('client-proxy') === true)
+      this.#proxies = new ClientProxies(this.#watch, plan.seed);
     this.system = {
       entries: deployment.entries ?? plan.nodes,
       keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',
-      access: (node, timeoutMs) => this.#access(node, timeoutMs, this.#killed),
+      access: (node, timeoutMs) => this.#access(node, timeoutMs, true),
       isKilled: (node) => this.#killed.has(node),
-      sockets: () => new WatchedSockets(this.#repeated),
+      sockets: () => new WatchedSockets(this.#watch),
+      troubles: this.#proxies,
     };
   }
 
   get notes(): readonly string[] {
-    return [...(this.#deployment.notes ?? []), ...notesOn(this.#repeated), ...this.#notes.values()];
+    return [...(this.#deployment.notes ?? []), ...this.#watch.notes, ...this.#notes.values()];
   }
 
   async start(): Promise<void> {
@@ -108,6 +113,7 @@ export class OutsideCluster implements Cluster {
       throw new HarnessError(`system.setup failed: ${thrownWords(error)}`, { cause: error });
     });
     await this.#deployment.settle?.();
+    for (const id of this.#everyone) await this.#proxies?.open(id, this.#deployment.addresses(id));
     this.#hasStarted = true;
   }
 
@@ -192,6 +198,7 @@ export class OutsideCluster implements Cluster {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
+    this.#proxies?.close();
     if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
     try {
       await this.#deployment.stop();
@@ -268,19 +275,24 @@ export class OutsideCluster implements Cluster {
     return within(timeoutMs, question?.(this.#access(node, timeoutMs)));
   }
 
-  /** @param killed nodes that get no request, because a proxy would accept it and leave its outcome unknown */
-  #access(node: NodeId, timeoutMs: number, killed?: ReadonlySet<NodeId>): Access {
+  get #everyone(): NodeId[] {
+    return [...this.nodes, ...(this.#deployment.bystanders ?? [])];
+  }
+
+  /** Only clients go through the proxies, so the probes suffer no fault of theirs. */
+  #access(node: NodeId, timeoutMs: number, isClient = false): Access {
     const deadline = performance.now() + timeoutMs;
     const accessOf = (id: NodeId): NodeAccess => {
       const addresses = this.#deployment.addresses(id);
-      const reach = strictly(addresses.reach);
-      const addressOf = (port: string): string => {
-        if (killed?.has(id) === true) throw new NeverSent(`${id} is down`);
-        return reach[port];
-      };
-      return { id, reach, advertised: strictly(addresses.advertised), ...this.#http.to(addressOf, deadline) };
+      const reach = strictly((isClient ? this.#proxies?.reach(id) : undefined) ?? addresses.reach);
+      const http = this.#http.to((port) => {
+        // A proxy would accept the request, and leave its outcome unknown.
+        if (isClient && this.#killed.has(id)) throw new NeverSent(`${id} is down`);
+        return { dial: reach[port], address: addresses.reach[port] };
+      }, deadline);
+      return { id, reach, advertised: strictly(addresses.advertised), ...http };
     };
-    const nodes = [...this.nodes, ...(this.#deployment.bystanders ?? [])].map(accessOf);
+    const nodes = this.#everyone.map(accessOf);
     return { ...accessOf(node), nodes, timeoutMs };
   }
 

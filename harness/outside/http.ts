@@ -4,6 +4,8 @@
  */
 import http from 'node:http';
 import https from 'node:https';
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import { exchange } from '../cluster/call.ts';
 import type { Json } from '../base/json.ts';
 import {
@@ -16,6 +18,12 @@ import {
 } from '../cluster/access.ts';
 import { sending } from './sockets.ts';
 import type { Protocol } from './system.ts';
+
+/** A node's own address, and the one to dial, which may be that of a proxy. */
+interface Destination {
+  readonly address: string;
+  readonly dial: string;
+}
 
 /** Keeps the connections to one cluster alive. */
 export class HttpClient {
@@ -30,9 +38,9 @@ export class HttpClient {
   }
 
   /** The helpers for one node. `deadline` is a time of `performance.now()`. */
-  to(addressOf: (port: string) => string, deadline: number): Http {
+  to(destinationOf: (port: string) => Destination, deadline: number): Http {
     const request: Http['request'] = async (port, path, options = {}) =>
-      this.#send(addressOf(port), path, options, Math.ceil(deadline - performance.now()));
+      this.#send(destinationOf(port), path, options, Math.ceil(deadline - performance.now()));
     const withJson =
       (method: string) =>
       async <Answer>(port: string, path: string, body?: Json): Promise<Answer> => {
@@ -46,18 +54,33 @@ export class HttpClient {
     this.#agent.destroy();
   }
 
-  async #send(address: string, path: string, request: HttpRequest, timeoutMs: number): Promise<HttpResponse> {
+  async #send(to: Destination, path: string, request: HttpRequest, timeoutMs: number): Promise<HttpResponse> {
     if (timeoutMs <= 0) throw new NeverSent('the time of the operation was over');
     const { method = 'GET', body = '' } = request;
-    const headers = { ...this.#headers, ...request.headers };
     const agent = this.#agent;
-    const options = { ...hostAndPort(address), path, method, headers, agent };
+    const own = to.dial === to.address ? {} : asIfDialled(to.address);
+    const headers = { ...own.headers, ...this.#headers, ...request.headers };
+    const options = { ...own, ...hostAndPort(to.dial), path, method, headers, agent };
     const outcome = await sending(() =>
       exchange((agent instanceof https.Agent ? https : http).request(options), body, timeoutMs),
     );
     if ('response' in outcome) return outcome.response;
     throw outcome.isSent ? new Error(outcome.error) : new NeverSent(outcome.error);
   }
+}
+
+/** Behind a proxy, virtual hosts and certificates still go by the node's own address. */
+function asIfDialled(
+  address: string,
+): Pick<HttpRequest, 'headers'> & Pick<https.RequestOptions, 'checkServerIdentity'> {
+  const { host } = hostAndPort(address);
+  const headers = { host: address };
+  // Node.js takes a name from the header. Without a name, it would look for the proxy's address in the certificate.
+  if (isIP(host) === 0) return { headers };
+  return {
+    headers,
+    checkServerIdentity: (name, cert) => checkServerIdentity(isIP(name) === 0 ? name : host, cert),
+  };
 }
 
 /** An answer that is not JSON stays a string, and an empty one is null. */

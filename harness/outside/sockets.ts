@@ -5,6 +5,8 @@
  * Node.js announces each socket that it opens, and the asynchronous context tells which client opened it. A request
  * counts as repeated if a connection that had worked ended without an answer to it, and the same bytes then go out on
  * another one. This misses drivers that number their requests, or that have sockets in native code.
+ *
+ * The proxies (client-proxies.ts) learn here which sockets are in a handshake, and whether clients go round them.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
@@ -27,13 +29,30 @@ export async function sending<T extends { readonly isSent: boolean }>(request: (
   return outcome;
 }
 
-/** The warning for a run's reports. `repeated`: the kinds of operations whose requests a driver has repeated. */
-export function notesOn(repeated: ReadonlySet<string>): string[] {
-  if (repeated.size === 0) return [];
-  return [
-    `The client's driver repeated requests after lost answers (${[...repeated].join(', ')}). ` +
-      "They can take effect twice through no fault of the system: turn the driver's retries off.",
-  ];
+/** What the clients of one cluster were seen to do. */
+export class ClientWatch {
+  /** The kinds of operations whose requests a driver has repeated. */
+  readonly repeated = new Set<string>();
+  /** `host:port` of each connection that a driver has dialled, by name and by number. */
+  readonly dialled = new Set<string>();
+  /** The clients that are within `connect`. */
+  readonly connecting = new Set<WatchedSockets>();
+  hasSucceeded = false;
+
+  /** Warnings for a run's reports. */
+  get notes(): string[] {
+    if (this.repeated.size === 0) return [];
+    return [
+      `The client's driver repeated requests after lost answers (${[...this.repeated].join(', ')}). ` +
+        "They can take effect twice through no fault of the system: turn the driver's retries off, " +
+        'unless the system promises to recognize them.',
+    ];
+  }
+
+  /** Whether the socket with this local port belongs to a client that is within `connect`. */
+  isConnecting(port: number | undefined): boolean {
+    return [...this.connecting].some((client) => client.hasPort(port));
+  }
 }
 
 /** One operation of a client, or its `connect`. */
@@ -50,17 +69,27 @@ export class WatchedSockets implements ClientSockets {
   readonly #open = new Set<Socket>();
   /** Connections that had received data before this step. Newer ones may repeat a handshake, which is no retry. */
   #working = new Set<Socket>();
-  readonly #repeated: Set<string>;
+  readonly #watch: ClientWatch;
 
-  /** @param repeated receives the name of each step whose request was repeated */
-  constructor(repeated: Set<string>) {
-    this.#repeated = repeated;
+  constructor(watch: ClientWatch) {
+    this.#watch = watch;
   }
 
-  during<T>(name: string, work: () => Promise<T>): Promise<T> {
+  async during<T>(name: string, work: () => Promise<T>): Promise<T> {
     this.step = { name, requests: 0, latest: new Map() };
     this.#working = new Set([...this.#open].filter(({ bytesRead }) => bytesRead > 0));
-    return owner.run(this, work);
+    if (name === 'connect') this.#watch.connecting.add(this);
+    try {
+      const result = await owner.run(this, work);
+      this.#watch.hasSucceeded ||= name !== 'connect';
+      return result;
+    } finally {
+      this.#watch.connecting.delete(this);
+    }
+  }
+
+  hasPort(port: number | undefined): boolean {
+    return [...this.#open].some(({ localPort }) => localPort === port);
   }
 
   hasSent(): boolean {
@@ -70,6 +99,11 @@ export class WatchedSockets implements ClientSockets {
   add(socket: Socket): void {
     this.#open.add(socket);
     socket.once('close', () => this.#open.delete(socket));
+    let name: string | undefined;
+    socket.once('lookup', (_error, _address, _family, host) => (name = host));
+    socket.on('connectionAttempt', (address, port) => {
+      for (const host of [address, name ?? address]) this.#watch.dialled.add(`${host}:${port}`);
+    });
     // Node.js resets `write` right after it announces a socket, so wrap that method afterwards.
     queueMicrotask(() => {
       if (socket.bytesWritten > 0) this.step.requests++;
@@ -90,7 +124,7 @@ export class WatchedSockets implements ClientSockets {
     step.requests++;
     for (const [other, request] of step.latest) {
       const isLost = other !== socket && other.destroyed && other.bytesRead === request.bytesRead;
-      if (isLost && bytes.includes(request.bytes)) this.#repeated.add(step.name);
+      if (isLost && bytes.includes(request.bytes)) this.#watch.repeated.add(step.name);
     }
     if (this.#working.has(socket) && bytes.length >= REQUEST_BYTES_MIN)
       step.latest.set(socket, { bytes, bytesRead: socket.bytesRead });

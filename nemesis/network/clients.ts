@@ -2,12 +2,16 @@
  * Cuts clients off from some nodes: requests and answers are lost, while the nodes still hear each other. A leader
  * that no client can reach stays leader, because the other nodes find it healthy. Confirmed by a client's request,
  * which is lost, and a probe of the harness, which is answered.
+ *
+ * The clients of an outside system have connections of their own. Proxies cut them off, and bring about the further
+ * kinds of this family (lost-answers.ts).
  */
-import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import type { Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
+import { UsageError } from '../../harness/base/errors.ts';
+import { AIMED_KINDS, AIMING, drawNodes, NODES } from '../common/aim.ts';
 import {
   confirmEach,
   confirmHealed,
@@ -16,6 +20,7 @@ import {
   type Observation,
 } from '../common/confirm.ts';
 import { defineNodeFamily } from '../common/family.ts';
+import { byProxies, lostAnswers } from './lost-answers.ts';
 
 const ANSWER_MS = 1000;
 /** Client timeout, about 100 times a normal answer. */
@@ -39,7 +44,7 @@ async function isUnreachable(node: NodeId, ledger: FaultLedger): Promise<Observa
   return !(await reaches(node, ledger, Math.max(SILENCE_MS, PATIENCE * tookMs)));
 }
 
-export function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
+function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
   const { cluster } = ledger;
   // The ledger identifies a cut by its array object, so each fault needs its own copy.
   const cut = [...nodes];
@@ -63,15 +68,37 @@ export function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fa
   };
 }
 
-export const clients = defineNodeFamily({
+const cutOff = defineNodeFamily({
   name: 'clients',
-  summary: 'clients cannot reach some nodes, while other nodes can',
+  summary: 'clients cannot reach some nodes while other nodes can, or lose the answers of an outside system',
   searchShare: 0.3,
   ...AIMED_KINDS,
   needs: [],
-  asks: 'calls',
   parameters: NODES,
-  draw: drawNodes,
+  draw(kind, nodes, random, aim) {
+    if (aim === undefined) return drawNodes(kind, nodes, random);
+    throw new UsageError(`clients:${kind} names its nodes already; leave "@${aim}" out`);
+  },
   states: ['running'],
-  strike: (nodes, _, ledger) => cutClientsOff(nodes, ledger),
+  strike: (nodes, _, ledger) =>
+    ledger.cluster.system === undefined
+      ? cutClientsOff(nodes, ledger)
+      : byProxies({ kind: 'cut-off', nodes, share: 1, delayMs: 0 }, ledger),
 });
+
+const familyOf = (kind: string): FaultFamily =>
+  Object.hasOwn(lostAnswers.kinds, kind) ? lostAnswers : cutOff;
+
+export const clients: FaultFamily = {
+  ...cutOff,
+  kinds: { ...lostAnswers.kinds, ...cutOff.kinds },
+  aimed: AIMING,
+  needs: Object.fromEntries(Object.keys(lostAnswers.kinds).map((kind) => [kind, ['client-proxy']])),
+  uses: ['client-proxy'],
+  favourites: [...AIMED_KINDS.favourites, 'drop', 'delay', 'cut'],
+  // A repeated increment or write fails a correct system that never promised to recognize it.
+  onRequest: ['twice'],
+  parametersProblem: (kind, parameters) => familyOf(kind).parametersProblem?.(kind, parameters),
+  plan: (kind, ...rest) => familyOf(kind).plan(kind, ...rest),
+  aim: (plan, ledger) => familyOf(plan.kind).aim(plan, ledger),
+};

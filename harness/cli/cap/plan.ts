@@ -172,8 +172,8 @@ function kindsOf(
   runtime: Runtime,
 ): readonly string[] {
   if (kinds.length < ableKinds(family, runtime.abilities).length) return kinds;
+  if (Object.hasOwn(family.kinds, MINORITY)) return [MINORITY];
   if (family.aimed !== undefined) return kinds.map((kind) => `${kind}@${MINORITY}`);
-  const isKind = Object.hasOwn(family.kinds, MINORITY);
   const isForm = family.explicit !== undefined && family.explicit.problem(MINORITY, nodes) === undefined;
-  return isKind || isForm ? [MINORITY] : kinds;
+  return isForm ? [MINORITY] : kinds;
 }

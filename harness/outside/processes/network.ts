@@ -8,12 +8,12 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { allLinks, linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
 import { Gate } from '../../cluster/links/gate.ts';
+import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { listenOnLoopback } from '../../cluster/ports.ts';
 import { HarnessError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
-import { Relay, type Route } from './relay.ts';
 
 export class ProxyNetwork {
   readonly #takeCensus: (everywhere: boolean) => Promise<Census>;

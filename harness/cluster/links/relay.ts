@@ -1,6 +1,6 @@
 /**
- * One connection through a proxy. Unlike node programs (cluster/links/link-proxy.ts), outside systems send both ways on
- * a connection. So each direction passes the gate of its own link, and the faults stay within what TCP can show:
+ * One connection through a proxy. Unlike node programs (link-proxy.ts), outside systems send both ways on a
+ * connection. So each direction passes the gate of its own link, and the faults stay within what TCP can show:
  *
  * - A cut holds back bytes, FIN and RST in silence. They arrive in order when it heals, as TCP would retransmit them.
  * - Against a one-way cut, bytes flow until a window is full, because their acknowledgements are cut.
@@ -8,10 +8,10 @@
  *   never learns of it, and it is reset when the cut heals.
  */
 import { connect, type Socket } from 'node:net';
-import { BytePump } from '../../cluster/links/byte-pump.ts';
-import type { Gate } from '../../cluster/links/gate.ts';
-import { breakOff, LOOPBACK } from '../../cluster/links/link-proxy.ts';
-import type { Parcel } from '../../cluster/links/message-shaper.ts';
+import { BytePump } from './byte-pump.ts';
+import type { Gate } from './gate.ts';
+import { breakOff, LOOPBACK } from './link-proxy.ts';
+import type { Parcel } from './message-shaper.ts';
 
 /** Bytes after which a sender waits for an acknowledgement. */
 const WINDOW_BYTES = 64 * 1024;
@@ -42,23 +42,24 @@ export class Relay {
     return [...this.route.forth, ...this.route.back];
   }
 
-  /** Connects to the receiver. `port` is undefined if that is down. */
-  open(port: number | undefined): void {
+  /** Connects to the receiver, and returns that connection if there is one. `port` is undefined if it is down. */
+  open(port: number | undefined, host = LOOPBACK): Socket | undefined {
     const [inbound] = this.#sockets;
-    if (inbound.destroyed) return;
+    if (inbound.destroyed) return undefined;
     if (isAnyCut(this.gates)) {
       this.#isUnanswered = true;
       inbound.resume();
     } else if (port === undefined) {
       this.reset();
     } else {
-      const outbound = this.#adopt(connect({ host: LOOPBACK, port, noDelay: true, allowHalfOpen: true }));
+      const outbound = this.#adopt(connect({ host, port, noDelay: true, allowHalfOpen: true }));
       this.#pumps = [
         this.#pump(inbound, outbound, 'forth', 'back'),
         this.#pump(outbound, inbound, 'back', 'forth'),
       ];
       this.proceed();
     }
+    return this.#sockets.at(1);
   }
 
   /** Acts on a change of the route or its gates. */
@@ -68,7 +69,11 @@ export class Relay {
   }
 
   reset(): void {
-    for (const socket of this.#sockets) breakOff(socket);
+    for (const socket of this.#sockets) {
+      // A reset would wait for the handshake, which another machine may never answer.
+      if (socket.connecting) socket.destroy();
+      else breakOff(socket);
+    }
   }
 
   #adopt(socket: Socket): Socket {

@@ -1,0 +1,180 @@
+/**
+ * The proxies between the clients of an outside system and its nodes, for the fault `clients`. One stands in front of
+ * each address that a deployment gives, so they work alike for containers, processes and running clusters. This file
+ * decides which requests are struck, and client-connection.ts strikes them.
+ */
+import { createServer, type Server, type Socket } from 'node:net';
+import {
+  type Addresses,
+  type ClientTrouble,
+  type ClientTroubles,
+  type NodeAddresses,
+  type TroubleTally,
+  hostAndPort,
+} from '../cluster/access.ts';
+import { type Runtime, emulated } from '../cluster/cluster.ts';
+import { Gate } from '../cluster/links/gate.ts';
+import { LOOPBACK } from '../cluster/links/link-proxy.ts';
+import { listenOnLoopback } from '../cluster/ports.ts';
+import { createRandom, type Random } from '../base/random.ts';
+import { Bell } from '../base/time.ts';
+import type { NodeId } from '../node/program.ts';
+import { ClientConnection } from './client-connection.ts';
+import type { ClientWatch } from './sockets.ts';
+
+/** Other protocols keep state in a connection: a copy on a new one could miss its login, database or transaction. */
+const HTTP_REQUEST = /^[A-Z]+ \S+ HTTP\/1\.[01]\r\n/;
+
+const DIAL_REACH = 'let the driver dial only `reach`; `nodes` has it beside each `advertised` address';
+
+/** Adds the ability that every runtime of an `OutsideCluster` has. */
+export function withClientProxies(runtime: Runtime): Runtime {
+  const way = emulated('a proxy in front of each address that clients dial');
+  return { ...runtime, abilities: new Map([...runtime.abilities, ['client-proxy', way]]) };
+}
+
+/** The proxies of one node. */
+interface Front {
+  readonly own: NodeAddresses;
+  readonly reach: Record<string, string>;
+  /** Cut while clients are cut off. */
+  readonly gate: Gate;
+  readonly connections: Set<ClientConnection>;
+}
+
+/** The course of one trouble. */
+class Course {
+  readonly over = new Bell();
+  requests = 0;
+  /** Requests that the kind of trouble cannot strike. */
+  unfit = 0;
+  struck = 0;
+  readonly stalled = new WeakSet<ClientConnection>();
+  /** The strikes that still hold a connection. */
+  readonly strikes = new Set<Promise<unknown>>();
+}
+
+export class ClientProxies implements ClientTroubles {
+  readonly #watch: ClientWatch;
+  readonly #random: Random;
+  readonly #fronts = new Map<NodeId, Front>();
+  readonly #servers: Server[] = [];
+  readonly #inForce = new Map<ClientTrouble, Course>();
+  #wasAsked = false;
+  #isClosed = false;
+
+  constructor(watch: ClientWatch, seed: string) {
+    this.#watch = watch;
+    this.#random = createRandom(seed).fork('client proxies');
+  }
+
+  async open(node: NodeId, own: NodeAddresses): Promise<void> {
+    const front: Front = { own, reach: {}, gate: new Gate(this.#random), connections: new Set() };
+    this.#fronts.set(node, front);
+    for (const [name, address] of Object.entries(own.reach)) {
+      const options = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true };
+      const server = createServer(options, (inbound) => this.#accept(node, front, inbound, address));
+      front.reach[name] = `${LOOPBACK}:${await listenOnLoopback(server)}`;
+      this.#servers.push(server);
+      // The cluster may be stopped while it starts.
+      if (this.#isClosed) this.close();
+    }
+  }
+
+  /** The addresses of the node's proxies, once they are open. */
+  reach(node: NodeId): Addresses | undefined {
+    return this.#fronts.get(node)?.reach;
+  }
+
+  begin(trouble: ClientTrouble): void {
+    this.#inForce.set(trouble, new Course());
+    this.#setGates();
+  }
+
+  async end(trouble: ClientTrouble): Promise<TroubleTally> {
+    const course = this.#inForce.get(trouble) ?? new Course();
+    this.#inForce.delete(trouble);
+    course.over.ring();
+    this.#setGates();
+    await Promise.all(course.strikes);
+    return { requests: course.requests, struck: course.struck, obstacle: this.#obstacle(trouble, course) };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const server of this.#servers.splice(0)) server.close();
+    for (const { over } of this.#inForce.values()) over.ring();
+    this.#inForce.clear();
+    for (const { connections } of this.#fronts.values()) for (const each of connections) each.relay.reset();
+  }
+
+  #accept(node: NodeId, { gate, connections }: Front, inbound: Socket, address: string): void {
+    const connection: ClientConnection = new ClientConnection(inbound, hostAndPort(address), {
+      gate,
+      ownGate: new Gate(this.#random),
+      stalled: () => this.#countStall(node, connection),
+      asked: (request) => {
+        // A handshake is spared, or the request behind it would seldom arrive.
+        if (!this.#watch.isConnecting(inbound.remotePort)) this.#asked(node, connection, request);
+      },
+      closed: () => connections.delete(connection),
+    });
+    connections.add(connection);
+    connection.open();
+  }
+
+  #countStall(node: NodeId, connection: ClientConnection): void {
+    this.#wasAsked = true;
+    for (const [{ kind, nodes }, course] of this.#inForce) {
+      if (kind !== 'cut-off' || !nodes.includes(node) || course.stalled.has(connection)) continue;
+      course.stalled.add(connection);
+      course.struck++;
+    }
+  }
+
+  #asked(node: NodeId, connection: ClientConnection, request: Buffer): void {
+    this.#wasAsked = true;
+    for (const [{ kind, nodes, share, delayMs }, course] of this.#inForce) {
+      if (kind === 'cut-off' || !nodes.includes(node) || connection.isStruck) continue;
+      if (kind === 'twice' && !HTTP_REQUEST.test(request.toString('latin1'))) {
+        course.unfit++;
+        continue;
+      }
+      // The first request is always struck, so that a run of a few operations meets the fault every time.
+      const isFirst = course.requests++ === 0;
+      if (!isFirst && !this.#random.chance(share)) continue;
+      const strike = connection.strike(kind, {
+        request,
+        delayMs,
+        isEarly: isFirst || this.#random.chance(0.5),
+        over: course.over,
+        struck: () => course.struck++,
+      });
+      course.strikes.add(strike);
+      void strike.then(() => course.strikes.delete(strike));
+    }
+  }
+
+  #setGates(): void {
+    const cutOff = [...this.#inForce.keys()].flatMap(({ kind, nodes }) => (kind === 'cut-off' ? nodes : []));
+    for (const [node, { gate, connections }] of this.#fronts) {
+      const wasCut = gate.isCut;
+      gate.isCut = cutOff.includes(node);
+      // A relay notices a new cut at its next bytes. Told now, it would stop reading, and nothing could be counted.
+      if (wasCut && !gate.isCut) for (const { relay } of connections) relay.proceed();
+    }
+  }
+
+  #obstacle({ nodes }: ClientTrouble, { requests, unfit }: Course): string | undefined {
+    for (const [node, { own }] of this.#fronts) {
+      const direct = [...Object.values(own.reach), ...Object.values(own.advertised)].find((address) =>
+        this.#watch.dialled.has(address.replace(/[[\]]/g, '')),
+      );
+      if (direct !== undefined && nodes.includes(node))
+        return `a client dialled ${node} at ${direct}, past the proxy: ${DIAL_REACH}`;
+    }
+    if (this.#watch.hasSucceeded && !this.#wasAsked) return `no request has passed a proxy: ${DIAL_REACH}`;
+    if (unfit > 0 && requests === 0) return 'only plain HTTP/1 can be sent twice: use clients:drop+cut';
+    return undefined;
+  }
+}
