@@ -44,8 +44,7 @@ export class ClientWatch {
     if (this.repeated.size === 0) return [];
     return [
       `The client's driver repeated requests after lost answers (${[...this.repeated].join(', ')}). ` +
-        "They can take effect twice through no fault of the system: turn the driver's retries off, " +
-        'unless the system promises to recognize them.',
+        "Unless the system recognizes them, they take effect twice: turn the driver's retries off.",
     ];
   }
 

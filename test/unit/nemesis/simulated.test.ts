@@ -9,6 +9,9 @@ import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
+import { ableKinds } from '../../../harness/cluster/fault.ts';
+import { simRuntime } from '../../../harness/runtimes/sim/runtime.ts';
+import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import {
   ALL,
@@ -59,7 +62,7 @@ describe('fault families on simulated nodes', () => {
 
   // Membership has tests of its own.
   for (const family of faults.filter(({ asks }) => asks === undefined)) {
-    for (const kind of Object.keys(family.kinds)) {
+    for (const kind of ableKinds(family, simRuntime.abilities)) {
       const name = `${family.name}:${kind}`;
       const module = moduleFor(family.name, kind);
       // Among three nodes, this shape cuts nothing.
@@ -122,7 +125,7 @@ describe('fault families on simulated nodes', () => {
       for (const kind of Object.keys(family.kinds)) {
         const plan = (seed: number): unknown => family.plan(kind, NODES, createRandom(seed));
         assert.deepEqual(plan(5), plan(5), `${family.name}:${kind}`);
-        if (family.aimed === undefined) continue;
+        if (family.aimed === undefined || Object.hasOwn(AIMS, kind)) continue;
         const { parameters } = family.plan(kind, NODES, createRandom(5), 'n3-n1');
         assert.deepEqual((parameters as JsonObject)['nodes'], ['n3', 'n1']);
         assert.throws(() => family.plan(kind, NODES, createRandom(5), 'n9'), UsageError);
@@ -157,7 +160,7 @@ describe('fault families on simulated nodes', () => {
   it('should name the nodes that it found, so that the fault can be repeated', async () => {
     const cluster = await started();
     for (const family of faults.filter(({ asks, name }) => asks === undefined && name !== 'hunt')) {
-      for (const kind of Object.keys(family.kinds).filter((name) => name !== 'flaky')) {
+      for (const kind of ableKinds(family, simRuntime.abilities).filter((name) => name !== 'flaky')) {
         const ledger = createLedger(cluster);
         const fault = await family.aim(family.plan(kind, NODES, createRandom(1)), ledger);
         if (typeof fault === 'string') continue;

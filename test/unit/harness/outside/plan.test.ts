@@ -55,7 +55,6 @@ describe('plan for an outside system', () => {
     ],
     [IMAGE, { nemesis: 'power' }, /--nemesis power: .*lacks: power/],
     [IMAGE, { nemesis: 'clock' }, /--nemesis clock: .*lacks: clock; .*clock/],
-    [IMAGE, { nemesis: 'clients' }, /db has clients with connections of their own/],
     [IMAGE, { nemesis: 'membership' }, /db is an outside system/],
     [BOTH, { runtime: 'sim' }, /--runtime sim: .* can be simulated; use --runtime docker or process/],
     [IMAGE, { runtime: 'process' }, /without a `command`; use --runtime docker$/],
@@ -91,7 +90,8 @@ describe('plan for an outside system', () => {
     }
     const { stdout } = await splitbrain(['faults', file]);
     assert.match(stdout, /docker +process\n +partition/);
-    assert.doesNotMatch(stdout, /crash-point|clients:/);
+    assert.doesNotMatch(stdout, /crash-point/);
+    assert.match(stdout, /clients: drop, delay, cut, twice +emulated +emulated/);
   });
 
   it('should name the field and the node of a wrong argument', () => {
