@@ -27,8 +27,8 @@ describe('lost answers on real services', function () {
   const isFound = ({ checks }) =>
     checks.some(({ checker, valid }) => checker === 'linearizable' && valid === false);
 
-  function assertPassed({ valid, summary, faults }, kinds: string[]): void {
-    assert.equal(valid, true, summary);
+  function assertPassed({ valid, summary, checks, faults }, kinds: string[]): void {
+    assert.equal(valid, true, `${summary}\n${JSON.stringify(checks.flatMap(({ problems }) => problems))}`);
     assert.ok(
       faults.some(({ kind, confirmed }) => confirmed && kinds.includes(kind)),
       `no ${kinds.join(' or ')} was confirmed`,
@@ -43,8 +43,7 @@ describe('lost answers on real services', function () {
 
   it('should find it by requests that arrive twice, and not by kills', async () => {
     assert.ok(isFound(await run(TALLY, 'clients:twice', 1, ...BROKEN)));
-    const { valid, summary } = await run(TALLY, 'kill', 1, ...BROKEN);
-    assert.equal(valid, true, summary);
+    assertPassed(await run(TALLY, 'kill', 1, ...BROKEN), ['one', 'minority', 'majority', 'all']);
   });
 
   for (const seed of SEEDS) {

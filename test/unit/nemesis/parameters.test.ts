@@ -6,11 +6,14 @@ import { simRuntime } from '../../../harness/runtimes/sim/runtime.ts';
 import type { FaultFamily } from '../../../harness/cluster/fault.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
+import { withClientProxies } from '../../../harness/outside/client-proxies.ts';
 import { scheduleOf } from '../../../harness/run/faults/schedule.ts';
 import { readSchedule } from '../../../harness/run/faults/schedule-file.ts';
 import { faults, kill } from '../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { familyOf, NODES } from './simulated-nodes.ts';
+
+const ABLE = withClientProxies(simRuntime);
 
 describe('parameters of faults', () => {
   const scratch = temporaryDirectory();
@@ -19,7 +22,7 @@ describe('parameters of faults', () => {
   function read(given: Json, families: readonly FaultFamily[] = faults): ReturnType<typeof readSchedule> {
     const file = join(scratch.path, 'faults.json');
     writeFileSync(file, JSON.stringify(given));
-    return readSchedule(file, { families, runtime: simRuntime, nodes: NODES, timeLimitMs: 10_000 });
+    return readSchedule(file, { families, runtime: ABLE, nodes: NODES, timeLimitMs: 10_000 });
   }
 
   it('should be accepted, and stay as they are, when a schedule gives them as they were drawn', () => {
