@@ -97,7 +97,7 @@ export interface ClientTrouble {
   /** `cut-off` stalls all connections. The others drop, delay or cut an answer, or send a request twice. */
   readonly kind: 'cut-off' | 'drop' | 'delay' | 'cut' | 'twice';
   readonly nodes: readonly NodeId[];
-  /** The first request is always struck, and this share of the later ones. */
+  /** The first answer is always struck, and this share of the later ones. */
   readonly share: number;
   readonly delayMs: number;
 }

@@ -66,7 +66,10 @@ export class ClientConnection {
 
   open(): void {
     const outbound = this.relay.open(this.#node.port, this.#node.host);
-    if (outbound === undefined) return this.#around.stalled();
+    if (outbound === undefined) {
+      this.#around.stalled();
+      return;
+    }
     this.#inbound.on('data', (bytes: Buffer) => this.#sent(bytes));
     // Ahead of the relay's own listener, so that a strike can close the gate on these bytes.
     outbound.prependListener('data', (bytes: Buffer) => {

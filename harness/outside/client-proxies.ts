@@ -140,8 +140,9 @@ export class ClientProxies implements ClientTroubles {
         course.unfit++;
         continue;
       }
-      // The first request is always struck, so that a run of a few operations meets the fault every time.
-      const isFirst = course.requests++ === 0;
+      course.requests++;
+      // The first answer is always struck, so that a run of a few operations meets the fault every time.
+      const isFirst = course.struck + course.strikes.size === 0;
       if (!isFirst && !this.#random.chance(share)) continue;
       const strike = connection.strike(kind, {
         request,

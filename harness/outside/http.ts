@@ -28,13 +28,13 @@ interface Destination {
 /** Keeps the connections to one cluster alive. */
 export class HttpClient {
   readonly #headers: HttpRequest['headers'];
-  readonly #agent: http.Agent;
+  readonly #tls: https.AgentOptions | undefined;
+  /** By the nodes' own hosts. */
+  readonly #agents = new Map<string, http.Agent>();
 
   constructor({ headers, tls }: Protocol['http'] = {}) {
     this.#headers = headers;
-    const kept = { keepAlive: true };
-    this.#agent =
-      tls === undefined ? new http.Agent(kept) : new https.Agent({ ...kept, ...(tls as https.AgentOptions) });
+    this.#tls = tls as https.AgentOptions | undefined;
   }
 
   /** The helpers for one node. `deadline` is a time of `performance.now()`. */
@@ -51,36 +51,41 @@ export class HttpClient {
   }
 
   close(): void {
-    this.#agent.destroy();
+    for (const agent of this.#agents.values()) agent.destroy();
+  }
+
+  /** Behind a proxy, a certificate must still be for the node's own host. */
+  #agentFor(host: string): http.Agent {
+    const agent =
+      this.#agents.get(host) ??
+      (this.#tls === undefined
+        ? new http.Agent({ keepAlive: true })
+        : new https.Agent({
+            keepAlive: true,
+            checkServerIdentity: (name, cert) => checkServerIdentity(isIP(name) === 0 ? name : host, cert),
+            ...this.#tls,
+          }));
+    this.#agents.set(host, agent);
+    return agent;
   }
 
   async #send(to: Destination, path: string, request: HttpRequest, timeoutMs: number): Promise<HttpResponse> {
     if (timeoutMs <= 0) throw new NeverSent('the time of the operation was over');
     const { method = 'GET', body = '' } = request;
-    const agent = this.#agent;
-    const own = to.dial === to.address ? {} : asIfDialled(to.address);
-    const headers = { ...own.headers, ...this.#headers, ...request.headers };
-    const options = { ...own, ...hostAndPort(to.dial), path, method, headers, agent };
+    const agent = this.#agentFor(hostAndPort(to.address).host);
+    // Virtual hosts go by this header, and Node.js takes the name for TLS from it.
+    const headers = {
+      ...(to.dial !== to.address && { host: to.address }),
+      ...this.#headers,
+      ...request.headers,
+    };
+    const options = { ...hostAndPort(to.dial), path, method, headers, agent };
     const outcome = await sending(() =>
       exchange((agent instanceof https.Agent ? https : http).request(options), body, timeoutMs),
     );
     if ('response' in outcome) return outcome.response;
     throw outcome.isSent ? new Error(outcome.error) : new NeverSent(outcome.error);
   }
-}
-
-/** Behind a proxy, virtual hosts and certificates still go by the node's own address. */
-function asIfDialled(
-  address: string,
-): Pick<HttpRequest, 'headers'> & Pick<https.RequestOptions, 'checkServerIdentity'> {
-  const { host } = hostAndPort(address);
-  const headers = { host: address };
-  // Node.js takes a name from the header. Without a name, it would look for the proxy's address in the certificate.
-  if (isIP(host) === 0) return { headers };
-  return {
-    headers,
-    checkServerIdentity: (name, cert) => checkServerIdentity(isIP(name) === 0 ? name : host, cert),
-  };
 }
 
 /** An answer that is not JSON stays a string, and an empty one is null. */

@@ -49,7 +49,10 @@ export function byProxies(asked: ClientTrouble, { cluster }: FaultLedger): Fault
   return {
     description: describe(trouble),
     nodes: asked.nodes,
-    inject: () => Promise.resolve(troubles.begin(trouble)),
+    inject() {
+      troubles.begin(trouble);
+      return Promise.resolve();
+    },
     confirm: () => Promise.resolve(maskedBecause('the proxies count until it ends')),
     conclude: async () => confirmationOf(trouble, await troubles.end(trouble)),
     async heal() {
