@@ -7,7 +7,7 @@
  * - `connect` throws, or the function throws `NeverSent` before any of its bytes has left: `fail`;
  * - anything else: `info`. The connection is closed, and the next process opens a new one.
  */
-import { EventEmitter } from 'node:events';
+import type { EventEmitter } from 'node:events';
 import type { Client, ClientContext, ClientFactory, Completion, Invocation } from '../client/client.ts';
 import { within } from '../base/settle.ts';
 import { messageOf } from '../base/errors.ts';
@@ -160,7 +160,8 @@ class OperationsClient implements Client {
 
 /** Adds an `error` listener. Drivers emit that event for a broken connection, and it would crash the harness. */
 function guarded(connection: unknown): unknown {
-  if (connection instanceof EventEmitter && connection.listenerCount('error') === 0)
-    connection.on('error', () => undefined);
+  // Not `instanceof`: ioredis only copies the methods of EventEmitter.
+  const emitter = connection as Partial<EventEmitter> | null | undefined;
+  if (emitter?.listenerCount?.('error') === 0) emitter.on?.('error', () => undefined);
   return connection;
 }

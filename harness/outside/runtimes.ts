@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { UsageError } from '../base/errors.ts';
+import { withClientProxies } from './client-proxies.ts';
 import type { System } from './system.ts';
 
 /** Makes a runtime. `base` is the directory at which relative paths start. */
@@ -50,7 +51,11 @@ export function runtimeOfSystem(
   const names = [...makers.keys()];
   const chosen = name ?? names[0];
   const make = makers.get(chosen);
-  if (make !== undefined) return make(dirname(fileURLToPath(targetModule)));
+  if (make !== undefined) {
+    const runtime = make(dirname(fileURLToPath(targetModule)));
+    // Maelstrom's programs have no addresses: the harness is their network.
+    return system.kind === 'maelstrom' ? runtime : runtime.then(withClientProxies);
+  }
   const need = system.kind === 'service' ? NEEDS[chosen] : undefined;
   const why =
     chosen === 'sim'

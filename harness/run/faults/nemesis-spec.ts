@@ -160,7 +160,8 @@ function partOf(words: string, environment: FaultEnvironment): NemesisPart {
 }
 
 export function abilitiesOf(parts: readonly NemesisPart[]): Set<Ability> {
-  return new Set(parts.flatMap(({ family, kinds }) => kinds.flatMap((kind) => needsOf(family, kind))));
+  const needed = parts.flatMap(({ family, kinds }) => kinds.flatMap((kind) => needsOf(family, kind)));
+  return new Set([...needed, ...parts.flatMap(({ family }) => family.uses ?? [])]);
 }
 
 export function sparesWanted(parts: readonly NemesisPart[]): number {

@@ -1,8 +1,9 @@
 /** Shrinking passes for faults: fewer faults, simpler kinds, rounder numbers, shorter durations. */
-import type { FaultFamily, FaultPlan } from '../../../cluster/fault.ts';
+import { ableKinds, type FaultFamily, type FaultPlan } from '../../../cluster/fault.ts';
 import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { createRandom } from '../../../base/random.ts';
+import { simRuntime } from '../../../runtimes/sim/runtime.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { sizeOfPlan } from '../size.ts';
@@ -65,7 +66,7 @@ function replaced(scenario: Scenario, index: number, fault: ScheduledFault): Sce
 /** Simpler faults that the family draws, the simplest first. */
 function instead(plan: FaultPlan, family: FaultFamily, nodes: readonly NodeId[]): FaultPlan[] {
   const random = createRandom('simpler');
-  const drawn = Object.keys(family.kinds).flatMap((kind) =>
+  const drawn = ableKinds(family, simRuntime.abilities).flatMap((kind) =>
     Array.from({ length: DRAWS }, (_, draw) => family.plan(kind, nodes, random.fork(`${kind}/${draw}`))),
   );
   const different = [...new Map(drawn.map((other) => [canonical(other as unknown as Json), other])).values()];
