@@ -32,7 +32,15 @@ export async function diagnose(): Promise<Finding[]> {
   const [disk, docker] = await Promise.all([diagnoseDisk([process.cwd(), tmpdir()]), diagnoseDocker()]);
   // Unlike the machine's free memory, this respects the limit of a container in which the harness runs.
   const memory = diagnoseMemory(process.availableMemory());
-  return [diagnoseNode(process.versions.node), disk, memory, ...docker];
+  return [diagnoseNode(process.versions.node), disk, memory, ...docker, await diagnoseLoopDevices()];
+}
+
+async function diagnoseLoopDevices(): Promise<Finding> {
+  const name = 'Loop devices';
+  const { loopDiskObstacle } = await import('../engine/process/loop-disk.ts');
+  const obstacle = loopDiskObstacle();
+  if (obstacle === undefined) return { name, status: 'ok', detail: 'ext4 can be mounted' };
+  return { name, status: 'limited', detail: obstacle, cost: 'outside systems cannot suffer the fault power' };
 }
 
 export function exitCodeOf(findings: readonly Finding[]): number {

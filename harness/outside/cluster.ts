@@ -79,6 +79,7 @@ export class OutsideCluster implements Cluster {
     const deployment = deploy({
       log: (node) => this.#log(node),
       access: (node, timeoutMs) => this.#access(node, timeoutMs),
+      kill: (node) => this.kill(node),
       stopped: this.#stopping.signal,
     });
     this.#deployment = deployment;

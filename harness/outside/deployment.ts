@@ -13,6 +13,8 @@ export interface Site {
   /** The log of a node, or of a bystander (see `Deployment.bystanders`). */
   readonly log: (node: NodeId) => OutputLog;
   readonly access: (node: NodeId, timeoutMs: number) => Access;
+  /** Kills the node as the fault `kill` does, so that clients know it to be down. */
+  readonly kill: (node: NodeId) => Promise<void>;
   /** Aborts when the cluster is stopped, which may happen while it starts. */
   readonly stopped: AbortSignal;
 }

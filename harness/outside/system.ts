@@ -88,7 +88,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly user?: string;
   /** Containers: the limit of memory. Default: none. */
   readonly memoryMiB?: number;
-  /** Containers: the size of the data directory in tests that fill it. */
+  /** The size of the data directory in tests that fill it (containers) or cut its power. */
   readonly diskMiB?: number;
   /**
    * Processes: `per-peer` gives each node a separate address for each peer, which identifies the sender of a

@@ -4,7 +4,7 @@
  * does not answer. Each cause of death is a family of its own, so that such faults can overlap.
  */
 import type { Ability, NodeState } from '../../harness/cluster/cluster.ts';
-import type { FaultFamily } from '../../harness/cluster/fault.ts';
+import type { Confirmation, FaultFamily } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
 import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -26,11 +26,13 @@ export interface Crash extends Pick<FaultFamily, 'searchShare'> {
   /** The states in which this cause can kill a node. */
   readonly states: readonly NodeState[];
   readonly die: (node: NodeId, cluster: FullCluster) => Promise<void>;
+  /** Probes what else the death of these nodes must have done. Undefined if this cluster has no such probe. */
+  readonly aftermath?: (died: readonly NodeId[], cluster: FullCluster) => Promise<Confirmation> | undefined;
   /** Errors that nodes may log before they die; see `Fault.errors`. */
   readonly errors?: readonly string[];
 }
 
-export function crashFamily({ word, die, errors, ...family }: Crash): FaultFamily {
+export function crashFamily({ word, die, aftermath, errors, ...family }: Crash): FaultFamily {
   return defineNodeFamily({
     ...AIMED_KINDS,
     ...family,
@@ -40,11 +42,20 @@ export function crashFamily({ word, die, errors, ...family }: Crash): FaultFamil
     strike(nodes, _, ledger) {
       const { cluster } = ledger;
       const outage = createOutage(ledger);
+      const died: NodeId[] = [];
       return {
         ...inState(nodes, word, { stops: true }),
         ...(errors === undefined ? {} : { errors }),
-        inject: () => outage.begin(nodes, family.states, (node) => die(node, cluster)),
-        confirm: () => confirmEach(nodes, 'down', (node) => isDown(node, cluster)),
+        inject: () =>
+          outage.begin(nodes, family.states, (node) => {
+            died.push(node);
+            return die(node, cluster);
+          }),
+        confirm() {
+          const down = confirmEach(nodes, 'down', (node) => isDown(node, cluster));
+          const more = aftermath?.(died, cluster);
+          return more === undefined ? down : Promise.all([down, more]).then(both);
+        },
         async heal() {
           await outage.end(nodes);
           return confirmHealed(nodes, 'answering again', ledger, (node) =>
@@ -54,4 +65,9 @@ export function crashFamily({ word, die, errors, ...family }: Crash): FaultFamil
       };
     },
   });
+}
+
+/** Unlike in `joint`, a masked aftermath masks the whole fault: the death alone is only a kill. */
+function both([down, more]: readonly [Confirmation, Confirmation]): Confirmation {
+  return { ...(down.confirmed ? more : down), evidence: `${down.evidence}; ${more.evidence}` };
 }

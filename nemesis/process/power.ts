@@ -1,11 +1,34 @@
 /**
  * Cuts the power of nodes while they write. After the restart, a part of those writes may be on the disk, torn. A
  * program that trusts the end of its log without a checksum then reads garbage.
+ *
+ * An outside system loses what it has not synced, and a canary on its disk confirms that (harness/outside/power.ts).
  */
-import type { FaultFamily } from '../../harness/cluster/fault.ts';
+import { z } from 'zod';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import type { Confirmation, FaultFamily } from '../../harness/cluster/fault.ts';
+import type { NodeId } from '../../harness/node/program.ts';
 import { withChains } from './chain-kinds.ts';
 import { crashFamily } from './crash-family.ts';
+import { joint, maskedBecause } from '../common/confirm.ts';
 import { ALIVE } from '../common/outage.ts';
+
+const ANSWER_MS = 2000;
+const SEEN = z.object({ body: z.object({ isLost: z.boolean(), hadFiles: z.boolean() }) });
+
+async function confirmLoss(node: NodeId, cluster: Cluster): Promise<Confirmation> {
+  const seen = SEEN.safeParse(await cluster.call(node, '_/power', {}, ANSWER_MS)).data?.body;
+  if (seen === undefined) return { confirmed: false, evidence: `no probe saw the disk of ${node}` };
+  if (!seen.hadFiles)
+    return maskedBecause(`${node} had no file in its data directory, so it could lose nothing`);
+  if (!seen.isLost) return maskedBecause(`the kernel flushed the disk of ${node} during the cut`);
+  return { confirmed: true, evidence: `${node} lost an unsynced write and kept a synced one` };
+}
+
+async function confirmLosses(died: readonly NodeId[], cluster: Cluster): Promise<Confirmation> {
+  if (died.length === 0) return maskedBecause('all were down before the cut');
+  return joint(await Promise.all(died.toSorted().map((node) => confirmLoss(node, cluster))));
+}
 
 export const power: FaultFamily = withChains(
   crashFamily({
@@ -15,6 +38,7 @@ export const power: FaultFamily = withChains(
     word: 'without power',
     states: ALIVE,
     die: (node, cluster) => cluster.power.cut(node),
+    aftermath: (died, cluster) => cluster.system && confirmLosses(died, cluster),
   }),
   { torn: true, only: ['then-others', 'then-recovery'] },
 );

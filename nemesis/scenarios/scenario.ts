@@ -41,6 +41,8 @@ export const scenario = defineFamily({
     needs: rollingUpgrade.needs,
   },
   needs: each(({ needs }) => needs),
+  // For datacentre-loss, which also cuts clients off.
+  uses: ['client-proxy'],
   takesMs: { 'leaders-in-turn': 4500 },
   parameters: (kind) => find(kind).parameters,
   draw: (kind, nodes, random) => find(kind).draw(nodes, random, UPGRADE_TO.exec(kind)?.[2]),

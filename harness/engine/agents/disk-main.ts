@@ -13,8 +13,9 @@ import { serve } from './remote.ts';
 
 /** Linux's O_TMPFILE, for which Node has no constant. */
 const NAMELESS = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY;
-const TMPFS_MAGIC = 0x01021994;
+const [PATH, SIZE_MIB] = process.argv.slice(2);
 const BALLAST = Buffer.alloc(2 ** 20);
+const BLOCK_BYTES = 4096;
 const REFILL_MS = 20;
 const COPY_ATTEMPTS = 5;
 
@@ -67,14 +68,18 @@ class Disk extends Directory {
   }
 
   #fill(): { file: number; refill: NodeJS.Timeout } {
-    if (statfsSync(this.path).type !== TMPFS_MAGIC)
+    const { blocks, bsize } = statfsSync(this.path);
+    if (blocks * bsize > Math.ceil(Number(SIZE_MIB)) * 2 ** 20)
       throw new Error("the volume has no size of its own, and ballast would fill the machine's disk");
     const file = openSync(this.path, NAMELESS);
     const fill = (): void => {
-      try {
-        for (;;) writeSync(file, BALLAST);
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+      // ext4 may refuse a large write although some blocks are free.
+      for (const bytes of [BALLAST.length, BLOCK_BYTES]) {
+        try {
+          for (;;) writeSync(file, BALLAST, 0, bytes);
+        } catch (error) {
+          if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+        }
       }
     };
     fill();
@@ -103,4 +108,4 @@ function empty(directory: string): void {
 
 export type { Disk };
 
-await serve(new Disk(process.argv[2]));
+await serve(new Disk(PATH));

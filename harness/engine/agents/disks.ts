@@ -50,7 +50,12 @@ export class Disks {
   }
 
   of(node: NodeId): Remote<Disk> {
-    return this.#helper.at(`/disks/${node}`);
+    return this.#helper.at(`/disks/${node}`, String(this.sizeMiB(node) ?? 0));
+  }
+
+  /** Undefined unless the test may fill the disk. */
+  sizeMiB(node: NodeId): number | undefined {
+    return this.#options.volumes?.get(node)?.sizeMiB;
   }
 
   break(node: NodeId, trouble: DiskTrouble): Promise<void> {

@@ -42,8 +42,8 @@ export class HelperContainer<Served> {
   }
 
   /** A proxy for the script's object for this directory. Each directory has its own process, so none blocks another. */
-  at(directory: string): Remote<Served> {
-    const command = ['node', SCRIPT_PATH, directory];
+  at(directory: string, ...settings: string[]): Remote<Served> {
+    const command = ['node', SCRIPT_PATH, directory, ...settings];
     const ensureAgent =
       this.#agents.get(directory) ??
       untilDone(async () => Agent.start<unknown[]>(this.#site.engine, await this.start(), { command }));

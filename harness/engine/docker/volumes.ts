@@ -4,6 +4,7 @@
  */
 import type Docker from 'dockerode';
 import type { NodeId } from '../../node/program.ts';
+import type { DockerEngine } from './engine.ts';
 import { labelsFor } from './labels.ts';
 
 export interface Volume {
@@ -17,7 +18,19 @@ export function volumeOf(runId: string, node: NodeId): Volume {
   return { name: `splitbrain-${runId}-${node}`, labels: labelsFor(runId, node) };
 }
 
-/** The mount for a container. The engine creates the volume when it is first used. */
+/** Creates the volume on a directory of the engine's machine. Removing the volume leaves that directory alone. */
+export async function createVolumeAt(
+  engine: DockerEngine,
+  { name, labels }: Volume,
+  path: string,
+): Promise<void> {
+  const options = { type: 'none', o: 'bind', device: path };
+  await engine.ask(`create the volume ${name}`, (docker) =>
+    docker.createVolume({ Name: name, Labels: labels, Driver: 'local', DriverOpts: options }),
+  );
+}
+
+/** The mount for a container. Unless the volume exists, the engine creates it when it is first used. */
 export function volumeMount({ name, labels, sizeMiB }: Volume, path: string): Docker.MountSettings {
   const options =
     sizeMiB === undefined

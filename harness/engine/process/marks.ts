@@ -3,7 +3,18 @@
  * behind. Node programs end by themselves when their harness dies, but paused nodes and other programs do not. The file
  * identifies the harness and each node by mark (harness/engine/owner.ts), and nodes also by tag (group.ts).
  */
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
@@ -14,6 +25,7 @@ import { killGroup, type Group } from './group.ts';
 
 /** An unfinished record of this age must have been left by a dead process. */
 const WRITING_MS_MAX = 60_000;
+const MOUNTS = '/proc/self/mounts';
 
 const RECORD = z.object({
   owner: z.string(),
@@ -37,7 +49,7 @@ export class RunMarks {
     this.#write();
   }
 
-  /** Makes a temporary directory that is closed to other users, and is removed with the record. */
+  /** Makes a temporary directory that is closed to other users, and is removed with the record and its mounts. */
   privateDirectory(...names: string[]): string {
     this.#write();
     const directory = join(filesOf(this.#file), ...names);
@@ -88,7 +100,21 @@ function filesOf(record: string): string {
   return record.replace(/json$/, 'files');
 }
 
+/** Detaches the disks of a run (loop-disk.ts). The kernel frees each loop device when its last user has gone. */
+function unmountBelow(directory: string): void {
+  if (!existsSync(MOUNTS) || !existsSync(directory)) return;
+  const prefix = `${realpathSync(directory)}/`;
+  const unescaped = (path: string): string =>
+    path.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
+  for (const line of readFileSync(MOUNTS, 'utf8').trim().split('\n')) {
+    const path = unescaped(line.split(' ')[1]);
+    // Another harness may be removing the same run. If a mount stays, removing its directory reports it.
+    if (path.startsWith(prefix)) spawnSync('umount', ['--lazy', path]);
+  }
+}
+
 function removeRecord(file: string): void {
+  unmountBelow(filesOf(file));
   rmSync(filesOf(file), { recursive: true, force: true, maxRetries: 3 });
   rmSync(file, { force: true });
 }

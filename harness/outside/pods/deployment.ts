@@ -15,13 +15,16 @@ import {
 } from '../../cluster/cluster.ts';
 import { EngineRun, type EngineOptions, type Infrastructure } from '../../engine/engine-run.ts';
 import { nodeAddress } from '../../engine/docker/network.ts';
+import { createVolumeAt } from '../../engine/docker/volumes.ts';
+import { RunMarks } from '../../engine/process/marks.ts';
 import { allOrAbort, oneAtATime, settleAll, within } from '../../base/settle.ts';
-import { HarnessError, messageOf } from '../../base/errors.ts';
+import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
+import { Power } from '../power.ts';
 import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { Holder, namesOf } from './holder.ts';
 import { ensureUserImage } from './image.ts';
@@ -38,6 +41,9 @@ const LINK_PROBES = new Set(['ping', 'heard', 'connections']);
 /** The agents' port, unless a pod declares it. It lies above the ports that Linux gives to outgoing connections. */
 const AGENT_PORT = 64_777;
 const LAUNCH_MS = 60_000;
+export const ENGINE_ELSEWHERE =
+  'the Docker engine does not see the disks that splitbrain mounts: ' +
+  "run splitbrain on the engine's machine and outside a container, or use --runtime process";
 
 export interface PodsOptions extends EngineOptions {
   readonly readyTimeoutMs?: number | undefined;
@@ -57,6 +63,8 @@ export class Pods implements Deployment {
   readonly #launchMs: number;
   readonly #holders = new Map<NodeId, Holder>();
   readonly #pods = new Map<NodeId, Pod>();
+  /** Present if the test has mounted disks on this machine. */
+  #marks: RunMarks | undefined;
 
   readonly links: Parts['links'] = {
     cut: (links) => {
@@ -78,6 +86,7 @@ export class Pods implements Deployment {
   };
 
   readonly disks: Parts['disks'];
+  readonly power: Power;
   readonly clocks: Parts['clocks'];
   readonly processors: Parts['processors'];
   readonly memory: Parts['memory'] = {
@@ -106,7 +115,8 @@ export class Pods implements Deployment {
       container: (node) => of(this.#pods, node).program.container,
       state: (node) => this.state(node),
     });
-    this.disks = this.#resources.disks;
+    this.power = new Power(this.#resources.disks, site);
+    this.disks = this.power.disks;
     this.clocks = this.#resources.clocks;
     this.processors = this.#resources.processors;
   }
@@ -120,13 +130,15 @@ export class Pods implements Deployment {
     });
     const infra = await this.#run.prepare(stopped);
     progress(`a pod for each node on network ${infra.network.cidr}`);
-    await this.#resources.start(infra.image);
+    if (this.#plan.abilities?.has('power') === true) await this.#startOnLoopDisks(infra);
+    else await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
     await launchInOrder([...images.keys()], (id) => of(this.#pods, id), this.#launchOptions);
   }
 
   async settle(): Promise<void> {
     this.notes.push(...(await settle([...this.#pods.values()], this.#launchOptions)));
+    await this.power.flush();
   }
 
   addresses(node: NodeId): NodeAddresses {
@@ -144,7 +156,7 @@ export class Pods implements Deployment {
 
   restart(node: NodeId): Promise<void> {
     this.#outages.note('down', [node], false);
-    return of(this.#pods, node).program.start();
+    return this.power.inTurn(node, () => of(this.#pods, node).program.start());
   }
 
   pause(node: NodeId): Promise<void> {
@@ -170,6 +182,7 @@ export class Pods implements Deployment {
   }
 
   async probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    if (name === 'power') return { kind: 'answer', body: this.power.probe(node) };
     if (!LINK_PROBES.has(name)) return this.#resources.probe(node, name, body, timeoutMs);
     try {
       const answer = of(this.#holders, node).order({ ...body, name } as AgentOrder);
@@ -187,9 +200,10 @@ export class Pods implements Deployment {
     );
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     for (const holder of this.#holders.values()) holder.close();
-    return this.#run.remove();
+    await this.power.idle();
+    await this.#run.remove().finally(() => this.#marks?.remove());
   }
 
   get #launchOptions(): LaunchOptions {
@@ -198,6 +212,27 @@ export class Pods implements Deployment {
 
   #noteLinks(how: string, links: readonly Link[], isInForce: boolean): void {
     for (const link of links) this.#outages.note(`${linkName(link)} ${how}`, [link.from, link.to], isInForce);
+  }
+
+  /** Starts the resources with each data volume on a disk that can lose power. */
+  async #startOnLoopDisks({ engine, runId, image }: Infrastructure): Promise<void> {
+    const { disks } = this.#resources;
+    this.#marks = new RunMarks(runId);
+    for (const spec of this.#specs.filter(({ id }) => this.#plan.nodes.includes(id))) {
+      const volume = dataVolumeOf(spec, runId);
+      if (volume === undefined)
+        throw new UsageError(`the fault power needs a volume for the data of ${spec.id}`);
+      const path = this.power.mount(spec.id, this.#marks, disks.sizeMiB(spec.id) ?? spec.diskMiB);
+      await createVolumeAt(engine, volume, path);
+    }
+    try {
+      await this.#resources.start(image);
+      await disks.mount();
+    } catch (error) {
+      // The path exists only inside our mount, so an engine in a virtual machine or another namespace misses it.
+      if (!/failed to mount local volume/.test(messageOf(error))) throw error;
+      throw new UsageError(`the fault power is impossible, because ${ENGINE_ELSEWHERE}`, { cause: error });
+    }
   }
 
   async #makePods(infra: Infrastructure, images: ReadonlyMap<NodeId, string>): Promise<void> {

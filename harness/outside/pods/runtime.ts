@@ -1,10 +1,13 @@
 /** The runtime `docker` for outside systems: which faults reach a program in a pod, and by which means. */
 import { emulated, native, type Abilities, type Runtime } from '../../cluster/cluster.ts';
+import { findAddress } from '../../engine/docker/address.ts';
 import type { EngineOptions } from '../../engine/engine-run.ts';
+import { reapMarked } from '../../engine/process/marks.ts';
 import { dockerRuntime } from '../../runtimes/docker/runtime.ts';
 import { OutsideCluster } from '../cluster.ts';
+import { withPower } from '../power.ts';
 import type { Protocol } from '../system.ts';
-import { Pods, SHAPES } from './deployment.ts';
+import { ENGINE_ELSEWHERE, Pods, SHAPES } from './deployment.ts';
 import { resourceAbilities } from './resources/resources.ts';
 import type { PodsSpec } from './spec.ts';
 
@@ -19,11 +22,9 @@ const ABILITIES: Abilities = new Map([
 export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineOptions = {}): Runtime {
   const settings = { ...options, readyTimeoutMs: protocol.readyTimeoutMs };
   const nodes = spec.pods.filter(({ id }) => spec.nodes?.includes(id) ?? true);
-  const { abilities, lacks } = resourceAbilities({
-    hasData: nodes.every(({ data }) => data !== undefined),
-    hasClock: protocol.clock !== undefined,
-  });
-  return {
+  const hasData = nodes.every(({ data }) => data !== undefined);
+  const { abilities, lacks } = resourceAbilities({ hasData, hasClock: protocol.clock !== undefined });
+  const runtime: Runtime = {
     ...dockerRuntime,
     summary: 'one pod a node: your image, unchanged, beside a container that holds its network',
     abilities: new Map([...ABILITIES, ...abilities]),
@@ -32,5 +33,10 @@ export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineO
       corrupt: 'the kernel drops a damaged packet before the program sees it; use packets:loss',
     },
     create: (plan) => new OutsideCluster(plan, protocol, (site) => new Pods(spec, plan, site, settings)),
+    // The containers go first, because they use the disks.
+    reap: async () => [...(await dockerRuntime.reap()), ...reapMarked()],
   };
+  if (!hasData) return withPower(runtime, 'every node needs a volume for its data');
+  const isLocal = (options.engine?.address ?? findAddress()).startsWith('unix:');
+  return isLocal ? withPower(runtime) : withPower(runtime, ENGINE_ELSEWHERE);
 }

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { z } from 'zod';
-import type { ClusterPlan, NodeState, Reply } from '../../cluster/cluster.ts';
+import type { ClusterPlan, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
 import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
 import { diskFaults } from '../../engine/process/disk-faults.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
@@ -15,6 +15,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { launchOf, portNames } from '../launch.ts';
+import { Power } from '../power.ts';
 import type { Placement, Service } from '../system.ts';
 import { takeCensus } from './census.ts';
 import { ProxyNetwork } from './network.ts';
@@ -27,7 +28,8 @@ const BYTE = z.object({ file: z.string(), offset: z.int().nonnegative() });
 export class ProcessDeployment implements Deployment {
   readonly runtime = 'process';
   readonly links: ProxyNetwork;
-  readonly disks = diskFaults((node) => this.#node(node));
+  readonly disks: Parts['disks'];
+  readonly power: Power;
   readonly #service: Service;
   readonly #program: Program;
   readonly #plan: ClusterPlan;
@@ -43,6 +45,11 @@ export class ProcessDeployment implements Deployment {
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
+    this.power = new Power(
+      diskFaults((node) => this.#node(node)),
+      site,
+    );
+    this.disks = this.power.disks;
     this.links = new ProxyNetwork(plan.nodes, plan.seed, (everywhere) => takeCensus(this.#all, everywhere));
     this.#pings = new Pings(plan.nodes, this.links);
   }
@@ -54,7 +61,11 @@ export class ProcessDeployment implements Deployment {
   async start(): Promise<void> {
     this.#plan.progress(`${this.#program.command} for each node, a proxy before every port`);
     for (const id of this.#plan.nodes) {
-      const node = new ServiceNode(id, this.#program, this.#marks, this.#site);
+      const data =
+        this.#plan.abilities?.has('power') === true
+          ? this.power.mount(id, this.#marks, this.#service.diskMiB)
+          : this.#marks.privateDirectory(id, 'data');
+      const node = new ServiceNode(id, this.#program, this.#marks, this.#site, data);
       this.#nodes.set(id, node);
       await node.reservePorts(portNames(this.#service));
       const reach = Object.fromEntries(
@@ -65,6 +76,10 @@ export class ProcessDeployment implements Deployment {
     await this.#pings.open();
     for (const node of this.#all) node.install(launchOf(this.#service, await this.#place(node)));
     await settleAll(this.#all.map((node) => node.start()));
+  }
+
+  settle(): Promise<void> {
+    return this.power.flush();
   }
 
   addresses(node: NodeId): NodeAddresses {
@@ -92,7 +107,7 @@ export class ProcessDeployment implements Deployment {
   }
 
   async restart(node: NodeId): Promise<void> {
-    await this.#node(node).start();
+    await this.power.inTurn(node, () => this.#node(node).start());
   }
 
   async pause(node: NodeId): Promise<void> {
@@ -119,6 +134,7 @@ export class ProcessDeployment implements Deployment {
   async stop(): Promise<void> {
     try {
       await settleAll(this.#all.map((node) => node.stop()));
+      await this.power.idle();
       this.#marks.remove();
     } finally {
       this.#pings.close();
@@ -127,6 +143,7 @@ export class ProcessDeployment implements Deployment {
   }
 
   #answer(node: ServiceNode, name: string, body: JsonObject): JsonObject {
+    if (name === 'power') return this.power.probe(node.id);
     if (node.isDown) throw new Error(`${node.id} is down`);
     switch (name) {
       case 'ping': {

@@ -41,10 +41,10 @@ export class ServiceNode {
   #launch: Launch | undefined;
   #process: NodeProcess | undefined;
 
-  constructor(id: NodeId, program: Program, marks: RunMarks, site: Site) {
+  constructor(id: NodeId, program: Program, marks: RunMarks, site: Site, data: string) {
     this.id = id;
     this.config = marks.privateDirectory(id, 'config');
-    this.disk = new NodeDirectory(marks.privateDirectory(id, 'data'));
+    this.disk = new NodeDirectory(data);
     this.#program = program;
     this.#marks = marks;
     this.#site = site;

@@ -1,6 +1,6 @@
 /**
  * The runtime `process` of a service: a program of this machine, without root or Docker. It has the faults that
- * signals, proxies and changes to files can bring about.
+ * signals, proxies and changes to files can bring about. Only power loss needs root.
  */
 import {
   emulated,
@@ -16,6 +16,7 @@ import { DISK_ABILITIES } from '../../engine/process/disk-faults.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { OutsideCluster } from '../cluster.ts';
+import { withPower } from '../power.ts';
 import type { Service } from '../system.ts';
 import { ProcessDeployment } from './deployment.ts';
 
@@ -49,7 +50,7 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
     );
   }
   const program = { command: resolveCommand(system.command, base), cwd: base };
-  return {
+  return withPower({
     name: 'process',
     summary: 'local processes for each node, a proxy before every port; needs neither root nor Docker',
     abilities: ABILITIES,
@@ -61,7 +62,7 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
     create: (plan) =>
       new OutsideCluster(plan, system, (site) => new ProcessDeployment(system, program, plan, site)),
     reap: () => processRuntime.reap(),
-  };
+  });
 }
 
 async function availability(command: string): Promise<Availability> {

@@ -53,7 +53,7 @@ describe('plan for an outside system', () => {
       { nemesis: 'crash-point' },
       /--nemesis crash-point: .* cannot do it to db .*it can do partition, kill/,
     ],
-    [IMAGE, { nemesis: 'power' }, /--nemesis power: .*lacks: power/],
+    [IMAGE, { nemesis: 'power:then-others' }, /--nemesis power:then-others: .*lacks: .*crash-point/],
     [IMAGE, { nemesis: 'clock' }, /--nemesis clock: .*lacks: clock; .*clock/],
     [IMAGE, { nemesis: 'membership' }, /db is an outside system/],
     [BOTH, { runtime: 'sim' }, /--runtime sim: .* can be simulated; use --runtime docker or process/],

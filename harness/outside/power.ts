@@ -1,0 +1,123 @@
+/**
+ * Power loss for the nodes of an outside system, as processes or in containers. In a test that needs it, each data
+ * directory lies on a disk of its own (engine/process/loop-disk.ts), which the harness mounts on its machine.
+ */
+import { UsageError } from '../base/errors.ts';
+import type { JsonObject } from '../base/json.ts';
+import { oneAtATime, settleAll } from '../base/settle.ts';
+import { emulated, type DiskTrouble, type Parts, type Runtime } from '../cluster/cluster.ts';
+import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle } from '../engine/process/loop-disk.ts';
+import type { RunMarks } from '../engine/process/marks.ts';
+import type { NodeId } from '../node/program.ts';
+import type { Site } from './deployment.ts';
+
+/** The image is sparse, so only the part in use takes space. */
+const DISK_MIB = 4096;
+const WAY = emulated('the data lies on a loop device, and goes back to what has reached that device');
+
+type Disks = Required<Omit<Parts['disks'], 'break'>> & Pick<Parts['disks'], 'break'>;
+
+/** Gives a runtime the ability `power`, or else the reason why it lacks it. */
+export function withPower(runtime: Runtime, obstacle = loopDiskObstacle()): Runtime {
+  if (obstacle !== undefined) return { ...runtime, lacks: { ...runtime.lacks, power: obstacle } };
+  return { ...runtime, abilities: new Map([...runtime.abilities, ['power', WAY]]) };
+}
+
+interface Supply {
+  readonly disk: LoopDisk;
+  /** Cuts and other faults change the files one after another. */
+  readonly serially: ReturnType<typeof oneAtATime>;
+  trouble?: DiskTrouble;
+  /** What the probes saw at the latest cut. */
+  seen?: JsonObject;
+}
+
+export class Power {
+  /** The deployment's other disk faults. Their damage is durable, so that a cut neither undoes nor worsens it. */
+  readonly disks: Disks;
+  readonly #inner: Disks;
+  readonly #site: Pick<Site, 'kill'>;
+  readonly #supplies = new Map<NodeId, Supply>();
+
+  constructor(disks: Disks, site: Pick<Site, 'kill'>) {
+    this.#inner = disks;
+    this.#site = site;
+    this.disks = {
+      flip: (node, places) => this.#durably(node, () => disks.flip(node, places)),
+      unflip: (node, bits) => this.#durably(node, () => disks.unflip(node, bits)),
+      truncate: (node, places) => this.#durably(node, () => disks.truncate(node, places)),
+      swap: (node, pairs) => this.#durably(node, () => disks.swap(node, pairs)),
+      load: (saved) => this.#durably(saved.node, () => disks.load(saved)),
+      wipe: (node) => this.#durably(node, () => disks.wipe(node)),
+      save: (node) => this.inTurn(node, () => disks.save(node)),
+      ...(disks.break && { break: (node, trouble) => this.inTurn(node, () => this.#break(node, trouble)) }),
+    };
+  }
+
+  /** Makes the node's disk, and returns the path of its empty data directory. Removing the marks removes the disk. */
+  mount(node: NodeId, marks: RunMarks, sizeMiB = DISK_MIB): string {
+    if (sizeMiB < LOOP_MIB_MIN)
+      throw new UsageError(`system.diskMiB: the fault power needs at least ${LOOP_MIB_MIN}, not ${sizeMiB}`);
+    const disk = new LoopDisk(marks.privateDirectory(node, 'disk'), sizeMiB);
+    this.#supplies.set(node, { disk, serially: oneAtATime() });
+    return disk.data;
+  }
+
+  /** Call when the test begins. A real machine would have written the files of its installation long ago. */
+  flush(): Promise<void> {
+    return settleAll([...this.#supplies.keys()].map((node) => this.#durably(node, () => Promise.resolve())));
+  }
+
+  async cut(node: NodeId): Promise<void> {
+    const supply = this.#supplies.get(node);
+    if (supply === undefined)
+      throw new UsageError(
+        "The nodes are not prepared for power: add it to the abilities of the test's plan.",
+      );
+    await supply.serially(async () => {
+      const { disk, trouble = {} } = supply;
+      const isFull = trouble.full === true;
+      let hadFiles = false;
+      try {
+        const isLost = await disk.cut(async () => {
+          await this.#site.kill(node);
+          hadFiles = disk.hasFiles;
+          // The files need room to go back.
+          if (isFull) await this.#inner.break?.(node, {});
+        });
+        supply.seen = { isLost, hadFiles };
+      } finally {
+        if (isFull) await this.#inner.break?.(node, trouble);
+      }
+    });
+  }
+
+  /** Answers the probe `power`, which is about the latest cut. */
+  probe(node: NodeId): JsonObject {
+    return this.#supplies.get(node)?.seen ?? {};
+  }
+
+  /** Runs work that needs the node's files, after any cut that is under way. */
+  inTurn<T>(node: NodeId, work: () => Promise<T>): Promise<T> {
+    return this.#supplies.get(node)?.serially(work) ?? work();
+  }
+
+  /** Waits for the cuts that are under way, which must end before the disks are removed. */
+  async idle(): Promise<void> {
+    for (const node of this.#supplies.keys()) await this.inTurn(node, () => Promise.resolve());
+  }
+
+  async #break(node: NodeId, trouble: DiskTrouble): Promise<void> {
+    await this.#inner.break?.(node, trouble);
+    const supply = this.#supplies.get(node);
+    if (supply !== undefined) supply.trouble = trouble;
+  }
+
+  #durably<T>(node: NodeId, change: () => Promise<T>): Promise<T> {
+    return this.inTurn(node, async () => {
+      const result = await change();
+      await this.#supplies.get(node)?.disk.flush();
+      return result;
+    });
+  }
+}
