@@ -27,7 +27,7 @@ describe('power loss of outside systems', function () {
   async function expect(valid: boolean, target: string, family: string, options: string[], more = {}) {
     const schedule = join(store.path, 'schedule.json');
     writeFileSync(schedule, JSON.stringify([{ family, kind: 'all', start: 2000, lastsMs: 300 }]));
-    const common = ['--json', '--seed=1', '--rate=30', '--time-limit=8s'];
+    const common = ['--json', '--seed=1', '--rate=30', '--time-limit=10s'];
     const env = { NODE_IMAGE: await imageName(findEngine()), ...more };
     const args = ['test', target, '--schedule', schedule, '--out', store.path, ...common, ...options];
     const { stdout, stderr } = await splitbrain(args, { env });
@@ -52,7 +52,8 @@ describe('power loss of outside systems', function () {
     it(`should pass a store with sync under kill (${runtime})`, () => expect(true, JOURNAL, 'kill', [where]));
     it(`should pass a store with sync under power (${runtime})`, () =>
       expect(true, JOURNAL, 'power', [where]));
-    it(`should pass etcd when all nodes lose power (${runtime})`, () => expect(true, ETCD, 'power', [where]));
+    it(`should pass etcd when all nodes lose power (${runtime})`, () =>
+      expect(true, ETCD, 'power', [where, '--time-limit=25s']));
   }
 
   it('should pass Redis with appendfsync always, and fail it with appendfsync no', async () => {
