@@ -155,8 +155,9 @@ export function loopDiskObstacle(): string | undefined {
 }
 
 function tryDisk(): string | undefined {
-  const marks = new RunMarks(`trial-${randomUUID()}`);
+  let marks: RunMarks | undefined;
   try {
+    marks = new RunMarks(`trial-${randomUUID()}`);
     new LoopDisk(marks.privateDirectory(), LOOP_MIB_MIN);
     return undefined;
   } catch (error) {
@@ -166,6 +167,6 @@ function tryDisk(): string | undefined {
     const [reason] = (stderr ?? messageOf(error)).split('\n');
     return `a trial with a loop device failed (${reason}): run \`modprobe loop\`, or use a machine that may mount`;
   } finally {
-    marks.remove();
+    marks?.remove();
   }
 }
