@@ -42,6 +42,15 @@ export interface ExplorationReport extends ExplorationState {
   /** The required `sometimes` that were never true, if there are any. */
   readonly unmet?: readonly AssertionCount[];
   readonly coverage?: CoverageReport;
+  /** Present if the runs were made on real clusters. */
+  readonly real?: {
+    readonly runtime: string;
+    /** The families of which a valid run had a confirmed fault, and the others. */
+    readonly confirmed: readonly string[];
+    readonly unconfirmed: readonly string[];
+    /** What a pass needs and no valid run had: `the workload lock under a confirmed fault`. */
+    readonly missing: readonly string[];
+  };
   /** Runs without a verdict because too little happened or a fault was not confirmed. */
   readonly thin: number;
   readonly harnessFailures: number;
@@ -61,7 +70,7 @@ export interface ExplorationReport extends ExplorationState {
    * `splitbrain replay …`: replays the run that `kept` names.
    */
   readonly goOn?: string;
-  /** If the search made a single run: the path of its report, or its directory if it has no report. */
+  /** The report of a run without a verdict, or else its directory. A simulated run has one only if it was alone. */
   readonly kept?: string;
   readonly found: readonly FoundFailure[];
 }
@@ -93,6 +102,8 @@ export interface FoundFailure {
     readonly tookMs: number;
     /** True if no simpler scenario fails, false if time ran out before that was certain. */
     readonly finished: boolean;
+    /** On real clusters: how often it failed. */
+    readonly fails?: { readonly times: number; readonly of: number };
   };
   /** `splitbrain shrink …`, if time ran out. */
   readonly further?: string;
@@ -131,7 +142,7 @@ export function explorationSummary(
   const linesWith = (spare: number): string[] => [
     ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
     ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
-    ...(report.valid === true ? claimLines(report, room) : []),
+    ...(report.valid === true ? [...claimLines(report, room), ...familyLines(report, room)] : []),
     ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
     ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
     ...labelled('Not judged', unjudgedLines(report, room)),
@@ -150,11 +161,13 @@ function headWords(report: ExplorationReport): string {
   const searched = `${targetWords(report)}: ${plural(runs, 'run')}`;
   const range = runs === 0 ? '' : `, seeds ${seeds.first} to ${seeds.last}`;
   const processes = jobs === 1 ? 'one process' : `${jobs} processes`;
-  return `${searched}${range}, ${formatDuration(elapsedMs)} in ${processes}${interrupted ? ', interrupted' : ''}`;
+  const where = report.real === undefined ? `in ${processes}` : `on ${report.real.runtime}`;
+  return `${searched}${range}, ${formatDuration(elapsedMs)} ${where}${interrupted ? ', interrupted' : ''}`;
 }
 
 function searchedWords(report: ExplorationReport): string {
-  const { operations, behaviours, failures } = report;
+  const { operations, behaviours, failures, real } = report;
+  if (real !== undefined) return `${plural(operations, 'operation')}, ${failureWords(failures)}`;
   return [
     speedWords(report),
     plural(operations, 'operation'),
@@ -176,6 +189,12 @@ function claimLines({ claims = [] }: ExplorationReport, room: number): string[] 
     ...labelled('Tested', wrap(tested.join('; '), room, LINES_MAX.summary)),
     ...labelled('NOT TESTED', wrap(named(0), room, LINES_MAX.summary)),
   ];
+}
+
+function familyLines({ real }: ExplorationReport, room: number): string[] {
+  if (real === undefined) return [];
+  const others = real.unconfirmed.length === 0 ? '' : `; NOT under ${real.unconfirmed.join(', ')}`;
+  return labelled('Faults', wrap(`${real.confirmed.join(', ') || 'none'}${others}`, room, LINES_MAX.summary));
 }
 
 /** Lists why runs have no verdict, with their first seeds. If there are failures, only the first reason fits. */
@@ -207,9 +226,12 @@ function unknownWords(report: ExplorationReport): string {
     return `The search was interrupted${left}.`;
   }
   if (runs === 0) return 'No run began within --budget. Give it more time.';
-  if (2 * harnessFailures > runs)
-    return `The harness failed${runs === 1 ? '' : " in most runs. Repeat one alone to get its nodes' logs"}.`;
+  const logs = report.real === undefined ? ". Repeat one alone to get its nodes' logs" : '';
+  if (2 * harnessFailures > runs) return `The harness failed${runs === 1 ? '' : ` in most runs${logs}`}.`;
   const notJudged = thin + unknown;
+  const { missing = [] } = report.real ?? {};
+  if (missing.length > 0 && 2 * notJudged <= runs)
+    return `Too little was tested. Raise --budget or --seeds: no valid run had ${missing.join(', or ')}.`;
   if (report.unmet !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
     return (
       'Search longer, or with the workload and faults that reach these required states: ' +
@@ -266,10 +288,11 @@ function brokenWords(broken: readonly string[]): string {
 }
 
 function shrunkWords(shrunk: NonNullable<FoundFailure['shrunk']>): string {
-  const { operations, faults, nodes, tried, tookMs, finished } = shrunk;
+  const { operations, faults, nodes, tried, tookMs, finished, fails } = shrunk;
   const size = `to ${plural(operations, 'operation')}, ${plural(faults, 'fault')}, ${plural(nodes, 'node')}`;
-  const effort = `in ${formatDuration(tookMs)} (${plural(tried, 'scenario')} tried)`;
-  return `${size} ${effort}${finished ? '' : '; time was up'}`;
+  const effort = `in ${formatDuration(tookMs)} (${plural(tried, fails === undefined ? 'scenario' : 'run')} tried)`;
+  const share = fails === undefined ? '' : `; fails in ${fails.times} of ${plural(fails.of, 'run')}`;
+  return `${size} ${effort}${share}${finished ? '' : '; time was up'}`;
 }
 
 function moreLines(count: number): string[] {

@@ -1,6 +1,7 @@
 /**
  * `splitbrain explore`: simulates a target many times on all cores, each time with other settings and faults, until a
- * run fails. Then it looks for the smallest run that fails in the same way.
+ * run fails. Then it looks for the smallest run that fails in the same way. On real clusters it makes one run
+ * at a time (search/real.ts).
  */
 import { Command } from 'commander';
 import type { ExplorationReport } from '../../reports/index.ts';
@@ -12,6 +13,7 @@ import { areEnoughJudged } from '../explore/unjudged.ts';
 import type { Validity } from '../history/checker.ts';
 import type { SearchContext } from './search/failures.ts';
 import type { ExploreOptions } from './search/plan.ts';
+import type { RealRuns } from './search/real.ts';
 import { USUAL_SEARCH } from './common/plan.ts';
 import type { SearchJournal } from './suite/search-journal.ts';
 import { terminalObserver, terminalWidth, useColour } from './common/terminal.ts';
@@ -28,6 +30,7 @@ Examples:
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own system, with kills only
   splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
+  splitbrain explore ./etcd.ts --budget 10m           an outside system, on real clusters
 
 Each run draws from its seed everything that you do not set: the faults, their density and length, the workload, the
 number of nodes (the target's, or 3) and of clients, the rate, the network and the disks. A family of faults is rare if
@@ -41,19 +44,28 @@ for each failure, and for all of them as long as --budget (60s without it, and 1
 A run without a verdict is counted and named with its seed, and the search goes on. To get its report, run its seed
 alone (--seeds 583..583). A search without a verdict tells which runs had none, and which command continues it.
 
+An outside system, or a node program with --runtime, is searched on real clusters, one run at a time. Every run keeps
+its directory, and shrinking gets the rest of --budget (30s at least). A pass there needs a valid run with a confirmed
+fault for each workload, and for each family that --nemesis names.
+
 Exit codes: 0 no failure, 1 a failure, 2 no failure but no verdict either: more than half of the runs had none, or all
             runs of a workload or a family of faults, or a required sometimes was never true, or the search was
             interrupted, 254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
 
+/** A real cluster that does not start takes a minute to say so. */
+const REAL_HOPELESS = 2;
+const FIRST_RUN_MS = 500;
+
 export function exploreCommand(): Command {
   return new Command('explore')
-    .description('simulate a target many times, each time with other faults, until something breaks')
+    .description('run a target many times, each time with other faults, until something breaks')
     .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
+    .option('--runtime <name>', 'sim, docker or process (default: sim, or where an outside system runs)')
     .option('--seeds <range>', 'number of runs, with seeds from 1, or the first and last seed: 100..199')
-    .option('--budget <duration>', 'real time to search (default: 60s, or no limit with --seeds)')
+    .option('--budget <duration>', 'real time to search (default: 60s, 5m on real clusters, no limit with --seeds)')
     .option(
       '--time-limit <duration>',
-      'simulated time for which clients work in each run',
+      'time for which clients work in each run; on real clusters 10s unless given',
       USUAL_SEARCH.timeLimit,
     )
     .option('--keep-going', 'go on after a failure, and count failures')
@@ -66,7 +78,7 @@ export function exploreCommand(): Command {
     .addOption(claimsOption())
     .option('--nodes <number>', 'number of nodes')
     .option('--concurrency <number>', 'number of clients, or 2n for twice the number of nodes')
-    .option('--rate <number>', 'operations of all clients in a simulated second')
+    .option('--rate <number>', 'operations of all clients in a second')
     .option(
       '--operation-timeout <duration>',
       'how long a client waits for one operation',
@@ -94,8 +106,10 @@ export function exploreCommand(): Command {
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print one JSON object instead of a summary')
     .addHelpText('after', EXAMPLES)
-    .action(async (target: string, options: ExploreOptions) => {
-      process.exitCode = await explore(target, options);
+    .action(async (target: string, options: ExploreOptions, command: Command) => {
+      const { withRuntime } = await import('./search/plan.ts');
+      const hasTimeLimit = command.getOptionValueSource('timeLimit') !== 'default';
+      process.exitCode = await explore(target, await withRuntime(target, options, hasTimeLimit));
     });
 }
 
@@ -113,16 +127,28 @@ export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): bo
 async function explore(target: string, options: ExploreOptions): Promise<number> {
   const { prepareExploration } = await import('./search/plan.ts');
   const { poolEvaluator } = await import('../explore/evaluate/pool.ts');
-  const { interruptibly } = await import('./common/cluster-steps.ts');
+  const { interruptibly, reapLeftovers, requireRuntime } = await import('./common/cluster-steps.ts');
   const prepared = await prepareExploration(target, options);
   const observer = terminalObserver(options.json === true);
+  const interrupted = (): void => observer.phase('interrupted: stopping (once more to stop at once)');
+  const { runtime } = prepared;
+  if (runtime !== undefined) {
+    const { RealRuns } = await import('./search/real.ts');
+    await requireRuntime(runtime);
+    await reapLeftovers(runtime, (line) => observer.phase(line));
+    return interruptibly(interrupted, (signal) => {
+      const watch = { observer, signal };
+      const evaluator = new RealRuns(runtime, prepared, options, watch);
+      return searchAndTell({ prepared, options, evaluator, watch }, evaluator);
+    }).finally(() => observer.end());
+  }
   const evaluator = poolEvaluator(prepared.testbed.modules, {
     jobs: prepared.jobs,
     coverage: prepared.coverage !== undefined,
   });
   try {
     return await interruptibly(
-      () => observer.phase('interrupted: stopping (once more to stop at once)'),
+      interrupted,
       (signal) => {
         // Stop the runs in progress, so that the user need not wait for them.
         signal.addEventListener('abort', () => void evaluator.close(), { once: true });
@@ -135,7 +161,7 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
   }
 }
 
-async function searchAndTell(context: SearchContext): Promise<number> {
+async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promise<number> {
   const { keepFailures, keepUnjudged } = await import('./search/failures.ts');
   const { explorationSummary } = await import('../../reports/index.ts');
   const { reportOf } = await import('./search/words.ts');
@@ -153,10 +179,13 @@ async function searchAndTell(context: SearchContext): Promise<number> {
   const exploration = await search(context, tally, journal);
   const reach = await reachOf(context, tally, await written);
   const verdict = verdictOf(exploration);
+  const real = realRuns?.reach;
+  const isOpen = reach.unmet !== undefined || (real !== undefined && real.missing.length > 0);
   const report = {
-    ...reportOf(exploration, verdict === true && reach.unmet ? 'unknown' : verdict, prepared, options),
+    ...reportOf(exploration, verdict === true && isOpen ? 'unknown' : verdict, prepared, options),
+    ...(real && { real }),
     ...reach,
-    found: await keepFailures(exploration.found, context),
+    found: await keepFailures(exploration, context),
     ...(await keepUnjudged(exploration, context)),
   };
   journal?.close(report);
@@ -199,6 +228,9 @@ async function search(
     evaluator,
     firstSeed,
     ...defined({ runs, budgetMs }),
+    ...(space.real && { hopeless: REAL_HOPELESS }),
+    // A real run takes its time limit at least, so none but the first begins unless it fits.
+    ...(space.real && budgetMs !== undefined && { budgetMs: Math.max(FIRST_RUN_MS, budgetMs - space.timeLimitMs) }),
     keepGoing: options.keepGoing === true,
     signal,
     counted: coverage?.program.counted,

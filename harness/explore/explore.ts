@@ -17,6 +17,8 @@ export interface ExploreRequest {
   /** Budget in real time. Runs in progress still finish. */
   readonly budgetMs?: number;
   readonly keepGoing: boolean;
+  /** The search gives up if the harness fails in all of its first runs, this many of them. Default: 10. */
+  readonly hopeless?: number;
   /** The program whose coverage each outcome has. */
   readonly counted?: Extras['counted'];
   readonly signal: AbortSignal;
@@ -55,7 +57,6 @@ export interface Exploration {
 
 /** Observing the behaviours of a run slows it down, so only one run in this number is observed. */
 const LOOK_AT = 16;
-/** The search gives up if the harness fails in all of its first runs, this many of them. */
 const HOPELESS = 10;
 
 /** The outcome of a run that the harness could not perform. */
@@ -157,7 +158,8 @@ export class Explorer {
     if (outcome.failure !== undefined) this.#fail(scenario, outcome.failure);
     for (const claim of outcome.tested ?? []) this.#tested.set(claim, (this.#tested.get(claim) ?? 0) + 1);
     this.#unjudged.see(scenario, outcome);
-    if (this.#runs === HOPELESS && this.#unjudged.state.harnessFailures === HOPELESS) this.#over = true;
+    const { hopeless = HOPELESS } = this.#request;
+    if (this.#runs === hopeless && this.#unjudged.state.harnessFailures === hopeless) this.#over = true;
   }
 
   #fail(scenario: Scenario, failure: Failure): void {

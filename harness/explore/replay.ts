@@ -9,6 +9,8 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { UsageError } from '../base/errors.ts';
+import type { Runtime } from '../cluster/cluster.ts';
+import { needsOf } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import type { TestPlan } from '../store/results.ts';
@@ -42,7 +44,7 @@ export interface Earlier {
   readonly history?: string;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
   readonly complete: boolean;
-  /** The runtime on which it was recorded. Among repros, only regressions have one. */
+  /** The runtime on which it was recorded. Repros of the simulator have none. */
   readonly runtime?: string;
   /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];
@@ -62,7 +64,7 @@ export async function readEarlier(path: string): Promise<Earlier> {
   if (statSync(real).isDirectory()) return ofRun(real);
   if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
   const repro = readRepro(real);
-  const { shrunk: _shrunk, ...same } = repro;
+  const { shrunk: _shrunk, fails: _fails, ...same } = repro;
   return { ...same, path: real, file: real, repro, complete: true, notes: [] };
 }
 
@@ -126,6 +128,25 @@ export function requireFitting({ file, scenario }: Earlier, testbed: Testbed): v
   if (strange !== undefined) {
     throw new UsageError(
       `${file}: faults: there is no fault family "${strange.plan.family}"; there are ${families.join(', ')}`,
+    );
+  }
+}
+
+/** Throws a UsageError if the runtime lacks the run's nodes, or cannot do a fault of the schedule. */
+export function requireAble({ file, scenario }: Earlier, testbed: Testbed, runtime: Runtime): void {
+  if (runtime.nodes !== undefined && runtime.nodes.join() !== scenario.nodes.join())
+    throw new UsageError(
+      `${file}: nodes: the run had ${scenario.nodes.join(' ')}, and the system now has ${runtime.nodes.join(' ')}`,
+    );
+  for (const { plan } of scenario.faults) {
+    const family = testbed.families.find(({ name }) => name === plan.family);
+    const needs = family === undefined ? [] : needsOf(family, plan.kind);
+    const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
+    if (lacking.length === 0) continue;
+    const where = testbed.target.system === undefined ? 'in the simulator' : 'where it ran';
+    throw new UsageError(
+      `${file}: faults: the ${runtime.name} runtime cannot do ${plan.family}:${plan.kind} here ` +
+        `(it lacks: ${lacking.join(', ')}); leave out --runtime to repeat the run ${where}`,
     );
   }
 }

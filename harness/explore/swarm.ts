@@ -50,6 +50,14 @@ export interface SearchSpace extends ClientSpace {
   readonly recoveryLimitMs?: number;
   /** `all`: every claim is judged under every fault. */
   readonly claims?: 'all';
+  /** Present if the runs are made on real clusters. */
+  readonly real?: {
+    readonly nodes: readonly NodeId[];
+    /** The families that take turns, so that each run has a fault and a few runs have them all. */
+    readonly inTurn: readonly NemesisPart[];
+    /** An outside system has no options and no rare paths. */
+    readonly isOutside: boolean;
+  };
 }
 
 /** Share of the runs with the usual number of nodes. A smaller cluster costs less, and loses quorum sooner. */
@@ -86,8 +94,15 @@ const LATE = {
 /** The share of a program's `rarely` points that a run opens. */
 const RARE_PATHS = [0, 0, 0.25, 0.5, 1];
 
+/**
+ * Real faults take time to inject and to confirm, and come one after another. So a run has few families: the one whose
+ * turn it is, and about one more.
+ */
+const REAL = { intervalMs: { low: 1500, high: 5000 }, others: 1 };
+
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const random = createRandom(seed).fork('explore');
+  if (space.real !== undefined) return drawReal(space, space.real, seed, random);
   const nodes = nodeNames(sizeOf(space.nodeCounts, random.fork('nodes')));
   const sequence = drawSequence(space, nodes, random.fork('story'));
   const faults = sequence ?? drawFaults(space, nodes, random.fork('faults'));
@@ -104,6 +119,43 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
     probesAside: true,
     ...recoveryFor(faults, space),
     ...drawProgram(space.options?.[workload] ?? {}, random.fork('program')),
+  };
+}
+
+/** A search on real clusters has few runs, so workloads take turns too. Each run stops at its first violation. */
+function drawReal(
+  space: SearchSpace,
+  { nodes, inTurn, isOutside }: NonNullable<SearchSpace['real']>,
+  seed: string,
+  random: Random,
+): Scenario {
+  const { workloads, parts, rareParts = [], timeLimitMs: limitMs } = space;
+  const workload = workloads[Number(seed) % workloads.length];
+  const lead = inTurn.at(Number(seed) % inTurn.length);
+  const chosen = [
+    ...parts.filter((part) => part === lead || random.chance(Math.min(TAKES_PART, REAL.others / parts.length))),
+    ...rareParts.filter((part) => part === lead || random.chance(RARELY.each / rareParts.length)),
+  ];
+  const faults = chosen
+    .flatMap((part) => {
+      const own = random.fork(`${part.family.name}/schedule`);
+      const drawnMs = Math.max(logBetween(own, REAL.intervalMs), part.family.intervalMsMin ?? 0);
+      return drawSchedule([part], nodes, own, { limitMs, intervalMs: Math.min(drawnMs, limitMs) });
+    })
+    .sort((a, b) => a.start - b.start)
+    .map((fault, id) => ({ ...fault, id, keepsLength: true }));
+  return {
+    ...ofSpace(space),
+    workload,
+    seed,
+    nodes,
+    ...sparesFor(faults, space, nodes.length),
+    ...drawClients({ ...space, isTimely: isOutside || space.isTimely === true }, nodes, random.fork('clients')),
+    settings: usual(space),
+    faults,
+    failFast: true,
+    ...recoveryFor(faults, space),
+    ...(!isOutside && drawProgram(space.options?.[workload] ?? {}, random.fork('program'))),
   };
 }
 

@@ -2,12 +2,11 @@
  * Does the runs of `splitbrain replay`. In the simulator, the first run gets a directory and all others stay in
  * memory. On other runtimes, each run has its own directory.
  */
-import { needsOf } from '../../cluster/fault.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { EXIT, HarnessError, UsageError } from '../../base/errors.ts';
+import { EXIT, HarnessError } from '../../base/errors.ts';
 import { CHECK_MS, decisive, recordedOf } from '../../explore/evaluate/evaluate.ts';
 import type { Testbed } from '../../explore/testbed.ts';
-import { compareHistories, type Earlier } from '../../explore/replay.ts';
+import { compareHistories, type Earlier, requireAble } from '../../explore/replay.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import { writeRun, type WriteRunOptions, type WrittenRun } from '../../explore/evaluate/write-run.ts';
@@ -15,6 +14,7 @@ import { formatLine } from '../../history/formats/jsonl.ts';
 import type { RunResults } from '../../store/results.ts';
 import { createRun } from '../../run/run.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
+import { plural } from '../../base/words.ts';
 import { loadRun } from '../../store/load.ts';
 import { terminalSummary } from '../../../reports/index.ts';
 import { amendRun, failedChecks, keepRepro } from '../shrink/failed-run.ts';
@@ -141,6 +141,8 @@ export async function replayElsewhere(replay: Replay): Promise<number> {
   const { earlier, testbed, runtime, times, options, watch } = replay;
   requireAble(earlier, testbed, runtime);
   const scenario = await written(replay);
+  const fails = earlier.file === earlier.path && earlier.runtime === runtime.name ? earlier.repro?.fails : undefined;
+  if (fails !== undefined) process.stderr.write(`note: when it was shrunk, it failed in ${fails.times} of ${plural(fails.of, 'run')}\n`);
   const runs: RealRun[] = [];
   const judged = new Map<string, Judged>();
   let harnessFailed = false;
@@ -170,25 +172,6 @@ export async function replayElsewhere(replay: Replay): Promise<number> {
   return watch.signal.aborted
     ? exitCodeOf([...verdicts, 'unknown'], false)
     : exitCodeOf(verdicts, harnessFailed);
-}
-
-/** Throws a UsageError if the runtime lacks the run's nodes, or cannot do a fault of the schedule. */
-function requireAble({ file, scenario }: Earlier, testbed: Testbed, runtime: Runtime): void {
-  if (runtime.nodes !== undefined && runtime.nodes.join() !== scenario.nodes.join())
-    throw new UsageError(
-      `${file}: nodes: the run had ${scenario.nodes.join(' ')}, and the system now has ${runtime.nodes.join(' ')}`,
-    );
-  for (const { plan } of scenario.faults) {
-    const family = testbed.families.find(({ name }) => name === plan.family);
-    const needs = family === undefined ? [] : needsOf(family, plan.kind);
-    const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
-    if (lacking.length === 0) continue;
-    const where = testbed.target.system === undefined ? 'in the simulator' : 'where it ran';
-    throw new UsageError(
-      `${file}: faults: the ${runtime.name} runtime cannot do ${plan.family}:${plan.kind} here ` +
-        `(it lacks: ${lacking.join(', ')}); leave out --runtime to repeat the run ${where}`,
-    );
-  }
 }
 
 /** The scenario with an explicit list of operations. Prints which settings the runtime ignores. */

@@ -3,13 +3,16 @@
  * before shrinking and again after it, so they exist even if the user stops the command early. The reports are
  * written again as well.
  */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Exploration, Found } from '../../explore/explore.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
 import { varietyOf } from '../../history/variety.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import { asItRan, type Scenario } from '../../run/repro/scenario.ts';
+import { loadRun } from '../../store/load.ts';
+import type { Repro } from '../../run/repro/repro.ts';
 import { drawScenario } from '../../explore/swarm.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { writeRun, type WrittenRun } from '../../explore/evaluate/write-run.ts';
@@ -19,10 +22,13 @@ import { noteFacts } from '../../store/running.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { storyOf } from '../../../reports/story.ts';
-import type { ExploreOptions, PreparedExploration } from './plan.ts';
+import { type ExploreOptions, type PreparedExploration, REAL_SEARCH } from './plan.ts';
+import { RealRuns } from './real.ts';
 import { commandOf } from './words.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
-import { amendRun, keepRepro, shrinkInto } from '../shrink/failed-run.ts';
+import { amendRun, keepRepro, shrinkInto, type WrittenShrunk } from '../shrink/failed-run.ts';
+import { shrinkOnClusters } from '../shrink/real.ts';
+import { onRuntime } from '../shrink/words.ts';
 import { finishRun } from '../common/recheck.ts';
 import { reporters } from '../common/registry.ts';
 import { version } from '../../base/version.ts';
@@ -56,15 +62,16 @@ const WRITING = 'writing its run directory';
 const PAGE = 'report.html';
 
 /** Writes and shrinks the first failures, one after another. */
-export async function keepFailures(found: readonly Found[], context: SearchContext): Promise<Kept[]> {
+export async function keepFailures({ found, elapsedMs }: Exploration, context: SearchContext): Promise<Kept[]> {
+  const { evaluator } = context;
   const { eachMs, allMs } = context.prepared.shrinking;
   const first = found.slice(0, KEPT_MAX);
   const kept: Kept[] = [];
-  let leftMs = allMs;
+  let leftMs = evaluator instanceof RealRuns ? Math.max(REAL_SEARCH.shrinkMsMin, allMs - elapsedMs) : allMs;
   for (const [index, one] of first.entries()) {
     // Later failures get the time that earlier ones did not need.
     const shrinkMs = context.options.shrink ? Math.min(eachMs, leftMs / (first.length - index)) : undefined;
-    const failure = await keepFailure(one, shrinkMs, keeperOf(one.scenario, context));
+    const failure = await (evaluator instanceof RealRuns ? keepReal(one, shrinkMs, evaluator, context) : keepFailure(one, shrinkMs, keeperOf(one.scenario, context)));
     leftMs -= failure.shrunk?.tookMs ?? 0;
     kept.push({ ...failure, after: one.after });
   }
@@ -81,9 +88,42 @@ export async function keepFailure(
   const { watch } = keeper;
   const write = isFatal(failure.kind) ? writeInPool : writeHere;
   const { directory, record } = await showing(WRITING, watch, () => write(scenario, keeper));
-  const repro = keepRepro(directory, { scenario, failure });
+  const base = withRepro({ directory, ...(record && { record }) }, { scenario, failure });
+  if (!isFatal(failure.kind) && record?.results.valid !== false) return { ...base, unrepeatable: true };
+  const shrunk =
+    shrinkMs === undefined || watch.signal.aborted ? {} : await shrinkIt(directory, found, shrinkMs, keeper);
+  // The search has already seen this scenario fail once. Report that as a repetition of the stored run.
+  if (record !== undefined) await amendRun({ directory, record }, [[failure.kind]]);
+  return { ...base, ...shrunk };
+}
+
+/** Like `keepFailure`, for a run on real clusters. It has its directory already. */
+async function keepReal(
+  { scenario, failure }: Found,
+  budgetMs: number | undefined,
+  { runtime, directories }: RealRuns,
+  { prepared: { testbed }, watch }: SearchContext,
+): Promise<Omit<Kept, 'after'>> {
+  const directory = directories.get(scenario.seed) ?? '';
+  const run = { directory, record: await loadRun(directory) };
+  const base = withRepro(run, { scenario: asItRan(scenario, run.record.history), failure, runtime: runtime.name });
+  if (budgetMs === undefined || watch.signal.aborted) return base;
+  try {
+    const shrunk = await shrinkOnClusters(directory, { scenario, failure, run }, { testbed, runtime, budgetMs, watch });
+    await amendRun(run);
+    return Array.isArray(shrunk) ? base : { ...base, ...sizeOf(shrunk, runtime.name) };
+  } catch (error) {
+    watch.observer.phase(`not shrunk: ${messageOf(error)}`);
+    return base;
+  }
+}
+
+/** Writes the repro before shrinking, and describes the failure. */
+function withRepro({ directory, record }: Written, repro: Omit<Repro, 'versions'>): Omit<Kept, 'after'> {
+  const { scenario, failure, runtime } = repro;
+  const file = keepRepro(directory, repro);
   const sentence = record?.results.valid === false ? storyOf(record)?.problem.sentence : undefined;
-  const base = {
+  return {
     kind: failure.kind,
     summary: failure.summary,
     ...(sentence === undefined ? {} : { sentence }),
@@ -91,14 +131,8 @@ export async function keepFailure(
     drawn: drawnIn(scenario),
     directory: fromHere(directory),
     ...(record === undefined ? {} : { report: fromHere(join(directory, PAGE)) }),
-    command: `npx splitbrain replay ${quoted(fromHere(repro))}`,
+    command: `npx splitbrain replay ${quoted(fromHere(file))}${onRuntime(runtime)}`,
   };
-  if (!isFatal(failure.kind) && record?.results.valid !== false) return { ...base, unrepeatable: true };
-  const shrunk =
-    shrinkMs === undefined || watch.signal.aborted ? {} : await shrinkIt(directory, found, shrinkMs, keeper);
-  // The search has already seen this scenario fail once. Report that as a repetition of the stored run.
-  if (record !== undefined) await amendRun({ directory, record }, [[failure.kind]]);
-  return { ...base, ...shrunk };
 }
 
 /**
@@ -110,6 +144,10 @@ export async function keepUnjudged(
   context: SearchContext,
 ): Promise<Pick<ExplorationReport, 'kept' | 'goOn'>> {
   const seed = unjudged.reasons.at(0)?.seeds.at(0);
+  if (seed !== undefined && context.evaluator instanceof RealRuns) {
+    const directory = context.evaluator.directories.get(seed) ?? '';
+    return { kept: fromHere(existsSync(join(directory, PAGE)) ? join(directory, PAGE) : directory) };
+  }
   if (seed === undefined || runs > 1 || context.watch.signal.aborted) return {};
   try {
     const scenario = drawScenario(context.prepared.space, seed);
@@ -183,17 +221,20 @@ async function shrinkIt(
   { testbed, evaluator, watch }: Keeper,
 ): Promise<Pick<Kept, 'shrunk' | 'drawn' | 'further'>> {
   try {
-    const shrunk = await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch });
-    const { outcome, tried, finished, tookMs, file } = shrunk;
-    const { faults, nodes } = shrunk.scenario;
-    const size = { operations: outcome.operations, faults: faults.length, nodes: nodes.length };
-    return {
-      shrunk: { ...size, broken: outcome.faults, tried, tookMs, finished },
-      drawn: drawnIn(shrunk.scenario),
-      ...(finished ? {} : { further: `npx splitbrain shrink ${quoted(fromHere(file))}` }),
-    };
+    return sizeOf(await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch }));
   } catch (error) {
     if (!watch.signal.aborted) watch.observer.phase(`not shrunk: ${messageOf(error)}`);
     return {};
   }
+}
+
+function sizeOf(shrunk: WrittenShrunk, runtime?: string): Pick<Kept, 'shrunk' | 'drawn' | 'further'> {
+  const { outcome, tried, finished, fails, tookMs, file } = shrunk;
+  const { faults, nodes } = shrunk.scenario;
+  const size = { operations: outcome.operations, faults: faults.length, nodes: nodes.length };
+  return {
+    shrunk: { ...size, broken: outcome.faults, tried, tookMs, finished, ...(fails && { fails }) },
+    drawn: drawnIn(shrunk.scenario),
+    ...(finished ? {} : { further: `npx splitbrain shrink ${quoted(fromHere(file))}${onRuntime(runtime)}` }),
+  };
 }

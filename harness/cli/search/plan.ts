@@ -2,6 +2,8 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { Ability, Runtime } from '../../cluster/cluster.ts';
+import { needsOf } from '../../cluster/fault.ts';
 import { isPath } from '../../run/load-target.ts';
 import { usualRecoveryMs } from '../../run/recovery.ts';
 import type { ScannedProgram } from '../../explore/coverage/program.ts';
@@ -11,9 +13,11 @@ import { UsageError } from '../../base/errors.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { concurrencyOf, duration, outDirectory, wholeNumber } from '../common/options.ts';
-import { requireVariant, progressLimitOf } from '../common/plan.ts';
+import { nodesOf, requireVariant, progressLimitOf } from '../common/plan.ts';
 
 export interface ExploreOptions {
+  /** Absent: the simulator. */
+  readonly runtime?: string;
   readonly seeds?: string;
   readonly budget?: string;
   readonly keepGoing?: boolean;
@@ -42,6 +46,8 @@ export interface ExploreOptions {
 
 export interface PreparedExploration {
   readonly testbed: Testbed;
+  /** Absent: the simulator. */
+  readonly runtime?: Runtime;
   readonly space: SearchSpace;
   readonly firstSeed: number;
   readonly runs?: number;
@@ -62,9 +68,35 @@ export interface ShrinkTimes {
 export const BUDGET = '60s';
 /** Default time for shrinking one failure, and the least time for all of them, however short the search is. */
 const SHRINK_MS = { each: 60_000, least: 10_000 } as const;
+/** Defaults on real clusters. Shrinking gets what the search has left of the budget, or the least time. */
+export const REAL_SEARCH = { budget: '5m', timeLimit: '10s', shrinkMsMin: 30_000 } as const;
+const SIMULATOR_ONLY = ['sim', 'coverage', 'shard'] as const;
+/** A single node has no links. */
+const OF_LINKS: readonly Ability[] = ['cut', 'reset', 'delay', 'rate', 'loss', 'duplicate', 'reorder'];
 /** Nodes in a small cluster. It reaches more states in the same time: it loses quorum and splits votes sooner. */
 const SMALL = 3;
 const SEEDS_MAX = 1_000_000_000;
+
+/** The options with the name of the runtime if it is a real one, and with its default time limit unless one is typed. */
+export async function withRuntime(
+  reference: string,
+  { runtime: asked, ...options }: ExploreOptions,
+  hasTimeLimit: boolean,
+): Promise<ExploreOptions> {
+  const { findTestbed } = await import('../../api/testbed.ts');
+  const { target, modules } = await findTestbed(reference);
+  if (target.system === undefined && (asked ?? 'sim') === 'sim') return options;
+  const { runtimeFor } = await import('../common/registry.ts');
+  const { name } = await runtimeFor(target, modules.targetModule, { ...options, runtime: asked });
+  const remedy = target.system === undefined ? `leave it out, or --runtime ${name}` : 'leave it out';
+  const refused = SIMULATOR_ONLY.find((option) => options[option] !== undefined);
+  if (refused !== undefined) throw new UsageError(`--${refused} works only in the simulator; ${remedy}`);
+  if ((options.jobs ?? '1') !== '1')
+    throw new UsageError(`--jobs works only in the simulator, since real clusters run one at a time; ${remedy}`);
+  if (options.requireSometimes !== undefined && target.system !== undefined)
+    throw new UsageError(`--require-sometimes: an outside system has no sometimes(…); ${remedy}`);
+  return { ...options, runtime: name, ...(!hasTimeLimit && { timeLimit: REAL_SEARCH.timeLimit }) };
+}
 
 /** Finds and checks everything that the command line names. Throws a UsageError that names the option at fault. */
 export async function prepareExploration(
@@ -72,24 +104,31 @@ export async function prepareExploration(
   options: ExploreOptions,
 ): Promise<PreparedExploration> {
   const { findTestbed } = await import('../../api/testbed.ts');
-  const { requireFamilies, requireNodeProgram } = await import('../../run/load-target.ts');
+  const { requireFamilies } = await import('../../run/load-target.ts');
   const testbed = await findTestbed(target);
-  requireNodeProgram(testbed.target, 'explore');
   requireFamilies(testbed.target, testbed.families);
   requireVariant(testbed.target, options.variant);
   const { first, count } = shareOf(seedsOf(options.seeds), parseShard(options.shard));
-  const budget = options.budget ?? (count === undefined ? BUDGET : undefined);
+  const { runtimeFor } = await import('../common/registry.ts');
+  const runtime =
+    options.runtime === undefined
+      ? undefined
+      : await runtimeFor(testbed.target, testbed.modules.targetModule, options);
+  const usual = runtime === undefined ? BUDGET : REAL_SEARCH.budget;
+  const budget = options.budget ?? (count === undefined ? usual : undefined);
   const budgetMs = budget === undefined ? undefined : duration('--budget', budget);
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
   outDirectory(options.out);
+  const jobs = options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1);
   return {
     testbed,
-    space: await spaceOf(target, testbed, options),
+    ...(runtime && { runtime }),
+    space: await spaceOf(target, testbed, options, runtime),
     firstSeed: first,
     ...(count === undefined ? {} : { runs: count }),
     ...(budgetMs === undefined ? {} : { budgetMs }),
-    jobs: options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1),
-    shrinking: shrinkTimes(options, budgetMs),
+    jobs: runtime === undefined ? jobs : 1,
+    shrinking: runtime === undefined || options.shrinkBudget !== undefined ? shrinkTimes(options, budgetMs) : { eachMs: Infinity, allMs: budgetMs ?? duration('--budget', usual) },
     ...(await reachOf(testbed, options)),
   };
 }
@@ -150,19 +189,25 @@ export async function spaceOf(
   target: string,
   testbed: Testbed,
   options: ExploreOptions,
+  real?: Runtime,
 ): Promise<SearchSpace> {
-  const { findWorkload } = await import('../../run/load-target.ts');
+  const { findWorkload, requireOperations } = await import('../../run/load-target.ts');
   const { rangesByWorkload } = await import('../../run/search-options.ts');
   const { simRuntime } = await import('../../runtimes/sim/runtime.ts');
   const { changesFromText } = await import('../../runtimes/sim/settings-text.ts');
   const { nodes, concurrency, rate, workload, operationTimeout, sim } = options;
   const { nodesMin = 1, needsTimelyMessages = false, hasNoElections = false } = testbed.target;
-  const usual = nodes === undefined ? testbed.target.nodes : wholeNumber('--nodes', nodes, nodesMin);
+  const runtime = real ?? simRuntime;
+  const names = nodesOf(nodes, testbed.target, runtime);
+  const usual = names.length;
   const small = nodes === undefined && SMALL < usual && SMALL >= nodesMin ? [SMALL] : [];
   const workloads =
     workload === undefined ? testbed.target.workloads : [findWorkload(testbed.target, workload)];
+  for (const one of workloads) requireOperations(testbed.target, one, options.variant);
+  const drawn = await partsOf(testbed, runtime, names, options);
+  const isOutside = testbed.target.system !== undefined;
   const limits = workloads.map((one) =>
-    progressLimitOf({ operationTimeout }, { target: testbed.target, workload: one, runtime: simRuntime }),
+    progressLimitOf({ operationTimeout }, { target: testbed.target, workload: one, runtime }),
   );
   return {
     // An absolute path, so that a failure can be repeated from any directory.
@@ -170,7 +215,8 @@ export async function spaceOf(
     ...(options.variant === undefined ? {} : { variant: options.variant }),
     workloads: workloads.map(({ name }) => name),
     nodeCounts: [usual, ...small],
-    ...(await partsOf(testbed, usual, options)),
+    ...drawn,
+    ...(real && { real: { nodes: names, inTurn: inTurn(drawn, options), isOutside } }),
     ...(concurrency === undefined ? {} : { concurrency: concurrencyOf(concurrency, usual) }),
     ...(rate === undefined ? {} : { rate: wholeNumber('--rate', rate, 1) }),
     ...(sim === undefined ? {} : { settings: changesFromText('--sim', sim) }),
@@ -185,29 +231,42 @@ export async function spaceOf(
   };
 }
 
+/** All families that the user names, or else the simple ones that many known bugs need. */
+function inTurn(
+  { parts, rareParts = [] }: Pick<SearchSpace, 'parts' | 'rareParts'>,
+  { nemesis }: ExploreOptions,
+): readonly NemesisPart[] {
+  const main = parts.filter(({ family }) => family.searchShare !== undefined && family.takesMs === undefined);
+  return [nemesis === undefined ? main : [], parts].find(({ length }) => length > 0) ?? rareParts;
+}
+
 /**
- * The fault families to draw from: the ones that the user names, or else all that the simulator supports and under
+ * The fault families to draw from: the ones that the user names, or else all that the runtime supports and under
  * which the target makes all of its claims. Families under which it makes only some claims are drawn rarely.
  */
 async function partsOf(
   { target, families }: Testbed,
-  nodes: number,
+  runtime: Runtime,
+  nodes: readonly string[],
   { nemesis: text, claims: asked }: ExploreOptions,
 ): Promise<Pick<SearchSpace, 'parts' | 'rareParts'>> {
   const { ableKinds } = await import('../../cluster/fault.ts');
   const { ableFamilies, parseNemesis } = await import('../../run/faults/nemesis-spec.ts');
-  const { simRuntime } = await import('../../runtimes/sim/runtime.ts');
-  const { nodeNames } = await import('../../run/cluster-nodes.ts');
+  const { DAMAGING } = await import('../../explore/evaluate/kept-cluster.ts');
   const { isClaimed } = await import('../../run/checks/claims.ts');
   const { claims } = target;
-  if (text !== undefined) {
-    const environment = { families, runtime: simRuntime, nodes: nodeNames(nodes), target };
-    return { parts: parseNemesis(text, environment) };
-  }
-  const able = ableFamilies(families, simRuntime, target).map((family) => ({
-    family,
-    kinds: ableKinds(family, simRuntime.abilities),
-  }));
+  if (text !== undefined) return { parts: parseNemesis(text, { families, runtime, nodes, target }) };
+  const leftOut: readonly Ability[] = [
+    // Few systems survive damaged data. An outside system meets it only if its claims or the user ask for that.
+    ...(target.system !== undefined && claims.length === 0 && asked === undefined ? DAMAGING : []),
+    ...(runtime.simulates !== true && nodes.length === 1 ? OF_LINKS : []),
+  ];
+  const able = ableFamilies(families, runtime, target).flatMap((family) => {
+    const kinds = ableKinds(family, runtime.abilities).filter(
+      (kind) => !needsOf(family, kind).some((ability) => leftOut.includes(ability)),
+    );
+    return kinds.length === 0 ? [] : [{ family, kinds }];
+  });
   const claimed = ({ family }: NemesisPart): number =>
     claims.filter((claim) => isClaimed(claim, [family.name], asked)).length;
   return {

@@ -15,6 +15,7 @@ export function commandOf(
   const { variant, workload, nemesis, claims, nodes, concurrency, rate, timeLimit, operationTimeout, sim } =
     options;
   const given = Object.entries({
+    runtime: options.runtime,
     variant,
     workload,
     nemesis,

@@ -118,12 +118,14 @@ export interface Shrinking {
   readonly watch: Watch;
 }
 
+export type WrittenShrunk = Shrunk & { readonly file: string; readonly tookMs: number };
+
 /** Shrinks a failure, and writes the result into this directory as `repro.json`. Rejects like `shrink`. */
 export async function shrinkInto(
   directory: string,
   { scenario, failure }: Pick<Repro, 'scenario' | 'failure'>,
   { testbed, evaluator, budgetMs, watch }: Shrinking,
-): Promise<Shrunk & { readonly file: string; readonly tookMs: number }> {
+): Promise<WrittenShrunk> {
   const begun = performance.now();
   let state: ShrinkProgress | undefined;
   const options = {

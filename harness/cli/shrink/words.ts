@@ -5,10 +5,10 @@ import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Shrunk, ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
-export function liveShrinking(state: ShrinkProgress | undefined, elapsedMs: number): string {
+export function liveShrinking(state: ShrinkProgress | undefined, elapsedMs: number, what = 'scenarios'): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
   if (state === undefined) return `shrinking: ${seconds}, running it as it is`;
-  return `shrinking: ${seconds}, ${contents(state)} left; ${tries(state)}`;
+  return `shrinking: ${seconds}, ${contents(state)} left; ${tries(state, what)}`;
 }
 
 export interface AboutShrunk {
@@ -16,34 +16,61 @@ export interface AboutShrunk {
   /** The `repro.json`. */
   readonly file: string;
   readonly tookMs: number;
+  /** Absent: the simulator. */
+  readonly runtime?: string;
 }
 
-export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs }: AboutShrunk): string {
+/** The end of a command that repeats or shrinks a failure on this runtime. */
+export function onRuntime(runtime: string | undefined): string {
+  return runtime === undefined ? '' : ` --runtime ${runtime}`;
+}
+
+export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: AboutShrunk): string {
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
   return [
-    `Shrunk in ${seconds} s to ${contents(shrunk)}; ${tries(shrunk)}.`,
+    `Shrunk in ${seconds} s to ${contents(shrunk)}; ${tries(shrunk, runtime === undefined ? 'scenarios' : 'runs')}.`,
+    ...(runtime === undefined ? [] : [failsWords(shrunk)]),
     ...(shrunk.finished
       ? []
-      : [`Stopped before nothing simpler was left to try. To go on: npx splitbrain shrink ${quoted(path)}`]),
+      : [`Stopped before nothing simpler was left to try. To go on: npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`]),
     '',
     `${failure.kind}: ${failure.summary}`,
     '',
     describeScenario(shrunk.scenario),
     '',
-    `Written to ${path}. The test for mocha beside it fails until the bug is fixed.`,
-    `To see more: npx splitbrain replay ${quoted(path)} --trace`,
+    runtime === undefined
+      ? `Written to ${path}. The test for mocha beside it fails until the bug is fixed.`
+      : `Written to ${path}. "splitbrain keep" adds it to your suite.`,
+    `To see more: npx splitbrain replay ${quoted(path)}${onRuntime(runtime) || ' --trace'}`,
+  ].join('\n');
+}
+
+function failsWords({ fails }: Shrunk): string {
+  if (fails === undefined) return 'It has failed once. No time was left to measure how often it does.';
+  const share = `${fails.times} of ${plural(fails.of, 'run')}`;
+  return fails.times > 0 ? `It fails in ${share}.` : `It has failed once, and then in ${share}.`;
+}
+
+/** Tells that a recorded failure did not show again on real clusters. */
+export function notRepeatedWords(outcomes: readonly Outcome[], { kind }: Failure, runtime: string): string {
+  const other = outcomes.find(({ valid }) => valid === false)?.failure;
+  const unknown = outcomes.find(({ valid }) => valid === 'unknown')?.unknown;
+  return [
+    `The violation (${kind}) showed in 0 of ${plural(outcomes.length, 'run')} on ${runtime}, so there is nothing to shrink.`,
+    ...(other === undefined ? [] : [`Another one showed: ${other.kind}: ${other.summary}`]),
+    ...(unknown === undefined ? [] : [unknown]),
   ].join('\n');
 }
 
 export function shrunkJson(shrunk: Shrunk, { failure, file, tookMs }: AboutShrunk): object {
-  const { scenario, outcome, tried, accepted, finished } = shrunk;
+  const { scenario, outcome, tried, accepted, finished, fails } = shrunk;
   const left = {
     operations: outcome.operations,
     faults: scenario.faults.length,
     broken: outcome.faults,
   };
-  return { file, failure, ...left, tried, accepted, finished, tookMs: Math.round(tookMs), scenario };
+  return { file, failure, ...left, tried, accepted, finished, ...(fails && { fails }), tookMs: Math.round(tookMs), scenario };
 }
 
 /** Tells why there is nothing to shrink at this path and, if the verdict is unknown, how to learn more. */
@@ -64,6 +91,6 @@ function contents({ outcome, scenario }: ShrinkProgress): string {
   return `${operations}, ${plural(scenario.faults.length, 'fault')} and ${plural(scenario.nodes.length, 'node')}`;
 }
 
-function tries({ tried, accepted }: ShrinkProgress): string {
-  return `${formatCount(tried)} scenarios tried, ${formatCount(accepted)} taken`;
+function tries({ tried, accepted }: ShrinkProgress, what: string): string {
+  return `${formatCount(tried)} ${what} tried, ${formatCount(accepted)} taken`;
 }

@@ -4,7 +4,12 @@
  */
 import { isClient } from '../../history/operation.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { decisive, type Evaluator } from './evaluate.ts';
+import { defined } from '../../base/json.ts';
+import { PROGRESS } from '../../history/progress.ts';
+import type { RunRecord } from '../../store/reporter.ts';
+import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
+import { decisive, isThin, type Evaluator, type Outcome } from './evaluate.ts';
+import { assertedIn } from '../coverage/tally.ts';
 import type { Testbed } from '../testbed.ts';
 import { measure } from '../trial.ts';
 import { writeRun, type WriteRunOptions } from './write-run.ts';
@@ -15,20 +20,29 @@ export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluat
     async evaluate(scenario, extras = {}) {
       const { record } = await writeRun(scenario, testbed, options);
       const { results, history } = record;
-      const failure = decisive(results, false);
-      return {
-        valid: results.valid,
-        ...(failure === undefined ? {} : { failure }),
-        ...(results.valid === 'unknown' ? { unknown: results.summary } : {}),
-        ...(results.harnessProblems.length > 0 ? { harnessFailed: true } : {}),
-        operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
-        faults: results.faults.map(({ description }) => description),
-        simulatedMs: results.durationNs / NANOS_PER_MS,
-        checksum: '',
-        features: [],
-        ...(extras.trial === true ? { trial: measure({ ...results, scenario, history }) } : {}),
-      };
+      const trial = extras.trial === true && { trial: measure({ ...results, scenario, history }) };
+      return { ...outcomeOfRun(record), ...trial };
     },
     close: () => Promise.resolve(),
+  };
+}
+
+export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
+  const { valid, harnessProblems: problems } = results;
+  const faults = results.faults.filter(({ family }) => family !== PROGRESS);
+  return {
+    valid,
+    ...defined({ failure: decisive(results, false), symptoms: symptomsOf(results), asserted: assertedIn(logs) }),
+    ...(valid === true && { tested: promised(results, true) }),
+    ...(valid === 'unknown' && { unknown: results.summary }),
+    ...(problems.length > 0 && { harnessFailed: true }),
+    ...(isThin(history, { ...results, problems }) && { thin: true }),
+    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
+    faults: faults.map(({ description }) => description),
+    families: faults.map(({ family }) => family),
+    confirmed: confirmedFamilies(faults),
+    simulatedMs: results.durationNs / NANOS_PER_MS,
+    checksum: '',
+    features: [],
   };
 }

@@ -11,7 +11,7 @@ import { byName } from '../../runtimes/sim/late.ts';
 import type { Testbed } from '../testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
-import type { Repro } from '../../run/repro/repro.ts';
+import type { Repro, Share } from '../../run/repro/repro.ts';
 import { rangesByWorkload } from '../../run/search-options.ts';
 import { withLate } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
@@ -31,6 +31,10 @@ export interface Shrunk extends ShrinkProgress {
   readonly finished: boolean;
   /** True if shrinking finished, and removing any one of the remaining faults made the failing check pass. */
   readonly needsEachFault: boolean;
+  /** On real clusters: how often the result failed, if there was time to measure that. */
+  readonly fails?: Share;
+  /** On real clusters: the failure of the harness that ended shrinking. */
+  readonly trouble?: string;
 }
 
 export interface ShrinkOptions {
@@ -89,7 +93,7 @@ export async function shrink(
 
 /** The content of `repro.json` after this failure was shrunk. */
 export function reproOf(
-  { scenario, outcome, needsEachFault }: Shrunk,
+  { scenario, outcome, needsEachFault, fails }: Shrunk,
   failure: Failure,
 ): Omit<Repro, 'versions'> {
   const { faults, families } = outcome;
@@ -107,7 +111,7 @@ export function reproOf(
     faults: [...named, ...late, ...alone],
     finished: needsEachFault,
   };
-  return { scenario, failure: outcome.failure ?? failure, shrunk };
+  return { scenario, failure: outcome.failure ?? failure, shrunk, ...(fails && { fails }) };
 }
 
 /**

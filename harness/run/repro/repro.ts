@@ -1,6 +1,6 @@
 /**
  * `repro.json`: a failure that another person can repeat, in one readable file with one operation or fault per line.
- * Beside it lies a mocha test that fails until the bug is mended.
+ * Beside that of a simulated run lies a mocha test that fails until the bug is mended.
  */
 import module from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -19,16 +19,24 @@ import { parseScenario, type Scenario } from './scenario.ts';
 
 const REPRO_FILE = RUN_FILES.repro;
 /** The command that repeats the file in the working directory. */
-export const REPEAT = `npx splitbrain replay ${REPRO_FILE}`;
+const REPEAT = `npx splitbrain replay ${REPRO_FILE}`;
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
 const VERSION = 1;
 
+/** A number of failures, and the number of runs in which they were counted. */
+export interface Share {
+  readonly times: number;
+  readonly of: number;
+}
+
 export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
   readonly failure: Failure;
-  /** Where a regression is repeated, if not in the simulator. */
+  /** Where it is repeated, if not in the simulator. */
   readonly runtime?: string;
+  /** How often it failed on fresh clusters of that runtime. */
+  readonly fails?: Share;
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
@@ -40,6 +48,7 @@ const shape = z.looseObject({
     .object({ operations: z.int(), nodes: z.int(), faults: z.array(z.string()), finished: z.boolean() })
     .optional(),
   runtime: z.string().optional(),
+  fails: z.object({ times: z.int().min(0), of: z.int().min(1) }).refine(({ times, of }) => times <= of, 'expected that times is not above of').optional(),
   scenario: z.unknown(),
 });
 
@@ -50,12 +59,13 @@ export function reproFor(directory: string, { scenario, ...found }: Omit<Repro, 
   return { ...found, versions, scenario: { ...scenario, target } };
 }
 
-/** Writes `repro.json` and its test into the directory; returns the path of the first. */
+/** Writes `repro.json` into the directory, with a test if it is simulated; returns the path of the first. */
 export function writeRepro(directory: string, found: Omit<Repro, 'versions'>): string {
   const home = resolve(directory);
   const repro = reproFor(home, found);
   const file = join(home, REPRO_FILE);
   writeRunFile(home, REPRO_FILE, reproText(repro));
+  if (repro.runtime !== undefined) return file;
   const test = testNameBeside(file);
   writeRunFile(home, test, testText(repro, test));
   return file;
@@ -94,11 +104,17 @@ export function readRepro(file: string): Repro {
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions: data.versions,
     ...(data.runtime === undefined ? {} : { runtime: data.runtime }),
+    ...(data.fails === undefined ? {} : { fails: data.fails }),
     ...(data.shrunk === undefined ? {} : { shrunk: data.shrunk }),
   };
 }
 
-export function reproText({ scenario, failure, runtime, shrunk, versions }: Repro, command = REPEAT): string {
+export function repeatOn(runtime = 'sim'): string {
+  return runtime === 'sim' ? REPEAT : `${REPEAT} --runtime ${runtime}`;
+}
+
+export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
+  const { scenario, failure, runtime, shrunk, fails, versions } = repro;
   const { operations, faults, ...rest } = scenario;
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
@@ -108,6 +124,7 @@ export function reproText({ scenario, failure, runtime, shrunk, versions }: Repr
     `  "repeat": ${JSON.stringify(command)},`,
     ...(runtime === undefined ? [] : [`  "runtime": ${JSON.stringify(runtime)},`]),
     ...(shrunk === undefined ? [] : [`  "shrunk": ${JSON.stringify(shrunk)},`]),
+    ...(fails === undefined ? [] : [`  "fails": ${JSON.stringify(fails)},`]),
     `  "versions": ${JSON.stringify(versions)},`,
     '  "scenario": {',
     [...Object.entries(rest).flatMap(field), ...Object.entries(lists).map(list)].join(',\n'),

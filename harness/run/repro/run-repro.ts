@@ -11,7 +11,7 @@ import type { RunOutline } from '../../store/load.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { decisive } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { REPEAT, type Repro, readRepro, reproText } from './repro.ts';
+import { type Repro, readRepro, repeatOn, reproText } from './repro.ts';
 import { scenarioOf } from './scenario.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
@@ -25,15 +25,14 @@ export function reproIn(
   const failure = decisive(results, false);
   if (failure === undefined) return {};
   const beside = storedRepro(directory);
-  // Shrinking runs in the simulator, and may find another failure than this run's. Ignore such a repro.
+  // Shrinking in the simulator may find another failure than this run's. Ignore such a repro.
   const stored = beside?.failure.kind === failure.kind ? beside : undefined;
   const short = history !== undefined && history.length <= ENTRIES_MAX ? history : undefined;
   const scenario = stored?.scenario ?? unlessMalformed(() => scenarioOf(plan, RUN_FILES.plan, short));
   if (scenario === undefined) return {};
   const target = targetFrom(plan.cwd ?? process.cwd(), plan.target);
   const text = reproText({ failure, versions: plan.versions, ...stored, scenario: { ...scenario, target } });
-  const command =
-    stored !== undefined || plan.runtime === 'sim' ? REPEAT : `${REPEAT} --runtime ${plan.runtime}`;
+  const command = repeatOn((stored ?? plan).runtime);
   return { repro: { text, command, ...(stored?.shrunk === undefined ? {} : { shrunk: stored.shrunk }) } };
 }
 

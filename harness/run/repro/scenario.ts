@@ -192,7 +192,11 @@ export function scenarioOf(plan: StoredPlan, file: string, history?: History): S
     progressLimitMs,
   }).filter(([field, value]) => Object.hasOwn(shape.shape, field) && value !== undefined);
   const scenario = parseScenario(Object.fromEntries(fields), file, { faults: 'schedule' });
-  if (simulated || history === undefined) return scenario;
+  return simulated || history === undefined ? scenario : asItRan(scenario, history);
+}
+
+/** The scenario that repeats a run on real nodes. */
+export function asItRan(scenario: Scenario, history: History): Scenario {
   // A run that never recovered keeps its generator: recorded operations cannot go on until the system recovers.
   const isStuck = waitsIn(history).some(({ value }) => value.stuck !== undefined);
   return isStuck ? scenario : asRecorded(scenario, history);

@@ -12,6 +12,10 @@ const GAP_PARTS = [0, 0.25, 0.5, 0.75];
 /** Shares of the run that are cut from its beginning. */
 const START_PARTS = [0.75, 0.5, 0.25];
 const UNITS_MS = [1000, 500, 100, 50, 10, 5, 1];
+/** The longest idle times that are tried on real nodes. */
+const IDLE_MS = [300, 1000, 3000];
+/** On real nodes a fault takes time to begin and to end. An operation this far from that moment stays on its side. */
+const MARGIN_MS = 250;
 
 /** Ends the test earlier. The run is the same until then, so a binary search finds the first end after the failure. */
 export const earlierEnd: Pass = function* (scenario, [from = 0]) {
@@ -56,6 +60,36 @@ export const shorterGaps: Pass = function* (scenario) {
   }
 };
 
+/** Shortens all long gaps at once. For real nodes, where one try for each gap would take too long. */
+export const lessIdle: Pass = (scenario) =>
+  scenario.operations === undefined ? [] : IDLE_MS.map((ms) => ({ scenario: paced(scenario, ms), cursor: [] }));
+
+/** The same steps in whole milliseconds, with no gap above `idleMs`, and with margins at the edges of faults. */
+export function paced(scenario: Scenario, idleMs: number): Scenario {
+  const { faults, operations = [] } = scenario;
+  const ends = new Set(faults.map(({ end }) => end));
+  const edges = new Set([...ends, ...faults.map(({ start }) => start)]);
+  const invoked = new Set(operations.map(({ at }) => at));
+  const moved = new Map<number, number>();
+  let [last, now] = [0, 0];
+  for (const moment of momentsOf({ ...scenario, timeLimitMs: 0 })) {
+    // No margin precedes the start of a fault: a write is often lost only if the kill follows it at once.
+    const isAtEdge = (edges.has(last) && invoked.has(moment)) || (invoked.has(last) && ends.has(moment));
+    now += Math.max(Math.min(moment - last, idleMs), isAtEdge && moment > last ? MARGIN_MS : 0);
+    moved.set(moment, Math.round(now));
+    last = moment;
+  }
+  // The run ends with its last step. The time limit only leaves room for steps that begin late.
+  const timeLimitMs = Math.round(now) + scenario.operationTimeoutMs;
+  return { ...mapTimes(scenario, (ms) => moved.get(ms) ?? timeLimitMs), timeLimitMs };
+}
+
+/** The time until the last planned step. */
+export function lengthOf(scenario: Scenario): number {
+  if (scenario.operations === undefined) return scenario.timeLimitMs;
+  return Math.min(scenario.timeLimitMs, momentsOf({ ...scenario, timeLimitMs: 0 }).at(-1) ?? 0);
+}
+
 /** Rounds times: all at once, then one by one. */
 export const rounderTimes: Pass = function* (scenario, from) {
   yield* together(scenario, from);
@@ -79,7 +113,7 @@ function floor(ms: number, unit: number): number {
 }
 
 /** Ends the scenario at this time, and drops all later operations and faults. */
-function endedAt(scenario: Scenario, timeLimitMs: number): Scenario {
+export function endedAt(scenario: Scenario, timeLimitMs: number): Scenario {
   const { operations, faults } = scenario;
   const cut = {
     ...withLimit(scenario, timeLimitMs),

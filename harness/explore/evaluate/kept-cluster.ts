@@ -1,0 +1,151 @@
+/**
+ * Keeps a started cluster of an outside system from one short run to the next, because its start takes longer than
+ * such a run. Each run gets keys of its own and its own part of the logs.
+ *
+ * Nothing can prove that old data is harmless: a client may ignore its key. So a failure on a used cluster is only a
+ * hint, and the caller must see it again on a fresh one.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { HarnessError } from '../../base/errors.ts';
+import type { Ability, Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
+import { isClient } from '../../history/operation.ts';
+import { RECOVERY } from '../../history/recovery.ts';
+import { operationsOf } from '../../outside/client.ts';
+import type { Target } from '../../run/target.ts';
+import type { RunRecord } from '../../store/reporter.ts';
+
+/** Faults with these abilities may leave damage that healing does not undo. */
+export const DAMAGING: readonly Ability[] = [
+  'power',
+  'memory',
+  'clock',
+  'disk-full',
+  'disk-failing',
+  'bit-flip',
+  'truncate',
+  'swap',
+  'rollback',
+];
+
+interface Kept {
+  readonly cluster: Cluster;
+  /** Its directory outlives those of the runs. */
+  readonly plan: ClusterPlan;
+  /** How many bytes of each node's log belong to earlier runs. */
+  readonly logged: Map<string, number>;
+  runs: number;
+}
+
+/** Whether splitbrain starts the system's nodes, and hands the keys to its client. */
+export function mayKeep({ system, client, variants }: Target, variant = ''): boolean {
+  const { kind } = variants?.[variant]?.system ?? system ?? {};
+  const hasPrefix = operationsOf(variants?.[variant]?.client ?? client) !== undefined;
+  return hasPrefix && (kind === 'service' || kind === 'compose');
+}
+
+/** Whether the run has left the cluster whole, and has left data only under its own keys. */
+export function leftClean({ results, history, logs }: Omit<RunRecord, 'plan'>): boolean {
+  return (
+    results.harnessProblems.length === 0 &&
+    results.faults.every(({ healed }) => healed) &&
+    results.checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true) &&
+    history.every((entry) => !isClient(entry) || entry.key !== undefined) &&
+    Object.values(logs).every((log) => log.every(({ level }) => level !== 'error'))
+  );
+}
+
+export class KeptCluster {
+  /** Its clusters stay up when their run ends, until `release`. */
+  readonly runtime: Runtime;
+  readonly #inner: Runtime;
+  readonly #scratch: string;
+  #kept: Kept | undefined;
+  #replaced: Kept | undefined;
+
+  /** @param scratch a directory for the clusters' own files */
+  constructor(runtime: Runtime, scratch: string) {
+    this.#inner = runtime;
+    this.#scratch = scratch;
+    this.runtime = { ...runtime, create: (plan) => this.#lend(plan) };
+  }
+
+  /** Whether the latest run had a cluster that had served another run before. */
+  get wasUsed(): boolean {
+    return (this.#kept?.runs ?? 0) > 1;
+  }
+
+  /** Stops the cluster, so that the next run gets a fresh one. */
+  async release(): Promise<void> {
+    const all = [this.#replaced, this.#kept];
+    this.#kept = this.#replaced = undefined;
+    for (const kept of all) await stop(kept);
+  }
+
+  #lend(plan: ClusterPlan): Cluster {
+    if (this.#kept !== undefined && !fits(this.#kept.plan, plan))
+      [this.#replaced, this.#kept] = [this.#kept, undefined];
+    const kept = (this.#kept ??= this.#create(plan));
+    const { cluster } = kept;
+    const isUsed = ++kept.runs > 1;
+    const own: Partial<Cluster> = {
+      start: () => (isUsed ? requireReady(cluster) : this.#start(cluster)),
+      collect: async () => {
+        await cluster.collect({ disks: false });
+        copyLogs(kept, plan.directory);
+      },
+      stop: () => Promise.resolve(),
+      ...(isUsed && cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
+    };
+    return new Proxy(cluster, {
+      get(_, name) {
+        const value: unknown = Reflect.get(Object.hasOwn(own, name) ? own : cluster, name);
+        return typeof value === 'function' ? (value.bind(cluster) as unknown) : value;
+      },
+    });
+  }
+
+  #create(wanted: ClusterPlan): Kept {
+    const plan = { ...wanted, directory: mkdtempSync(join(this.#scratch, 'cluster-')), progress: () => undefined };
+    return { cluster: this.#inner.create(plan), plan, logged: new Map(), runs: 0 };
+  }
+
+  async #start(cluster: Cluster): Promise<void> {
+    const replaced = this.#replaced;
+    this.#replaced = undefined;
+    await stop(replaced);
+    // An interruption may have released the cluster meanwhile. Nothing would stop it then.
+    if (this.#kept?.cluster === cluster) await cluster.start();
+  }
+}
+
+/** A runtime prepares a cluster for the faults of its first run only. */
+function fits({ abilities = new Set(), nodes }: ClusterPlan, next: ClusterPlan): boolean {
+  return (
+    nodes.join() === next.nodes.join() &&
+    [...(next.abilities ?? [])].every((ability) => abilities.has(ability)) &&
+    !DAMAGING.some((ability) => abilities.has(ability))
+  );
+}
+
+async function requireReady(cluster: Cluster): Promise<void> {
+  const flaw = await cluster.awaitReady?.(new AbortController().signal);
+  if (flaw !== undefined) throw new HarnessError(flaw);
+}
+
+function copyLogs({ plan, logged }: Kept, directory: string): void {
+  for (const node of plan.nodes) {
+    const from = join(plan.directory, 'nodes', node, 'node.log');
+    if (!existsSync(from)) continue;
+    const log = readFileSync(from);
+    mkdirSync(join(directory, 'nodes', node), { recursive: true });
+    writeFileSync(join(directory, 'nodes', node, 'node.log'), log.subarray(logged.get(node)));
+    logged.set(node, log.length);
+  }
+}
+
+async function stop(kept: Kept | undefined): Promise<void> {
+  if (kept === undefined) return;
+  await kept.cluster.stop();
+  rmSync(kept.plan.directory, { recursive: true, force: true });
+}

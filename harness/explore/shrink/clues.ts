@@ -1,0 +1,133 @@
+/**
+ * Big steps for shrinking on real nodes, where each try costs seconds. A checker names the operations, the key and the
+ * time of a violation. The *leads* of a failed run are scenarios that keep little else.
+ */
+import { canonical } from '../../base/json.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
+import type { FaultPlan } from '../../cluster/fault.ts';
+import type { Problem } from '../../history/checker.ts';
+import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
+import { faultSpans } from '../../history/recovery.ts';
+import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { ScheduledOperation } from '../../run/operations.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { withFaults } from './simplify/faults.ts';
+import { endedAt, paced } from './simplify/times.ts';
+
+/** How long before the evidence its cause is looked for first. */
+const BEFORE_MS = 1000;
+/** The longest idle time in a bold lead, and in a careful one. An election must fit into the second. */
+const IDLE_MS = { bold: 1000, careful: 3000 };
+
+export interface FailedRun {
+  /** With the operations of the history, in its order. */
+  readonly scenario: Scenario;
+  readonly history: History;
+  readonly problem: Problem;
+  /** The faults that began, in order, with the nodes that they struck. */
+  readonly struck: readonly FaultPlan[];
+}
+
+interface Step {
+  readonly operation: ScheduledOperation;
+  readonly call: Call;
+}
+
+const msOf = (ns: number): number => ns / NANOS_PER_MS;
+const endOf = ({ invoke, completion }: Call): number => msOf((completion ?? invoke).time);
+
+/** The boldest lead comes first. There are none if the problem has no time. */
+export function leadsOf(run: FailedRun): Scenario[] {
+  const { scenario, history, problem } = run;
+  const culprit = callsAt(problem.culprit === undefined ? [] : [problem.culprit], history);
+  const evidence = [...callsAt(problem.operations ?? [], history), ...culprit];
+  const window = (problem.window ?? []).map(msOf);
+  const times = [...window, ...evidence.flatMap((call) => [msOf(call.invoke.time), endOf(call)])];
+  if (scenario.operations === undefined || times.length === 0) return [];
+  times.sort((a, b) => a - b);
+  const [from, to] = [times[0], culprit.map(endOf).at(0) ?? times[times.length - 1]];
+
+  const calls = pairCalls(history);
+  const all = scenario.operations.map((operation, place) => ({ operation, call: calls[place] }));
+  const steps = all.filter(({ operation }) => operation.at <= to);
+  const named = new Set(evidence.map(({ invoke }) => invoke.index));
+  const keys = new Set((problem.key === undefined ? evidence.map(({ invoke }) => invoke) : [problem]).map(keyOf));
+  const ofKeys = steps.filter(({ operation }) => keys.size === 0 || keys.has(keyOf(operation)));
+  const isRecent = ({ call }: Step): boolean => endOf(call) >= from - BEFORE_MS;
+  const faults = faultsOf(run).filter(({ start }) => start <= to);
+  const place = placesLikeNodes(scenario, all) ? onTheirNodes : onTheirThreads;
+
+  const lead = (kept: readonly Step[], during: readonly ScheduledFault[], idleMs: number): Scenario[] =>
+    kept.length === 0 ? [] : [paced(withFaults(place(scenario, kept), during), idleMs)];
+  const bold = (kept: readonly Step[]): Scenario[] => lead(kept, around(kept, faults), IDLE_MS.bold);
+  const leads = [
+    ...bold(steps.filter(({ call }) => named.has(call.invoke.index))),
+    ...bold(ofKeys.filter(isRecent)),
+    ...lead(ofKeys, around(ofKeys, faults), IDLE_MS.careful),
+    ...lead(ofKeys, faults, IDLE_MS.careful),
+    endedAt(scenario, Math.min(scenario.timeLimitMs, Math.ceil(to + BEFORE_MS))),
+  ];
+  return [...new Map(leads.map((one) => [JSON.stringify(one), one])).values()];
+}
+
+function keyOf({ key = null }: Pick<Problem, 'key'>): string {
+  return canonical(key);
+}
+
+/**
+ * The faults at their actual times and nodes. A fresh cluster has another leader, and a fault that followed it would
+ * miss the nodes of the few operations that are left.
+ */
+function faultsOf({ scenario, history, struck }: FailedRun): ScheduledFault[] {
+  const planned = new Map(scenario.faults.map(({ id, plan }) => [id, plan]));
+  return faultSpans(history).flatMap(({ id, start, stop }, place) => {
+    const plan = planned.get(id);
+    if (plan === undefined) return [];
+    const actual = struck.at(place);
+    const end = Math.min(msOf(stop), scenario.timeLimitMs);
+    return [{ id, start: msOf(start), end, plan: actual?.family === plan.family ? actual : plan }];
+  });
+}
+
+/** The faults in force during these steps, and the next one, which may have destroyed what the steps wrote. */
+function around(steps: readonly Step[], faults: readonly ScheduledFault[]): ScheduledFault[] {
+  const from = steps.at(0)?.operation.at ?? 0;
+  const to = steps.reduce((last, { call }) => Math.max(last, endOf(call)), from);
+  const next = faults.find(({ start }) => start > to);
+  const near = faults.filter((fault) => fault === next || (fault.start <= to && fault.end >= from));
+  return near.length > 0 ? near : faults.slice(-1);
+}
+
+/** Whether thread 0 began at the first node, thread 1 at the second, and so on in turn. */
+function placesLikeNodes({ nodes, habits }: Scenario, steps: readonly Step[]): boolean {
+  if (habits?.impatience !== undefined) return false;
+  if (!steps.every(({ call }) => nodes.includes(call.completion?.node ?? ''))) return false;
+  const firsts = Map.groupBy(steps, ({ operation }) => operation.thread);
+  return (
+    habits?.crowd !== undefined ||
+    [...firsts].every(([thread, [{ call }]]) => call.completion?.node === nodes[thread % nodes.length])
+  );
+}
+
+function onTheirThreads(scenario: Scenario, steps: readonly Step[]): Scenario {
+  return { ...scenario, operations: steps.map(({ operation }) => operation) };
+}
+
+/**
+ * A client moves to the next node after an error. Without its earlier operations it would ask other nodes than it did.
+ * So each stay of a client at a node gets a thread that begins at this node.
+ */
+function onTheirNodes({ habits: _habits, ...scenario }: Scenario, steps: readonly Step[]): Scenario {
+  const { nodes } = scenario;
+  const unused = nodes.map((_, index) => index);
+  const threads = new Map<string, number>();
+  const operations = steps.map(({ operation, call }) => {
+    const node = nodes.indexOf(call.completion?.node ?? '');
+    const stay = `${call.invoke.process} ${node}`;
+    const thread = threads.get(stay) ?? unused[node];
+    if (!threads.has(stay)) unused[node] += nodes.length;
+    threads.set(stay, thread);
+    return { ...operation, thread };
+  });
+  return { ...scenario, operations, concurrency: Math.max(...threads.values()) + 1 };
+}

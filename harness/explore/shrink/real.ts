@@ -1,0 +1,243 @@
+/**
+ * Shrinks a failure on real clusters, with the passes that shrink.ts uses in the simulator. Here a try costs seconds,
+ * and a failure does not show every time. So the steps are:
+ *
+ * - jump to a lead (clues.ts), and measure how often that fails, which tells how many tries a candidate deserves;
+ * - go through the few passes that remove things, and take a candidate at its first failure;
+ * - measure how often the result fails, and step back if it was taken by luck.
+ *
+ * Only failures on fresh clusters count. So the smallest scenario so far is a true result whenever the user stops.
+ */
+import type { Outcome } from '../evaluate/evaluate.ts';
+import type { Share } from '../../run/repro/repro.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { digestOf, failsAlike, type FirstFailure, type Shrunk, type ShrinkProgress } from './shrink.ts';
+import { noProgressPhase } from './simplify/cluster.ts';
+import { fewerFamilies, fewerFaults, withFaults } from './simplify/faults.ts';
+import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from './simplify/operations.ts';
+import type { Cursor, Pass, Rules } from './simplify/pass.ts';
+import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
+import { isSimpler, stepsOf } from './size.ts';
+
+/** One run of a scenario. */
+export interface Try {
+  readonly outcome: Outcome;
+  /** Smaller scenarios that the failure suggests, the boldest first. */
+  readonly leads: readonly Scenario[];
+  /** Whether no earlier try has left data on its cluster. */
+  readonly isFresh: boolean;
+}
+
+export interface Trier {
+  /** A run that the harness could not make has `harnessFailed`. */
+  attempt(scenario: Scenario, needsFresh: boolean): Promise<Try>;
+}
+
+export interface RealOptions {
+  readonly budgetMs: number;
+  readonly signal: AbortSignal;
+  /** Called after each try. */
+  readonly progress?: (state: ShrinkProgress) => void;
+  /** Milliseconds; default: real time. */
+  readonly now?: () => number;
+}
+
+/** A scenario that has failed on a fresh cluster. */
+export interface Failing extends Omit<Try, 'isFresh'> {
+  readonly scenario: Scenario;
+}
+
+interface Accepted extends Failing {
+  /** The time of one try. */
+  readonly ms: number;
+  /** Counts only the runs that measured it. The run that got it accepted would flatter it. */
+  fails: Share;
+}
+
+/** Tries of a lead before anything is measured, and the most tries of any candidate. */
+const TRIES = { first: 2, most: 6 };
+/** The accepted chance to miss a candidate that fails as often as the measured scenario. */
+const MISS = 0.15;
+/** Runs of a measurement. It goes on for twice as many while none has failed. */
+const MEASURED = { early: 3, last: 5 };
+/** The most of the budget that the early measurement takes, and that is set aside for the last one. */
+const MEASURING_SHARE = { early: 0.2, last: 0.3 };
+/** A candidate that removes nothing must cut the time to this share. */
+const SHORTER = 0.75;
+/** In a shorter run, cutting off the beginning or the end saves less than the tries cost. */
+const LONG_MS = 5000;
+const HARNESS_FAILURES_MAX = 3;
+/** These passes need neither the families nor the target. */
+const RULES: Rules = { families: [], nodesMin: 1, partsMax: Infinity };
+const UNMEASURED: Share = { times: 0, of: 0 };
+
+/** Resolves with the smallest scenario that was found within the budget. */
+export function shrinkReal(
+  first: Failing,
+  failure: FirstFailure,
+  trier: Trier,
+  options: RealOptions,
+): Promise<Shrunk> {
+  return new Shrinker(first, failure, trier, options).run();
+}
+
+/** How many tries find a failure that has shown this often. */
+export function triesFor({ times, of }: Share): number {
+  const passes = 1 - (times + 0.5) / (of + 1);
+  return Math.min(TRIES.most, Math.ceil(Math.log(MISS) / Math.log(passes)));
+}
+
+class Shrinker {
+  readonly #failure: FirstFailure;
+  readonly #trier: Trier;
+  readonly #options: RealOptions;
+  readonly #now: () => number;
+  readonly #deadline: number;
+  /** The first scenario, and each one that was accepted. */
+  readonly #path: Accepted[];
+  /** For each candidate by its digest: the tries that were made as planned and did not count as its failure. */
+  readonly #misses = new Map<string, number>();
+  #tries = TRIES.first;
+  #tried = 0;
+  /** Why the harness has failed in the latest tries. */
+  #troubles: string[] = [];
+  #isCutShort = false;
+
+  constructor(first: Failing, failure: FirstFailure, trier: Trier, options: RealOptions) {
+    this.#failure = failure;
+    this.#trier = trier;
+    this.#options = options;
+    this.#now = options.now ?? (() => performance.now());
+    this.#deadline = this.#now() + options.budgetMs;
+    this.#path = [{ ...first, ms: lengthOf(first.scenario), fails: UNMEASURED }];
+  }
+
+  async run(): Promise<Shrunk> {
+    const { budgetMs, progress } = this.#options;
+    progress?.(this.#state);
+    await this.#apply(this.#leads);
+    await this.#measure(MEASURED.early, this.#now() + MEASURING_SHARE.early * budgetMs);
+    if (this.#best.fails.of > 0) this.#tries = triesFor(this.#best.fails);
+    await this.#simplify();
+    // Few candidates are left by now, so each can have one more try.
+    this.#tries++;
+    await this.#simplify();
+    await this.#measure(MEASURED.last, this.#deadline);
+    while (this.#path.length > 1 && this.#best.fails.times === 0 && this.#best.fails.of >= 2 * MEASURED.last) {
+      this.#path.pop();
+      this.#isCutShort = true;
+      await this.#measure(MEASURED.last, this.#deadline);
+    }
+    return this.#result;
+  }
+
+  get #best(): Accepted {
+    return this.#path[this.#path.length - 1];
+  }
+
+  get #state(): ShrinkProgress {
+    const { scenario, outcome } = this.#best;
+    return { scenario, outcome, tried: this.#tried, accepted: this.#path.length - 1 };
+  }
+
+  get #result(): Shrunk {
+    const { scenario, fails } = this.#best;
+    const finished = !this.#isCutShort;
+    const isNeeded = (place: number): boolean =>
+      this.#misses.has(digestOf(withFaults(scenario, scenario.faults.toSpliced(place, 1))));
+    return {
+      ...this.#state,
+      finished,
+      needsEachFault: finished && fails.times > 0 && [...scenario.faults.keys()].every(isNeeded),
+      ...(fails.of > 0 && { fails }),
+      ...(this.#isBroken && { trouble: this.#troubles[0] }),
+    };
+  }
+
+  get #isBroken(): boolean {
+    return this.#troubles.length >= HARNESS_FAILURES_MAX;
+  }
+
+  readonly #leads: Pass = () => this.#best.leads.map((scenario) => ({ scenario, cursor: [] }));
+
+  /** Goes through the passes until none finds anything. */
+  async #simplify(): Promise<void> {
+    const ifLong =
+      (pass: Pass): Pass =>
+      (scenario, ...rest) =>
+        lengthOf(scenario) > LONG_MS ? pass(scenario, ...rest) : [];
+    // A lead has cut the run at its violation already.
+    const cutEnd: Pass = (...all) => (this.#best.leads.length === 0 ? earlierEnd(...all) : []);
+    const faults = [fewerFamilies, fewerFaults];
+    const times = [noProgressPhase, lessIdle, ifLong(cutEnd), ifLong(laterStart)];
+    const operations = [oneKey, fewerKeys, fewerFunctions, fewerOperations];
+    for (let accepted = 0; accepted < this.#path.length;) {
+      accepted = this.#path.length;
+      for (const pass of [this.#leads, ...faults, ...times, this.#leads, ...operations]) await this.#apply(pass);
+    }
+  }
+
+  async #apply(pass: Pass, from: Cursor = []): Promise<void> {
+    for (const { scenario, cursor } of pass(this.#best.scenario, from, RULES)) {
+      if (this.#isCutShort) return;
+      if (isWorthTrying(scenario, this.#best.scenario) && (await this.#accepts(scenario)))
+        return this.#apply(pass, cursor);
+    }
+  }
+
+  async #accepts(scenario: Scenario): Promise<boolean> {
+    const digest = digestOf(scenario);
+    let needsFresh = false;
+    while ((this.#misses.get(digest) ?? 0) < this.#tries) {
+      const reserveMs = Math.min(MEASURED.last * this.#best.ms, MEASURING_SHARE.last * this.#options.budgetMs);
+      const begun = this.#now();
+      const tried = await this.#try(scenario, needsFresh, this.#deadline - reserveMs - lengthOf(scenario));
+      this.#isCutShort ||= tried === undefined;
+      if (tried === undefined) return false;
+      if (!failsAlike(tried.outcome, this.#failure)) this.#misses.set(digest, (this.#misses.get(digest) ?? 0) + 1);
+      else if (!tried.isFresh) needsFresh = true;
+      else {
+        this.#path.push({ ...tried, scenario, ms: this.#now() - begun, fails: UNMEASURED });
+        this.#options.progress?.(this.#state);
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Runs the smallest scenario on fresh clusters, as far as the time allows. */
+  async #measure(runs: number, until: number): Promise<void> {
+    const best = this.#best;
+    while (best.fails.of < (best.fails.times > 0 ? runs : 2 * runs)) {
+      const tried = await this.#try(best.scenario, true, until - best.ms);
+      if (tried === undefined) return;
+      const { times, of } = best.fails;
+      best.fails = { times: times + Number(failsAlike(tried.outcome, this.#failure)), of: of + 1 };
+    }
+  }
+
+  /** A try that was made as planned, or that failed all the same. Undefined if none can begin by that time. */
+  async #try(scenario: Scenario, needsFresh: boolean, latest: number): Promise<Try | undefined> {
+    const { signal, progress } = this.#options;
+    const isStopped = (): boolean => signal.aborted;
+    while (!isStopped() && !this.#isBroken && this.#now() <= latest) {
+      const tried = await this.#trier.attempt(scenario, needsFresh);
+      if (isStopped()) break;
+      this.#tried++;
+      progress?.(this.#state);
+      const { valid, harnessFailed = false, unknown = '' } = tried.outcome;
+      const isSpoilt = harnessFailed && valid !== false;
+      this.#troubles = isSpoilt ? [unknown, ...this.#troubles] : [];
+      if (!isSpoilt) return tried;
+    }
+    return undefined;
+  }
+}
+
+/** Each accepted candidate has fewer steps, or takes less time, or is simpler otherwise. So shrinking ends. */
+function isWorthTrying(candidate: Scenario, best: Scenario): boolean {
+  if (best.operations === undefined || stepsOf(candidate) < stepsOf(best)) return isSimpler(candidate, best);
+  if (stepsOf(candidate) > stepsOf(best)) return false;
+  const [ms, bestMs] = [lengthOf(candidate), lengthOf(best)];
+  return ms < SHORTER * bestMs || (ms === bestMs && candidate.progressLimitMs < best.progressLimitMs);
+}
