@@ -47,7 +47,7 @@ export async function shrinkOnClusters(
     if (Array.isArray(first)) return first;
     const { outcome } = first;
     const scenario = given.operations === undefined ? (outcome.recorded ?? given) : given;
-    const shrunk = await shrinkReal({ ...first, scenario }, { ...outcome, failure }, tries, {
+    const shrunk = await shrinkReal({ ...first, scenario }, tries, {
       budgetMs: budgetMs - (performance.now() - begun),
       signal,
       progress: (now) => (state = now),
@@ -58,7 +58,7 @@ export async function shrinkOnClusters(
   };
   try {
     const phase = `shrinking it on ${runtime.name} for ${formatDuration(budgetMs)} at most`;
-    return await showing(phase, watch, work, (elapsedMs) => liveShrinking(state, elapsedMs, 'runs'));
+    return await showing(phase, watch, work, (elapsedMs) => liveShrinking(state, elapsedMs, 'run'));
   } finally {
     await tries.close().catch((error: unknown) => {
       observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);

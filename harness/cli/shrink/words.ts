@@ -5,7 +5,7 @@ import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Shrunk, ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
-export function liveShrinking(state: ShrinkProgress | undefined, elapsedMs: number, what = 'scenarios'): string {
+export function liveShrinking(state: ShrinkProgress | undefined, elapsedMs: number, what = 'scenario'): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
   if (state === undefined) return `shrinking: ${seconds}, running it as it is`;
   return `shrinking: ${seconds}, ${contents(state)} left; ${tries(state, what)}`;
@@ -29,7 +29,7 @@ export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: 
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
   return [
-    `Shrunk in ${seconds} s to ${contents(shrunk)}; ${tries(shrunk, runtime === undefined ? 'scenarios' : 'runs')}.`,
+    `Shrunk in ${seconds} s to ${contents(shrunk)}; ${tries(shrunk, runtime === undefined ? 'scenario' : 'run')}.`,
     ...(runtime === undefined ? [] : [failsWords(shrunk)]),
     ...(shrunk.finished
       ? []
@@ -92,5 +92,5 @@ function contents({ outcome, scenario }: ShrinkProgress): string {
 }
 
 function tries({ tried, accepted }: ShrinkProgress, what: string): string {
-  return `${formatCount(tried)} ${what} tried, ${formatCount(accepted)} taken`;
+  return `${plural(tried, what)} tried, ${formatCount(accepted)} taken`;
 }

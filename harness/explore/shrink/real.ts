@@ -11,7 +11,7 @@
 import type { Outcome } from '../evaluate/evaluate.ts';
 import type { Share } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { digestOf, failsAlike, type FirstFailure, type Shrunk, type ShrinkProgress } from './shrink.ts';
+import { digestOf, type Shrunk, type ShrinkProgress } from './shrink.ts';
 import { noProgressPhase } from './simplify/cluster.ts';
 import { fewerFamilies, fewerFaults, withFaults } from './simplify/faults.ts';
 import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from './simplify/operations.ts';
@@ -62,8 +62,8 @@ const MISS = 0.15;
 const MEASURED = { early: 3, last: 5 };
 /** The most of the budget that the early measurement takes, and that is set aside for the last one. */
 const MEASURING_SHARE = { early: 0.2, last: 0.3 };
-/** A candidate that removes nothing must cut the time to this share. */
-const SHORTER = 0.75;
+/** A candidate that removes nothing must cut the time to this share. A lead must cut the time or the steps so. */
+const SMALLER = 0.75;
 /** In a shorter run, cutting off the beginning or the end saves less than the tries cost. */
 const LONG_MS = 5000;
 const HARNESS_FAILURES_MAX = 3;
@@ -74,11 +74,11 @@ const UNMEASURED: Share = { times: 0, of: 0 };
 /** Resolves with the smallest scenario that was found within the budget. */
 export function shrinkReal(
   first: Failing,
-  failure: FirstFailure,
+  
   trier: Trier,
   options: RealOptions,
 ): Promise<Shrunk> {
-  return new Shrinker(first, failure, trier, options).run();
+  return new Shrinker(first, trier, options).run();
 }
 
 /** How many tries find a failure that has shown this often. */
@@ -88,7 +88,6 @@ export function triesFor({ times, of }: Share): number {
 }
 
 class Shrinker {
-  readonly #failure: FirstFailure;
   readonly #trier: Trier;
   readonly #options: RealOptions;
   readonly #now: () => number;
@@ -103,8 +102,7 @@ class Shrinker {
   #troubles: string[] = [];
   #isCutShort = false;
 
-  constructor(first: Failing, failure: FirstFailure, trier: Trier, options: RealOptions) {
-    this.#failure = failure;
+  constructor(first: Failing,  trier: Trier, options: RealOptions) {
     this.#trier = trier;
     this.#options = options;
     this.#now = options.now ?? (() => performance.now());
@@ -158,7 +156,19 @@ class Shrinker {
     return this.#troubles.length >= HARNESS_FAILURES_MAX;
   }
 
-  readonly #leads: Pass = () => this.#best.leads.map((scenario) => ({ scenario, cursor: [] }));
+  /** A lead that keeps most of the scenario is left to the other passes. */
+  readonly #leads: Pass = (best) =>
+    this.#best.leads
+      .filter((lead) => [stepsOf, lengthOf].some((sizeOf) => sizeOf(lead) < SMALLER * sizeOf(best)))
+      .map((scenario) => ({ scenario, cursor: [] }));
+
+  /**
+   * Whether the same checker fails. Its kind of problem may change: a lost write is an impossible answer among many
+   * operations, and a stale read among few. There is no time to find a path on which the kind stays.
+   */
+  #fails({ outcome: { failure } }: Try): boolean {
+    return failure !== undefined && failure.kind === this.#path[0].outcome.failure?.kind;
+  }
 
   /** Goes through the passes until none finds anything. */
   async #simplify(): Promise<void> {
@@ -170,10 +180,10 @@ class Shrinker {
     const cutEnd: Pass = (...all) => (this.#best.leads.length === 0 ? earlierEnd(...all) : []);
     const faults = [fewerFamilies, fewerFaults];
     const times = [noProgressPhase, lessIdle, ifLong(cutEnd), ifLong(laterStart)];
-    const operations = [oneKey, fewerKeys, fewerFunctions, fewerOperations];
+    const operations = [oneKey, fewerKeys, fewerOperations];
     for (let accepted = 0; accepted < this.#path.length;) {
       accepted = this.#path.length;
-      for (const pass of [this.#leads, ...faults, ...times, this.#leads, ...operations]) await this.#apply(pass);
+      for (const pass of [this.#leads, ...faults, fewerFunctions, this.#leads, ...times, ...operations]) await this.#apply(pass);
     }
   }
 
@@ -194,7 +204,7 @@ class Shrinker {
       const tried = await this.#try(scenario, needsFresh, this.#deadline - reserveMs - lengthOf(scenario));
       this.#isCutShort ||= tried === undefined;
       if (tried === undefined) return false;
-      if (!failsAlike(tried.outcome, this.#failure)) this.#misses.set(digest, (this.#misses.get(digest) ?? 0) + 1);
+      if (!this.#fails(tried)) this.#misses.set(digest, (this.#misses.get(digest) ?? 0) + 1);
       else if (!tried.isFresh) needsFresh = true;
       else {
         this.#path.push({ ...tried, scenario, ms: this.#now() - begun, fails: UNMEASURED });
@@ -212,7 +222,7 @@ class Shrinker {
       const tried = await this.#try(best.scenario, true, until - best.ms);
       if (tried === undefined) return;
       const { times, of } = best.fails;
-      best.fails = { times: times + Number(failsAlike(tried.outcome, this.#failure)), of: of + 1 };
+      best.fails = { times: times + Number(this.#fails(tried)), of: of + 1 };
     }
   }
 
@@ -239,5 +249,5 @@ function isWorthTrying(candidate: Scenario, best: Scenario): boolean {
   if (best.operations === undefined || stepsOf(candidate) < stepsOf(best)) return isSimpler(candidate, best);
   if (stepsOf(candidate) > stepsOf(best)) return false;
   const [ms, bestMs] = [lengthOf(candidate), lengthOf(best)];
-  return ms < SHORTER * bestMs || (ms === bestMs && candidate.progressLimitMs < best.progressLimitMs);
+  return ms < SMALLER * bestMs || (ms === bestMs && candidate.progressLimitMs < best.progressLimitMs);
 }

@@ -75,7 +75,9 @@ export function paced(scenario: Scenario, idleMs: number): Scenario {
   for (const moment of momentsOf({ ...scenario, timeLimitMs: 0 })) {
     // No margin precedes the start of a fault: a write is often lost only if the kill follows it at once.
     const isAtEdge = (edges.has(last) && invoked.has(moment)) || (invoked.has(last) && ends.has(moment));
-    now += Math.max(Math.min(moment - last, idleMs), isAtEdge && moment > last ? MARGIN_MS : 0);
+    // A cluster is ready when its run begins.
+    const mostMs = last === 0 && !edges.has(0) && !invoked.has(0) ? MARGIN_MS : idleMs;
+    now += Math.max(Math.min(moment - last, mostMs), isAtEdge && moment > last ? MARGIN_MS : 0);
     moved.set(moment, Math.round(now));
     last = moment;
   }
