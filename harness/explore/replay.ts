@@ -107,6 +107,13 @@ function historyIn(directory: string): string {
   return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }
 
+/** The runtime of a repetition, unless the user names one. Undefined: the default of the target's system. */
+export function usualRuntime({ path, file, repro, runtime }: Earlier, { target }: Testbed): string | undefined {
+  const wasShrunkThere = path === file && repro?.shrunk !== undefined;
+  if (target.system !== undefined) return runtime;
+  return wasShrunkThere ? (runtime ?? simRuntime.name) : simRuntime.name;
+}
+
 /** Throws a UsageError if the scenario names a variant, workload or fault family that the testbed lacks. */
 export function requireFitting({ file, scenario }: Earlier, testbed: Testbed): void {
   const { target } = testbed;

@@ -18,7 +18,7 @@ Examples:
 Runs of the simulator ("test --runtime sim", "explore" or a repro.json) repeat byte for byte. Of a run in containers or
 processes, only the operations and the faults are repeated, in the simulator unless --runtime says otherwise: its
 messages and delays were not recorded. Real runtimes ignore the simulator's settings (loss, delays, slow disks), and a
-fault at the leader looks up the leader again.
+fault at the leader looks up the leader again. A repro.json that was shrunk on real clusters is repeated there.
 
 Exit codes: 0 all runs were valid, so the violation did not show, 1 a run was invalid, 2 no run was invalid but one has
             no verdict, 254 bad usage or configuration, 255 the harness failed.`;
@@ -51,13 +51,13 @@ export function replayCommand(): Command {
 async function replay(path: string, options: ReplayOptions): Promise<number> {
   const { runtimeFor } = await import('../common/registry.ts');
   const { testbedFor } = await import('../../api/testbed.ts');
-  const { readEarlier } = await import('../../explore/replay.ts');
+  const { readEarlier, usualRuntime } = await import('../../explore/replay.ts');
   const asked = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
   const earlier = await readEarlier(path);
   const testbed = await testbedFor(earlier);
   const { target, modules } = testbed;
   const runtime = await runtimeFor(target, modules.targetModule, {
-    runtime: options.runtime ?? (target.system === undefined ? 'sim' : earlier.runtime),
+    runtime: options.runtime ?? usualRuntime(earlier, testbed),
     variant: earlier.scenario.variant,
   });
   const simulated = runtime.name === 'sim';

@@ -27,7 +27,7 @@ import { RealRuns } from './real.ts';
 import { commandOf } from './words.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
 import { amendRun, keepRepro, shrinkInto, type WrittenShrunk } from '../shrink/failed-run.ts';
-import { shrinkOnClusters } from '../shrink/real.ts';
+import { followUpOnClusters } from '../shrink/real.ts';
 import { onRuntime } from '../shrink/words.ts';
 import { finishRun } from '../common/recheck.ts';
 import { reporters } from '../common/registry.ts';
@@ -107,15 +107,9 @@ async function keepReal(
   const directory = directories.get(scenario.seed) ?? '';
   const run = { directory, record: await loadRun(directory) };
   const base = withRepro(run, { scenario: asItRan(scenario, run.record.history), failure, runtime: runtime.name });
-  if (budgetMs === undefined || watch.signal.aborted) return base;
-  try {
-    const shrunk = await shrinkOnClusters(directory, { scenario, failure, run }, { testbed, runtime, budgetMs, watch });
-    await amendRun(run);
-    return Array.isArray(shrunk) ? base : { ...base, ...sizeOf(shrunk, runtime.name) };
-  } catch (error) {
-    watch.observer.phase(`not shrunk: ${messageOf(error)}`);
-    return base;
-  }
+  if (budgetMs === undefined) return base;
+  const { shrunk } = await followUpOnClusters(run, { testbed, runtime, budgetMs, watch });
+  return { ...base, ...(shrunk && sizeOf(shrunk, runtime.name)) };
 }
 
 /** Writes the repro before shrinking, and describes the failure. */

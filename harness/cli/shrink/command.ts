@@ -68,13 +68,13 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
   if (options.budget !== undefined) duration('--budget', options.budget);
   if (options.jobs !== undefined) wholeNumber('--jobs', options.jobs, 1);
   const { testbedFor } = await import('../../api/testbed.ts');
-  const { readEarlier } = await import('../../explore/replay.ts');
+  const { readEarlier, usualRuntime } = await import('../../explore/replay.ts');
   const { interruptibly } = await import('../common/cluster-steps.ts');
   const earlier = await readEarlier(path);
   const testbed = await testbedFor(earlier);
   const directory = directoryFor(earlier.path, options.out);
   const observer = terminalObserver(options.json === true);
-  const isSimulated = testbed.target.system === undefined && (options.runtime ?? 'sim') === 'sim';
+  const isSimulated = testbed.target.system === undefined && (options.runtime ?? usualRuntime(earlier, testbed)) === 'sim';
   if (!isSimulated && options.jobs !== undefined && options.jobs !== '1')
     throw new UsageError('--jobs works only in the simulator, since real clusters run one at a time; leave it out');
   return interruptibly(

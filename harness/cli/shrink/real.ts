@@ -1,4 +1,4 @@
-/** Shrinks a failure on real clusters for `shrink` and `explore`, and writes the result as `repro.json`. */
+/** Shrinks a failure on real clusters for `shrink`, `explore` and `test --shrink`, and writes the result as `repro.json`. */
 import { messageOf } from '../../base/errors.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -9,8 +9,12 @@ import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/s
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { type Repro, writeRepro } from '../../run/repro/repro.ts';
+import { scenarioOf } from '../../run/repro/scenario.ts';
+import { RUN_FILES } from '../../store/directory.ts';
+import { decisive } from '../../store/results.ts';
+import { readPlan } from '../../store/shapes.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
-import type { WrittenShrunk } from './failed-run.ts';
+import { amendRun, type WrittenShrunk } from './failed-run.ts';
 import { liveShrinking } from './words.ts';
 
 /** The least runs in which a failure may show again before shrinking gives up. */
@@ -63,6 +67,24 @@ export async function shrinkOnClusters(
     await tries.close().catch((error: unknown) => {
       observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);
     });
+  }
+}
+
+/** Shrinks a run that has just failed, and writes its reports again. Never rejects. */
+export async function followUpOnClusters(
+  run: WrittenRun,
+  shrinking: RealShrinking,
+): Promise<WrittenRun & { readonly shrunk?: WrittenShrunk }> {
+  const { directory, record } = run;
+  const failure = decisive(record.results, false);
+  if (failure === undefined || shrinking.watch.signal.aborted) return run;
+  try {
+    const scenario = scenarioOf(readPlan(directory), RUN_FILES.plan);
+    const shrunk = await shrinkOnClusters(directory, { scenario, failure, run }, shrinking);
+    return Array.isArray(shrunk) ? run : { ...(await amendRun(run)), shrunk };
+  } catch (error) {
+    shrinking.watch.observer.phase(`not shrunk: ${messageOf(error)}`);
+    return run;
   }
 }
 

@@ -47,7 +47,7 @@ export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: 
 }
 
 function failsWords({ fails }: Shrunk): string {
-  if (fails === undefined) return 'It has failed once. No time was left to measure how often it does.';
+  if (fails === undefined) return 'It has failed once. How often it does was not measured.';
   const share = `${fails.times} of ${plural(fails.of, 'run')}`;
   return fails.times > 0 ? `It fails in ${share}.` : `It has failed once, and then in ${share}.`;
 }

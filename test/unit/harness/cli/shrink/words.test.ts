@@ -50,6 +50,14 @@ describe('the words of splitbrain shrink', () => {
     );
   });
 
+  it('should say how often a result fails on real clusters, and offer no test for mocha', () => {
+    const words = (fails) => shrunkWords({ ...SHRUNK, fails }, { ...ABOUT, runtime: 'docker' });
+    assert.match(words({ times: 3, of: 5 }), /^It fails in 3 of 5 runs\.$.*repro\.json' --runtime docker$/ms);
+    assert.match(words({ times: 0, of: 10 }), /failed once, and then in 0 of 10 runs/);
+    assert.match(words(undefined), /not measured/);
+    assert.doesNotMatch(words(undefined), /mocha/);
+  });
+
   it('should be the same for machines', () => {
     assert.deepEqual(shrunkJson(SHRUNK, ABOUT), {
       file: ABOUT.file,

@@ -1,0 +1,35 @@
+/** The tries of shrinking on a real service: when its cluster is kept, and that it is stopped. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { findTestbed } from '../../../harness/api/testbed.ts';
+import { runtimeFor } from '../../../harness/cli/common/registry.ts';
+import { Tries } from '../../../harness/explore/shrink/tries.ts';
+import { ROOT } from '../../support/e2e/cli.ts';
+import { madeUp } from '../../unit/harness/explore/scenarios.ts';
+
+describe('tries on a real service', () => {
+  it('should share a cluster without seeing old data, until one needs a fresh cluster', async () => {
+    const target = join(ROOT, 'test/fixtures/outside/sums.ts');
+    const testbed = await findTestbed(target);
+    const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {});
+    const clusters = [];
+    const create = (plan) => clusters[clusters.push(runtime.create(plan)) - 1];
+    const tries = new Tries(testbed, { ...runtime, create }, new AbortController().signal);
+    const scenario = {
+      ...madeUp('1'),
+      ...{ target, workload: 'counter', nodes: ['n1'], faults: [], progressLimitMs: 0, operationTimeoutMs: 30_000 },
+      operations: [{ at: 0, thread: 0, f: 'add', value: 1, key: ['counter', 0] }],
+    };
+    const seen = [];
+    try {
+      for (const needsFresh of [false, false, true]) {
+        const { outcome, isFresh } = await tries.attempt(scenario, needsFresh);
+        seen.push(`${outcome.valid} ${isFresh} ${clusters.length}`);
+      }
+    } finally {
+      await tries.close();
+    }
+    assert.deepEqual(seen, ['true true 1', 'true false 1', 'true true 2']);
+    assert.deepEqual(await Promise.all(clusters.map((cluster) => cluster.state('n1'))), ['down', 'down']);
+  });
+});

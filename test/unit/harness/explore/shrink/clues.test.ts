@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { leadsOf } from '../../../../../harness/explore/shrink/clues.ts';
+import { asRecorded } from '../../../../../harness/run/repro/scenario.ts';
+import { madeUp } from '../scenarios.ts';
+
+const kill = (kind) => ({ family: 'kill', kind, parameters: [] });
+const call = (ms, process, f, key, node) => [
+  { ms, process, type: 'invoke', f, key, value: null },
+  { ms: ms + 5, process, type: 'ok', f, key, value: null, node },
+];
+const fault = (id, start, stop) => [
+  { ms: start, process: 'nemesis', type: 'info', f: 'start-kill', value: { id } },
+  { ms: stop, process: 'nemesis', type: 'info', f: 'stop-kill', value: { id } },
+];
+
+/** Process 3 is thread 0 after an error, and has moved on to n2. Its write is lost by the second kill. */
+function failedRun(firstNode = 'n1') {
+  const history = [
+    ...call(100, 0, 'write', 'a', firstNode),
+    ...fault(0, 1000, 2000),
+    ...call(9000, 1, 'write', 'b', 'n2'),
+    ...call(12_000, 3, 'write', 'b', 'n2'),
+    ...fault(1, 12_020, 17_000),
+    ...call(17_010, 2, 'read', 'b', 'n3'),
+    ...fault(2, 18_500, 19_000),
+    ...call(19_500, 2, 'read', 'b', 'n3'),
+  ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
+  const faults = [1000, 12_000, 18_500].map((start, id) => ({ id, start, end: start + 500, plan: kill('leader') }));
+  const planned = { ...madeUp('1'), nodes: ['n1', 'n2', 'n3'], concurrency: 3, faults };
+  const problem = { title: 'Lost', explanation: '', operations: [6], culprit: 10 };
+  return { scenario: asRecorded(planned, history), history, problem, struck: ['n1', 'n2', 'n3'].map(kill) };
+}
+
+describe('the leads of a failed run', () => {
+  it('should begin with the evidence at its nodes and the fault between, without idle time', () => {
+    const [{ operations, faults, concurrency }] = leadsOf(failedRun());
+    assert.deepEqual(
+      operations.map(({ at, thread, f }) => [at, thread, f]),
+      [
+        [250, 1, 'write'],
+        [1520, 2, 'read'],
+      ],
+    );
+    assert.deepEqual([faults, concurrency], [[{ id: 0, start: 270, end: 1270, plan: kill('n2') }], 3]);
+  });
+
+  it('should grow to the whole key, all earlier faults, and the run until the violation', () => {
+    assert.deepEqual(
+      leadsOf(failedRun()).map(({ operations, faults }) => `${operations.length} ${faults.length}`),
+      ['2 1', '3 1', '3 2', '4 2'],
+    );
+  });
+
+  it('should keep the threads of clients that do not take the nodes in turn', () => {
+    assert.equal(leadsOf(failedRun('n3'))[0].operations[0].thread, 0);
+  });
+
+  it('should be missing if the problem has no time', () => {
+    assert.deepEqual(leadsOf({ ...failedRun(), problem: { title: 'Wrong', explanation: '' } }), []);
+  });
+});

@@ -1,0 +1,123 @@
+/** Shrinking of failures that do not show every time, on invented clusters with a clock of their own. */
+import assert from 'node:assert/strict';
+import { createRandom } from '../../../../../harness/base/random.ts';
+import { shrinkReal, triesFor } from '../../../../../harness/explore/shrink/real.ts';
+import { lengthOf } from '../../../../../harness/explore/shrink/simplify/times.ts';
+import { madeUp, outcomeOf } from '../scenarios.ts';
+
+const FIRST = { ...madeUp('1'), progressLimitMs: 0 };
+const KIND = 'linearizable';
+const START_MS = 1000;
+
+/** The bug needs the write of 120, and a kill. */
+const hasBug = ({ operations, faults }): boolean =>
+  operations.some(({ value }) => value === 120) && faults.some(({ plan }) => plan.family === 'kill');
+
+/** @param outcomeFor gets the scenario, whether its cluster is fresh, and a seeded random source */
+async function shrunkBy(outcomeFor, { seed = '1', budgetMs = 3_600_000, leads = [], keeps = false, signal } = {}) {
+  const random = createRandom(seed);
+  const tried = [];
+  let now = 0;
+  const trier = {
+    attempt(scenario, needsFresh) {
+      const isFresh = needsFresh || !keeps;
+      now += START_MS + lengthOf(scenario);
+      tried.push(scenario);
+      return Promise.resolve({ outcome: outcomeFor(scenario, isFresh, random), leads: [], isFresh });
+    },
+  };
+  const first = { scenario: FIRST, outcome: outcomeOf(FIRST, KIND), leads };
+  const options = { budgetMs, signal: signal ?? new AbortController().signal, now: () => now };
+  return { ...(await shrinkReal(first, trier, options)), tried, now };
+}
+
+const failing = (fails) => (scenario, isFresh, random) =>
+  outcomeOf(scenario, fails(scenario, isFresh, random) ? KIND : undefined);
+const sizeOf = ({ operations, faults }) => [operations.length, faults.length];
+
+describe('shrinking on real clusters', () => {
+  it('should leave only the cause, without idle time, and measure it', async () => {
+    const { scenario, fails, finished, needsEachFault } = await shrunkBy(failing(hasBug));
+    assert.deepEqual([sizeOf(scenario), fails], [[1, 1], { times: 5, of: 5 }]);
+    assert.ok(finished && needsEachFault && hasBug(scenario));
+    assert.ok(lengthOf(scenario) < 1500, `${lengthOf(scenario)} ms`);
+  });
+
+  it('should shrink a failure that shows in half of the runs, and say how often it did', async () => {
+    const halfOfThem = failing((scenario, _, random) => hasBug(scenario) && random.chance(0.5));
+    const counts = new Set();
+    for (let seed = 0; seed < 10; seed++) {
+      const { scenario, fails } = await shrunkBy(halfOfThem, { seed: String(seed) });
+      assert.ok(hasBug(scenario) && scenario.operations.length <= 3 && scenario.faults.length <= 2, `seed ${seed}`);
+      counts.add(fails.times);
+    }
+    assert.ok(counts.size > 1 && !counts.has(0));
+  });
+
+  it('should give a rarer failure more tries', () => {
+    assert.deepEqual([5, 3, 1, 0].map((times) => triesFor({ times, of: 5 })), [1, 3, 6, 6]);
+  });
+
+  it('should need far fewer runs with a lead', async () => {
+    const kill = FIRST.faults.find(({ plan }) => plan.family === 'kill');
+    const lead = { ...FIRST, operations: FIRST.operations.slice(119, 122), faults: [kill] };
+    const [led, blind] = [await shrunkBy(failing(hasBug), { leads: [lead] }), await shrunkBy(failing(hasBug))];
+    assert.equal(led.tried[0], lead);
+    assert.deepEqual(sizeOf(led.scenario), [1, 1]);
+    assert.ok(led.now < blind.now / 2, `${led.now} ms and ${blind.now} ms`);
+  });
+
+  it('should not believe a failure that only old data causes', async () => {
+    const withOldData = failing((scenario, isFresh) => !isFresh || hasBug(scenario));
+    const { scenario } = await shrunkBy(withOldData, { keeps: true });
+    assert.ok(hasBug(scenario));
+    assert.deepEqual(sizeOf(scenario), [1, 1]);
+  });
+
+  it('should step back from a result that failed only once', async () => {
+    let isFirst = true;
+    const once = (scenario): boolean => {
+      if (!isFirst || sizeOf(scenario).join() !== '0,1') return false;
+      isFirst = false;
+      return true;
+    };
+    const { scenario, fails, finished } = await shrunkBy(failing((one) => hasBug(one) || once(one)));
+    assert.ok(!isFirst && hasBug(scenario) && !finished);
+    assert.equal(fails.times, 5);
+  });
+
+  it('should take neither another failure nor a run without a verdict', async () => {
+    for (const other of [{ valid: 'unknown', thin: true }, { valid: false, failure: { kind: 'recovery' } }]) {
+      const { scenario } = await shrunkBy((one) =>
+        hasBug(one) ? outcomeOf(one, KIND) : { ...outcomeOf(one, undefined), ...other },
+      );
+      assert.ok(hasBug(scenario));
+      assert.deepEqual(sizeOf(scenario), [1, 1]);
+    }
+  });
+
+  it('should keep to its budget, and still measure', async () => {
+    const { now, finished, needsEachFault, fails, accepted } = await shrunkBy(failing(hasBug), { budgetMs: 200_000 });
+    assert.ok(now <= 200_000 + START_MS && accepted > 0 && fails.of > 0, `${now} ms`);
+    assert.deepEqual([finished, needsEachFault], [false, false]);
+  });
+
+  it('should keep the smallest failure so far when it is interrupted', async () => {
+    const user = new AbortController();
+    const { scenario, finished, tried } = await shrunkBy(
+      failing((one) => {
+        if (one.operations.length < 50) user.abort();
+        return user.signal.aborted || hasBug(one);
+      }),
+      { signal: user.signal },
+    );
+    assert.ok(hasBug(scenario) && scenario.faults.length < FIRST.faults.length && !finished);
+    assert.notEqual(scenario, tried.at(-1));
+  });
+
+  it('should stop when the harness keeps failing, and count none of those runs', async () => {
+    const broken = { ...outcomeOf(FIRST, undefined), valid: 'unknown', harnessFailed: true, unknown: 'no engine' };
+    const { scenario, trouble, fails, finished, tried } = await shrunkBy(() => broken);
+    assert.deepEqual([scenario, trouble, fails, finished, tried.length], [FIRST, 'no engine', undefined, false, 3]);
+  });
+});
