@@ -62,7 +62,10 @@ export function exploreCommand(): Command {
     .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
     .option('--runtime <name>', 'sim, docker or process (default: sim, or where an outside system runs)')
     .option('--seeds <range>', 'number of runs, with seeds from 1, or the first and last seed: 100..199')
-    .option('--budget <duration>', 'real time to search (default: 60s, 5m on real clusters, no limit with --seeds)')
+    .option(
+      '--budget <duration>',
+      'real time to search (default: 60s, 5m on real clusters, no limit with --seeds)',
+    )
     .option(
       '--time-limit <duration>',
       'time for which clients work in each run; on real clusters 10s unless given',
@@ -147,14 +150,11 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
     coverage: prepared.coverage !== undefined,
   });
   try {
-    return await interruptibly(
-      interrupted,
-      (signal) => {
-        // Stop the runs in progress, so that the user need not wait for them.
-        signal.addEventListener('abort', () => void evaluator.close(), { once: true });
-        return searchAndTell({ prepared, options, evaluator, watch: { observer, signal } });
-      },
-    );
+    return await interruptibly(interrupted, (signal) => {
+      // Stop the runs in progress, so that the user need not wait for them.
+      signal.addEventListener('abort', () => void evaluator.close(), { once: true });
+      return searchAndTell({ prepared, options, evaluator, watch: { observer, signal } });
+    });
   } finally {
     observer.end();
     await evaluator.close();
@@ -230,7 +230,8 @@ async function search(
     ...defined({ runs, budgetMs }),
     ...(space.real && { hopeless: REAL_HOPELESS }),
     // A real run takes its time limit at least, so none but the first begins unless it fits.
-    ...(space.real && budgetMs !== undefined && { budgetMs: Math.max(FIRST_RUN_MS, budgetMs - space.timeLimitMs) }),
+    ...(space.real &&
+      budgetMs !== undefined && { budgetMs: Math.max(FIRST_RUN_MS, budgetMs - space.timeLimitMs) }),
     keepGoing: options.keepGoing === true,
     signal,
     counted: coverage?.program.counted,

@@ -108,7 +108,10 @@ function historyIn(directory: string): string {
 }
 
 /** The runtime of a repetition, unless the user names one. Undefined: the default of the target's system. */
-export function usualRuntime({ path, file, repro, runtime }: Earlier, { target }: Testbed): string | undefined {
+export function usualRuntime(
+  { path, file, repro, runtime }: Earlier,
+  { target }: Testbed,
+): string | undefined {
   const wasShrunkThere = path === file && repro?.shrunk !== undefined;
   if (target.system !== undefined) return runtime;
   return wasShrunkThere ? (runtime ?? simRuntime.name) : simRuntime.name;

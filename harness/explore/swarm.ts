@@ -133,7 +133,9 @@ function drawReal(
   const workload = workloads[Number(seed) % workloads.length];
   const lead = inTurn.at(Number(seed) % inTurn.length);
   const chosen = [
-    ...parts.filter((part) => part === lead || random.chance(Math.min(TAKES_PART, REAL.others / parts.length))),
+    ...parts.filter(
+      (part) => part === lead || random.chance(Math.min(TAKES_PART, REAL.others / parts.length)),
+    ),
     ...rareParts.filter((part) => part === lead || random.chance(RARELY.each / rareParts.length)),
   ];
   const faults = chosen
@@ -150,7 +152,11 @@ function drawReal(
     seed,
     nodes,
     ...sparesFor(faults, space, nodes.length),
-    ...drawClients({ ...space, isTimely: isOutside || space.isTimely === true }, nodes, random.fork('clients')),
+    ...drawClients(
+      { ...space, isTimely: isOutside || space.isTimely === true },
+      nodes,
+      random.fork('clients'),
+    ),
     settings: usual(space),
     faults,
     failFast: true,

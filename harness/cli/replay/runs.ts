@@ -141,8 +141,12 @@ export async function replayElsewhere(replay: Replay): Promise<number> {
   const { earlier, testbed, runtime, times, options, watch } = replay;
   requireAble(earlier, testbed, runtime);
   const scenario = await written(replay);
-  const fails = earlier.file === earlier.path && earlier.runtime === runtime.name ? earlier.repro?.fails : undefined;
-  if (fails !== undefined) process.stderr.write(`note: when it was shrunk, it failed in ${fails.times} of ${plural(fails.of, 'run')}\n`);
+  const fails =
+    earlier.file === earlier.path && earlier.runtime === runtime.name ? earlier.repro?.fails : undefined;
+  if (fails !== undefined)
+    process.stderr.write(
+      `note: when it was shrunk, it failed in ${fails.times} of ${plural(fails.of, 'run')}\n`,
+    );
   const runs: RealRun[] = [];
   const judged = new Map<string, Judged>();
   let harnessFailed = false;

@@ -62,7 +62,10 @@ const WRITING = 'writing its run directory';
 const PAGE = 'report.html';
 
 /** Writes and shrinks the first failures, one after another. */
-export async function keepFailures({ found, elapsedMs }: Exploration, context: SearchContext): Promise<Kept[]> {
+export async function keepFailures(
+  { found, elapsedMs }: Exploration,
+  context: SearchContext,
+): Promise<Kept[]> {
   const { evaluator } = context;
   const { eachMs, allMs } = context.prepared.shrinking;
   const first = found.slice(0, KEPT_MAX);
@@ -71,7 +74,9 @@ export async function keepFailures({ found, elapsedMs }: Exploration, context: S
   for (const [index, one] of first.entries()) {
     // Later failures get the time that earlier ones did not need.
     const shrinkMs = context.options.shrink ? Math.min(eachMs, leftMs / (first.length - index)) : undefined;
-    const failure = await (evaluator instanceof RealRuns ? keepReal(one, shrinkMs, evaluator, context) : keepFailure(one, shrinkMs, keeperOf(one.scenario, context)));
+    const failure = await (evaluator instanceof RealRuns
+      ? keepReal(one, shrinkMs, evaluator, context)
+      : keepFailure(one, shrinkMs, keeperOf(one.scenario, context)));
     leftMs -= failure.shrunk?.tookMs ?? 0;
     kept.push({ ...failure, after: one.after });
   }
@@ -106,7 +111,11 @@ async function keepReal(
 ): Promise<Omit<Kept, 'after'>> {
   const directory = directories.get(scenario.seed) ?? '';
   const run = { directory, record: await loadRun(directory) };
-  const base = withRepro(run, { scenario: asItRan(scenario, run.record.history), failure, runtime: runtime.name });
+  const base = withRepro(run, {
+    scenario: asItRan(scenario, run.record.history),
+    failure,
+    runtime: runtime.name,
+  });
   if (budgetMs === undefined) return base;
   const { shrunk } = await followUpOnClusters(run, { testbed, runtime, budgetMs, watch });
   return { ...base, ...(shrunk && sizeOf(shrunk, runtime.name)) };

@@ -92,7 +92,9 @@ export async function withRuntime(
   const refused = SIMULATOR_ONLY.find((option) => options[option] !== undefined);
   if (refused !== undefined) throw new UsageError(`--${refused} works only in the simulator; ${remedy}`);
   if ((options.jobs ?? '1') !== '1')
-    throw new UsageError(`--jobs works only in the simulator, since real clusters run one at a time; ${remedy}`);
+    throw new UsageError(
+      `--jobs works only in the simulator, since real clusters run one at a time; ${remedy}`,
+    );
   if (options.requireSometimes !== undefined && target.system !== undefined)
     throw new UsageError(`--require-sometimes: an outside system has no sometimes(…); ${remedy}`);
   return { ...options, runtime: name, ...(!hasTimeLimit && { timeLimit: REAL_SEARCH.timeLimit }) };
@@ -128,7 +130,10 @@ export async function prepareExploration(
     ...(count === undefined ? {} : { runs: count }),
     ...(budgetMs === undefined ? {} : { budgetMs }),
     jobs: runtime === undefined ? jobs : 1,
-    shrinking: runtime === undefined || options.shrinkBudget !== undefined ? shrinkTimes(options, budgetMs) : { eachMs: Infinity, allMs: budgetMs ?? duration('--budget', usual) },
+    shrinking:
+      runtime === undefined || options.shrinkBudget !== undefined
+        ? shrinkTimes(options, budgetMs)
+        : { eachMs: Infinity, allMs: budgetMs ?? duration('--budget', usual) },
     ...(await reachOf(testbed, options)),
   };
 }

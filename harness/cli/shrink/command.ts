@@ -11,7 +11,14 @@ import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Earlier } from '../../explore/replay.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 import { duration, outDirectory, wholeNumber } from '../common/options.ts';
-import { type AboutShrunk, interruptedWords, nothingToShrink, notRepeatedWords, shrunkJson, shrunkWords } from './words.ts';
+import {
+  type AboutShrunk,
+  interruptedWords,
+  nothingToShrink,
+  notRepeatedWords,
+  shrunkJson,
+  shrunkWords,
+} from './words.ts';
 import { terminalObserver } from '../common/terminal.ts';
 
 const EXAMPLES = `
@@ -45,7 +52,10 @@ export function shrinkCommand(): Command {
   return new Command('shrink')
     .description('make a failing run small, and write it as repro.json')
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
-    .option('--budget <duration>', `real time for shrinking (default: ${BUDGET.simulated}, or ${BUDGET.real} on real clusters)`)
+    .option(
+      '--budget <duration>',
+      `real time for shrinking (default: ${BUDGET.simulated}, or ${BUDGET.real} on real clusters)`,
+    )
     .option('--runtime <name>', 'sim, docker or process (default: sim; an outside system runs where it ran)')
     .option('--jobs <number>', 'simulator only: number of processes (default: one for each core)')
     .option('--out <directory>', 'directory for repro.json (default: beside the given run)')
@@ -74,12 +84,16 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
   const testbed = await testbedFor(earlier);
   const directory = directoryFor(earlier.path, options.out);
   const observer = terminalObserver(options.json === true);
-  const isSimulated = testbed.target.system === undefined && (options.runtime ?? usualRuntime(earlier, testbed)) === 'sim';
+  const isSimulated =
+    testbed.target.system === undefined && (options.runtime ?? usualRuntime(earlier, testbed)) === 'sim';
   if (!isSimulated && options.jobs !== undefined && options.jobs !== '1')
-    throw new UsageError('--jobs works only in the simulator, since real clusters run one at a time; leave it out');
+    throw new UsageError(
+      '--jobs works only in the simulator, since real clusters run one at a time; leave it out',
+    );
   return interruptibly(
     () => observer.phase('interrupted: stopping (once more to stop at once)'),
-    (signal) => (isSimulated ? simulated : real)({ earlier, testbed, directory, options, watch: { observer, signal } }),
+    (signal) =>
+      (isSimulated ? simulated : real)({ earlier, testbed, directory, options, watch: { observer, signal } }),
   );
 }
 
@@ -89,17 +103,25 @@ async function simulated(job: Job): Promise<number> {
   const { shrinkInto } = await import('./failed-run.ts');
   const { scenario, runtime = 'sim' } = earlier;
   const quiet = options.json === true;
-  const evaluator = poolEvaluator(testbed.modules, options.jobs === undefined ? {} : { jobs: wholeNumber('--jobs', options.jobs, 1) });
+  const evaluator = poolEvaluator(
+    testbed.modules,
+    options.jobs === undefined ? {} : { jobs: wholeNumber('--jobs', options.jobs, 1) },
+  );
   try {
     watch.observer.phase('running it as it is');
     const before = await evaluator.evaluate(scenario);
     const { failure } = before;
-    const failedElsewhere = runtime !== 'sim' && earlier.failure !== undefined && options.runtime === undefined;
+    const failedElsewhere =
+      runtime !== 'sim' && earlier.failure !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere) return passedOver(before, earlier, quiet);
     if (watch.signal.aborted) return interruptedBefore(earlier, quiet);
     if (failure !== undefined) {
       const budgetMs = duration('--budget', options.budget ?? BUDGET.simulated);
-      const shrunk = await shrinkInto(directory, { scenario, failure }, { testbed, evaluator, budgetMs, watch });
+      const shrunk = await shrinkInto(
+        directory,
+        { scenario, failure },
+        { testbed, evaluator, budgetMs, watch },
+      );
       return await tell(shrunk, { failure }, job);
     }
   } finally {
@@ -140,7 +162,10 @@ async function real(job: Job): Promise<number> {
   const words = notRepeatedWords(shrunk, failure, runtime.name);
   const isValid = shrunk.every(({ valid }) => valid === true);
   say(quiet ? (isValid ? { valid: true } : { valid: 'unknown', unknown: words }) : words);
-  return exitCodeOf([isValid || 'unknown'], shrunk.every(({ harnessFailed }) => harnessFailed));
+  return exitCodeOf(
+    [isValid || 'unknown'],
+    shrunk.every(({ harnessFailed }) => harnessFailed),
+  );
 }
 
 /** Puts the new repro into the run's reports, and prints it. */

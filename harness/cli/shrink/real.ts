@@ -47,7 +47,9 @@ export async function shrinkOnClusters(
   const tries = new Tries(testbed, runtime, signal);
   let state: ShrinkProgress | undefined;
   const work = async (): Promise<WrittenShrunk | Outcome[]> => {
-    const first = found.run ? tryOf(given, found.run) : await repeat({ ...found, scenario: given }, tries, shrinking);
+    const first = found.run
+      ? tryOf(given, found.run)
+      : await repeat({ ...found, scenario: given }, tries, shrinking);
     if (Array.isArray(first)) return first;
     const { outcome } = first;
     const scenario = given.operations === undefined ? (outcome.recorded ?? given) : given;
@@ -56,7 +58,8 @@ export async function shrinkOnClusters(
       signal,
       progress: (now) => (state = now),
     });
-    if (shrunk.trouble !== undefined) observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
+    if (shrunk.trouble !== undefined)
+      observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
     const file = writeRepro(directory, { ...reproOf(shrunk, failure), runtime: runtime.name });
     return { ...shrunk, file, tookMs: performance.now() - begun };
   };

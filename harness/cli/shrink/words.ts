@@ -5,7 +5,11 @@ import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Shrunk, ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
-export function liveShrinking(state: ShrinkProgress | undefined, elapsedMs: number, what = 'scenario'): string {
+export function liveShrinking(
+  state: ShrinkProgress | undefined,
+  elapsedMs: number,
+  what = 'scenario',
+): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
   if (state === undefined) return `shrinking: ${seconds}, running it as it is`;
   return `shrinking: ${seconds}, ${contents(state)} left; ${tries(state, what)}`;
@@ -33,7 +37,9 @@ export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: 
     ...(runtime === undefined ? [] : [failsWords(shrunk)]),
     ...(shrunk.finished
       ? []
-      : [`Stopped before nothing simpler was left to try. To go on: npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`]),
+      : [
+          `Stopped before nothing simpler was left to try. To go on: npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`,
+        ]),
     '',
     `${failure.kind}: ${failure.summary}`,
     '',
@@ -70,7 +76,17 @@ export function shrunkJson(shrunk: Shrunk, { failure, file, tookMs }: AboutShrun
     faults: scenario.faults.length,
     broken: outcome.faults,
   };
-  return { file, failure, ...left, tried, accepted, finished, ...(fails && { fails }), tookMs: Math.round(tookMs), scenario };
+  return {
+    file,
+    failure,
+    ...left,
+    tried,
+    accepted,
+    finished,
+    ...(fails && { fails }),
+    tookMs: Math.round(tookMs),
+    scenario,
+  };
 }
 
 /** Tells why there is nothing to shrink at this path and, if the verdict is unknown, how to learn more. */

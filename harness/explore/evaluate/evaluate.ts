@@ -252,7 +252,14 @@ export function openChecks({
   return { ...(notPassed.length > 0 && { notPassed }), ...(leftOut.length > 0 && { leftOut }) };
 }
 
-export function isThin(history: History, { valid, claims, problems }: Pick<Judgement, 'valid' | 'claims'> & { readonly problems: readonly unknown[] }): boolean {
+export function isThin(
+  history: History,
+  {
+    valid,
+    claims,
+    problems,
+  }: Pick<Judgement, 'valid' | 'claims'> & { readonly problems: readonly unknown[] },
+): boolean {
   if (valid !== 'unknown' || problems.length > 0) return false;
   const undecided = claims.some(
     (claim) => claim.claimed === 'yes' && claim.valid === 'unknown' && claim.untested !== true,

@@ -5,13 +5,14 @@
  * Nothing can prove that old data is harmless: a client may ignore its key. So a failure on a used cluster is only a
  * hint, and the caller must see it again on a fresh one.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import type { Ability, Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { operationsOf } from '../../outside/client.ts';
+import { OutputLog } from '../../outside/output-log.ts';
 import type { Target } from '../../run/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 
@@ -106,7 +107,11 @@ export class KeptCluster {
   }
 
   #create(wanted: ClusterPlan): Kept {
-    const plan = { ...wanted, directory: mkdtempSync(join(this.#scratch, 'cluster-')), progress: () => undefined };
+    const plan = {
+      ...wanted,
+      directory: mkdtempSync(join(this.#scratch, 'cluster-')),
+      progress: () => undefined,
+    };
     return { cluster: this.#inner.create(plan), plan, logged: new Map(), runs: 0 };
   }
 
@@ -133,13 +138,14 @@ async function requireReady(cluster: Cluster): Promise<void> {
   if (flaw !== undefined) throw new HarnessError(flaw);
 }
 
-function copyLogs({ plan, logged }: Kept, directory: string): void {
+function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
   for (const node of plan.nodes) {
     const from = join(plan.directory, 'nodes', node, 'node.log');
     if (!existsSync(from)) continue;
     const log = readFileSync(from);
-    mkdirSync(join(directory, 'nodes', node), { recursive: true });
-    writeFileSync(join(directory, 'nodes', node, 'node.log'), log.subarray(logged.get(node)));
+    // A silent program would leave an empty log, which gives the check of the logs no verdict.
+    new OutputLog(directory, node).event('info', 'kept', { runs });
+    appendFileSync(join(directory, 'nodes', node, 'node.log'), log.subarray(logged.get(node)));
     logged.set(node, log.length);
   }
 }

@@ -32,7 +32,11 @@ export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>
   const faults = results.faults.filter(({ family }) => family !== PROGRESS);
   return {
     valid,
-    ...defined({ failure: decisive(results, false), symptoms: symptomsOf(results), asserted: assertedIn(logs) }),
+    ...defined({
+      failure: decisive(results, false),
+      symptoms: symptomsOf(results),
+      asserted: assertedIn(logs),
+    }),
     ...(valid === true && { tested: promised(results, true) }),
     ...(valid === 'unknown' && { unknown: results.summary }),
     ...(problems.length > 0 && { harnessFailed: true }),

@@ -51,7 +51,9 @@ export function leadsOf(run: FailedRun): Scenario[] {
   const all = scenario.operations.map((operation, place) => ({ operation, call: calls[place] }));
   const steps = all.filter(({ operation }) => operation.at <= to);
   const named = new Set(evidence.map(({ invoke }) => invoke.index));
-  const keys = new Set((problem.key === undefined ? evidence.map(({ invoke }) => invoke) : [problem]).map(keyOf));
+  const keys = new Set(
+    (problem.key === undefined ? evidence.map(({ invoke }) => invoke) : [problem]).map(keyOf),
+  );
   const ofKeys = steps.filter(({ operation }) => keys.size === 0 || keys.has(keyOf(operation)));
   const isRecent = ({ call }: Step): boolean => endOf(call) >= from - BEFORE_MS;
   const faults = faultsOf(run).filter(({ start }) => start <= to);

@@ -74,7 +74,7 @@ const UNMEASURED: Share = { times: 0, of: 0 };
 /** Resolves with the smallest scenario that was found within the budget. */
 export function shrinkReal(
   first: Failing,
-  
+
   trier: Trier,
   options: RealOptions,
 ): Promise<Shrunk> {
@@ -102,7 +102,7 @@ class Shrinker {
   #troubles: string[] = [];
   #isCutShort = false;
 
-  constructor(first: Failing,  trier: Trier, options: RealOptions) {
+  constructor(first: Failing, trier: Trier, options: RealOptions) {
     this.#trier = trier;
     this.#options = options;
     this.#now = options.now ?? (() => performance.now());
@@ -121,7 +121,11 @@ class Shrinker {
     this.#tries++;
     await this.#simplify();
     await this.#measure(MEASURED.last, this.#deadline);
-    while (this.#path.length > 1 && this.#best.fails.times === 0 && this.#best.fails.of >= 2 * MEASURED.last) {
+    while (
+      this.#path.length > 1 &&
+      this.#best.fails.times === 0 &&
+      this.#best.fails.of >= 2 * MEASURED.last
+    ) {
       this.#path.pop();
       this.#isCutShort = true;
       await this.#measure(MEASURED.last, this.#deadline);
@@ -183,7 +187,8 @@ class Shrinker {
     const operations = [oneKey, fewerKeys, fewerOperations];
     for (let accepted = 0; accepted < this.#path.length;) {
       accepted = this.#path.length;
-      for (const pass of [this.#leads, ...faults, fewerFunctions, this.#leads, ...times, ...operations]) await this.#apply(pass);
+      for (const pass of [this.#leads, ...faults, fewerFunctions, this.#leads, ...times, ...operations])
+        await this.#apply(pass);
     }
   }
 
@@ -199,7 +204,10 @@ class Shrinker {
     const digest = digestOf(scenario);
     let needsFresh = false;
     while ((this.#misses.get(digest) ?? 0) < this.#tries) {
-      const reserveMs = Math.min(MEASURED.last * this.#best.ms, MEASURING_SHARE.last * this.#options.budgetMs);
+      const reserveMs = Math.min(
+        MEASURED.last * this.#best.ms,
+        MEASURING_SHARE.last * this.#options.budgetMs,
+      );
       const begun = this.#now();
       const tried = await this.#try(scenario, needsFresh, this.#deadline - reserveMs - lengthOf(scenario));
       this.#isCutShort ||= tried === undefined;

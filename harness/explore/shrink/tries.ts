@@ -26,7 +26,8 @@ export function tryOf(given: Scenario, { directory, record }: WrittenRun): Try {
   const outcome = outcomeOfRun(record);
   const problem = results.checks.find(({ checker }) => checker === outcome.failure?.kind)?.problems.at(0);
   const scenario = asItRan(given, history);
-  const leads = problem === undefined ? [] : leadsOf({ scenario, history, problem, struck: struckIn(directory) });
+  const leads =
+    problem === undefined ? [] : leadsOf({ scenario, history, problem, struck: struckIn(directory) });
   return { outcome: { ...outcome, recorded: scenario }, leads, isFresh: true };
 }
 

@@ -48,7 +48,10 @@ const shape = z.looseObject({
     .object({ operations: z.int(), nodes: z.int(), faults: z.array(z.string()), finished: z.boolean() })
     .optional(),
   runtime: z.string().optional(),
-  fails: z.object({ times: z.int().min(0), of: z.int().min(1) }).refine(({ times, of }) => times <= of, 'expected that times is not above of').optional(),
+  fails: z
+    .object({ times: z.int().min(0), of: z.int().min(1) })
+    .refine(({ times, of }) => times <= of, 'expected that times is not above of')
+    .optional(),
   scenario: z.unknown(),
 });
 

@@ -17,7 +17,14 @@ describe('tries on a real service', () => {
     const tries = new Tries(testbed, { ...runtime, create }, new AbortController().signal);
     const scenario = {
       ...madeUp('1'),
-      ...{ target, workload: 'counter', nodes: ['n1'], faults: [], progressLimitMs: 0, operationTimeoutMs: 30_000 },
+      ...{
+        target,
+        workload: 'counter',
+        nodes: ['n1'],
+        faults: [],
+        progressLimitMs: 0,
+        operationTimeoutMs: 30_000,
+      },
       operations: [{ at: 0, thread: 0, f: 'add', value: 1, key: ['counter', 0] }],
     };
     const seen = [];

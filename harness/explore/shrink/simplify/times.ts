@@ -62,7 +62,9 @@ export const shorterGaps: Pass = function* (scenario) {
 
 /** Shortens all long gaps at once. For real nodes, where one try for each gap would take too long. */
 export const lessIdle: Pass = (scenario) =>
-  scenario.operations === undefined ? [] : IDLE_MS.map((ms) => ({ scenario: paced(scenario, ms), cursor: [] }));
+  scenario.operations === undefined
+    ? []
+    : IDLE_MS.map((ms) => ({ scenario: paced(scenario, ms), cursor: [] }));
 
 /** The same steps in whole milliseconds, with no gap above `idleMs`, and with margins at the edges of faults. */
 export function paced(scenario: Scenario, idleMs: number): Scenario {

@@ -27,16 +27,28 @@ describe('a search on real clusters', () => {
   it('should be the default only for an outside system, with shorter runs and more time', async () => {
     const about = ({ runtime, space, budgetMs }) => [runtime?.name, space.timeLimitMs, budgetMs];
     assert.deepEqual(about(await prepare(SUMS)), ['process', 10_000, 300_000]);
-    assert.deepEqual(about(await prepare('raft', { runtime: 'process', timeLimit: '4s' })), ['process', 4000, 300_000]);
+    assert.deepEqual(about(await prepare('raft', { runtime: 'process', timeLimit: '4s' })), [
+      'process',
+      4000,
+      300_000,
+    ]);
     assert.deepEqual(about(await prepare('raft')), [undefined, 20_000, 60_000]);
   });
 
   it('should give every run faults that the runtime can do, and no setting of the simulator', async () => {
     const { scenarios, plans, runtime, testbed, space } = await drawn('raft', { runtime: 'process' });
-    assert.ok(scenarios.every(({ faults, settings }) => faults.length > 0 && settings.loss === 0 && !settings.late));
+    assert.ok(
+      scenarios.every(({ faults, settings }) => faults.length > 0 && settings.loss === 0 && !settings.late),
+    );
     for (const { family, kind } of plans) {
-      const needs = needsOf(testbed.families.find(({ name }) => name === family), kind);
-      assert.ok(needs.every((ability) => runtime.abilities.has(ability)), `${family}:${kind}`);
+      const needs = needsOf(
+        testbed.families.find(({ name }) => name === family),
+        kind,
+      );
+      assert.ok(
+        needs.every((ability) => runtime.abilities.has(ability)),
+        `${family}:${kind}`,
+      );
     }
     const first = scenarios.slice(0, space.workloads.length).map(({ workload }) => workload);
     assert.deepEqual(first, space.workloads);
@@ -50,16 +62,26 @@ describe('a search on real clusters', () => {
 
   it('should refuse the options of the simulator by name', async () => {
     for (const [name, value] of Object.entries({ sim: 'loss=0.1', coverage: true, shard: '1/2', jobs: '2' }))
-      await assert.rejects(prepare(SUMS, { [name]: value }), new RegExp(`--${name} works only in the simulator`));
+      await assert.rejects(
+        prepare(SUMS, { [name]: value }),
+        new RegExp(`--${name} works only in the simulator`),
+      );
     await assert.rejects(prepare(SUMS, { runtime: 'sim' }), /--runtime sim: only programs/);
     assert.equal((await prepare(SUMS, { jobs: '1' })).jobs, 1);
   });
 
   it('should need each workload under a confirmed fault, and each family that the user names', () => {
     const space = { workloads: ['a', 'b'], parts: [{ family: kill }, { family: pause }] };
-    const runs = (confirmed) => [{ workload: 'a', confirmed: ['kill'] }, { workload: 'b', confirmed }];
+    const runs = (confirmed) => [
+      { workload: 'a', confirmed: ['kill'] },
+      { workload: 'b', confirmed },
+    ];
     assert.deepEqual(reachOf(runs([]), space, false).missing, ['the workload b under a confirmed fault']);
-    assert.deepEqual(reachOf(runs(['kill']), space, false), { confirmed: ['kill'], unconfirmed: ['pause'], missing: [] });
+    assert.deepEqual(reachOf(runs(['kill']), space, false), {
+      confirmed: ['kill'],
+      unconfirmed: ['pause'],
+      missing: [],
+    });
     assert.deepEqual(reachOf(runs(['kill']), space, true).missing, ['a confirmed fault of the family pause']);
     assert.deepEqual(reachOf(runs(['pause']), space, true).missing, []);
     assert.deepEqual(reachOf(runs([]), { ...space, parts: [] }, true).missing, []);

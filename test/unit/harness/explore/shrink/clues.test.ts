@@ -25,7 +25,12 @@ function failedRun(firstNode = 'n1') {
     ...fault(2, 18_500, 19_000),
     ...call(19_500, 2, 'read', 'b', 'n3'),
   ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
-  const faults = [1000, 12_000, 18_500].map((start, id) => ({ id, start, end: start + 500, plan: kill('leader') }));
+  const faults = [1000, 12_000, 18_500].map((start, id) => ({
+    id,
+    start,
+    end: start + 500,
+    plan: kill('leader'),
+  }));
   const planned = { ...madeUp('1'), nodes: ['n1', 'n2', 'n3'], concurrency: 3, faults };
   const problem = { title: 'Lost', explanation: '', operations: [6], culprit: 10 };
   return { scenario: asRecorded(planned, history), history, problem, struck: ['n1', 'n2', 'n3'].map(kill) };

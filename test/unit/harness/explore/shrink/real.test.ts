@@ -14,7 +14,10 @@ const hasBug = ({ operations, faults }): boolean =>
   operations.some(({ value }) => value === 120) && faults.some(({ plan }) => plan.family === 'kill');
 
 /** @param outcomeFor gets the scenario, whether its cluster is fresh, and a seeded random source */
-async function shrunkBy(outcomeFor, { seed = '1', budgetMs = 3_600_000, leads = [], keeps = false, signal } = {}) {
+async function shrunkBy(
+  outcomeFor,
+  { seed = '1', budgetMs = 3_600_000, leads = [], keeps = false, signal } = {},
+) {
   const random = createRandom(seed);
   const tried = [];
   let now = 0;
@@ -48,20 +51,29 @@ describe('shrinking on real clusters', () => {
     const counts = new Set();
     for (let seed = 0; seed < 10; seed++) {
       const { scenario, fails } = await shrunkBy(halfOfThem, { seed: String(seed) });
-      assert.ok(hasBug(scenario) && scenario.operations.length <= 3 && scenario.faults.length <= 2, `seed ${seed}`);
+      assert.ok(
+        hasBug(scenario) && scenario.operations.length <= 3 && scenario.faults.length <= 2,
+        `seed ${seed}`,
+      );
       counts.add(fails.times);
     }
     assert.ok(counts.size > 1 && !counts.has(0));
   });
 
   it('should give a rarer failure more tries', () => {
-    assert.deepEqual([5, 3, 1, 0].map((times) => triesFor({ times, of: 5 })), [1, 3, 6, 6]);
+    assert.deepEqual(
+      [5, 3, 1, 0].map((times) => triesFor({ times, of: 5 })),
+      [1, 3, 6, 6],
+    );
   });
 
   it('should need far fewer runs with a lead', async () => {
     const kill = FIRST.faults.find(({ plan }) => plan.family === 'kill');
     const lead = { ...FIRST, operations: FIRST.operations.slice(119, 122), faults: [kill] };
-    const [led, blind] = [await shrunkBy(failing(hasBug), { leads: [lead] }), await shrunkBy(failing(hasBug))];
+    const [led, blind] = [
+      await shrunkBy(failing(hasBug), { leads: [lead] }),
+      await shrunkBy(failing(hasBug)),
+    ];
     assert.equal(led.tried[0], lead);
     assert.deepEqual(sizeOf(led.scenario), [1, 1]);
     assert.ok(led.now < blind.now / 2, `${led.now} ms and ${blind.now} ms`);
@@ -87,7 +99,10 @@ describe('shrinking on real clusters', () => {
   });
 
   it('should take neither another failure nor a run without a verdict', async () => {
-    for (const other of [{ valid: 'unknown', thin: true }, { valid: false, failure: { kind: 'recovery' } }]) {
+    for (const other of [
+      { valid: 'unknown', thin: true },
+      { valid: false, failure: { kind: 'recovery' } },
+    ]) {
       const { scenario } = await shrunkBy((one) =>
         hasBug(one) ? outcomeOf(one, KIND) : { ...outcomeOf(one, undefined), ...other },
       );
@@ -97,7 +112,9 @@ describe('shrinking on real clusters', () => {
   });
 
   it('should keep to its budget, and still measure', async () => {
-    const { now, finished, needsEachFault, fails, accepted } = await shrunkBy(failing(hasBug), { budgetMs: 200_000 });
+    const { now, finished, needsEachFault, fails, accepted } = await shrunkBy(failing(hasBug), {
+      budgetMs: 200_000,
+    });
     assert.ok(now <= 200_000 + START_MS && accepted > 0 && fails.of > 0, `${now} ms`);
     assert.deepEqual([finished, needsEachFault], [false, false]);
   });
@@ -116,8 +133,16 @@ describe('shrinking on real clusters', () => {
   });
 
   it('should stop when the harness keeps failing, and count none of those runs', async () => {
-    const broken = { ...outcomeOf(FIRST, undefined), valid: 'unknown', harnessFailed: true, unknown: 'no engine' };
+    const broken = {
+      ...outcomeOf(FIRST, undefined),
+      valid: 'unknown',
+      harnessFailed: true,
+      unknown: 'no engine',
+    };
     const { scenario, trouble, fails, finished, tried } = await shrunkBy(() => broken);
-    assert.deepEqual([scenario, trouble, fails, finished, tried.length], [FIRST, 'no engine', undefined, false, 3]);
+    assert.deepEqual(
+      [scenario, trouble, fails, finished, tried.length],
+      [FIRST, 'no engine', undefined, false, 3],
+    );
   });
 });
