@@ -12,6 +12,7 @@ import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withFaults } from './simplify/faults.ts';
+import { preparing } from './simplify/operations.ts';
 import { endedAt, paced } from './simplify/times.ts';
 
 /** How long before the evidence its cause is looked for first. */
@@ -49,7 +50,8 @@ export function leadsOf(run: FailedRun): Scenario[] {
 
   const calls = pairCalls(history);
   const all = scenario.operations.map((operation, place) => ({ operation, call: calls[place] }));
-  const steps = all.filter(({ operation }) => operation.at <= to);
+  const prelude = all.slice(0, preparing(scenario.operations).length);
+  const steps = all.slice(prelude.length).filter(({ operation }) => operation.at <= to);
   const named = new Set(evidence.map(({ invoke }) => invoke.index));
   const keys = new Set(
     (problem.key === undefined ? evidence.map(({ invoke }) => invoke) : [problem]).map(keyOf),
@@ -60,7 +62,7 @@ export function leadsOf(run: FailedRun): Scenario[] {
   const place = placesLikeNodes(scenario, all) ? onTheirNodes : onTheirThreads;
 
   const lead = (kept: readonly Step[], during: readonly ScheduledFault[], idleMs: number): Scenario[] =>
-    kept.length === 0 ? [] : [paced(withFaults(place(scenario, kept), during), idleMs)];
+    kept.length === 0 ? [] : [paced(withFaults(place(scenario, [...prelude, ...kept]), during), idleMs)];
   const bold = (kept: readonly Step[]): Scenario[] => lead(kept, around(kept, faults), IDLE_MS.bold);
   const leads = [
     ...bold(steps.filter(({ call }) => named.has(call.invoke.index))),

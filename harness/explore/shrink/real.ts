@@ -14,7 +14,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { digestOf, type Shrunk, type ShrinkProgress } from './shrink.ts';
 import { noProgressPhase } from './simplify/cluster.ts';
 import { fewerFamilies, fewerFaults, withFaults } from './simplify/faults.ts';
-import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from './simplify/operations.ts';
+import { fewerFunctions, fewerKeys, fewerOperations, oneKey, preparing } from './simplify/operations.ts';
 import type { Cursor, Pass, Rules } from './simplify/pass.ts';
 import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
 import { isSimpler, stepsOf } from './size.ts';
@@ -254,6 +254,7 @@ class Shrinker {
 
 /** Each accepted candidate has fewer steps, or takes less time, or is simpler otherwise. So shrinking ends. */
 function isWorthTrying(candidate: Scenario, best: Scenario): boolean {
+  if (preparing(candidate.operations).length < preparing(best.operations).length) return false;
   if (best.operations === undefined || stepsOf(candidate) < stepsOf(best)) return isSimpler(candidate, best);
   if (stepsOf(candidate) > stepsOf(best)) return false;
   const [ms, bestMs] = [lengthOf(candidate), lengthOf(best)];

@@ -95,6 +95,17 @@ export const smallNumbers: Pass = function* (scenario) {
     yield { scenario: { ...scenario, operations: simpler }, cursor: [] };
 };
 
+/**
+ * The operations that prepare a system for the others, such as Maelstrom's `topology`. They have no arguments, and
+ * their function occurs only at the beginning. Without them a correct system could fail too.
+ */
+export function preparing(operations: readonly ScheduledOperation[] = []): ScheduledOperation[] {
+  const first = operations.at(0)?.f;
+  const own = operations.filter(({ f }) => f === first);
+  const isBare = own.every(({ key, value }) => key === undefined && value === null);
+  return isBare && operations.findIndex(({ f }) => f !== first) === own.length ? own : [];
+}
+
 /** The keys in use as canonical text, in the order of their last use. Operations without a key count as one key. */
 function keysOf(operations: readonly ScheduledOperation[]): string[] {
   const last = new Map<string, number>();

@@ -1,6 +1,7 @@
 /** Shrinking passes for times: an earlier end, a later start, shorter gaps, rounder numbers. */
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { withLate } from './cluster.ts';
+import { preparing } from './operations.ts';
 import type { Cursor, Pass, Simplification } from './pass.ts';
 
 /** Precision to which the end is searched, as a share of the whole run. */
@@ -72,11 +73,15 @@ export function paced(scenario: Scenario, idleMs: number): Scenario {
   const ends = new Set(faults.map(({ end }) => end));
   const edges = new Set([...ends, ...faults.map(({ start }) => start)]);
   const invoked = new Set(operations.map(({ at }) => at));
+  const prepared = preparing(operations).at(-1)?.at;
   const moved = new Map<number, number>();
   let [last, now] = [0, 0];
   for (const moment of momentsOf({ ...scenario, timeLimitMs: 0 })) {
     // No margin precedes the start of a fault: a write is often lost only if the kill follows it at once.
-    const isAtEdge = (edges.has(last) && invoked.has(moment)) || (invoked.has(last) && ends.has(moment));
+    const isAtEdge =
+      last === prepared ||
+      (edges.has(last) && invoked.has(moment)) ||
+      (invoked.has(last) && ends.has(moment));
     // A cluster is ready when its run begins.
     const mostMs = last === 0 && !edges.has(0) && !invoked.has(0) ? MARGIN_MS : idleMs;
     now += Math.max(Math.min(moment - last, mostMs), isAtEdge && moment > last ? MARGIN_MS : 0);

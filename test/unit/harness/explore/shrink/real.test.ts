@@ -16,7 +16,7 @@ const hasBug = ({ operations, faults }): boolean =>
 /** @param outcomeFor gets the scenario, whether its cluster is fresh, and a seeded random source */
 async function shrunkBy(
   outcomeFor,
-  { seed = '1', budgetMs = 3_600_000, leads = [], keeps = false, signal } = {},
+  { scenario: given = FIRST, seed = '1', budgetMs = 3_600_000, leads = [], keeps = false, signal } = {},
 ) {
   const random = createRandom(seed);
   const tried = [];
@@ -29,7 +29,7 @@ async function shrunkBy(
       return Promise.resolve({ outcome: outcomeFor(scenario, isFresh, random), leads: [], isFresh });
     },
   };
-  const first = { scenario: FIRST, outcome: outcomeOf(FIRST, KIND), leads };
+  const first = { scenario: given, outcome: outcomeOf(given, KIND), leads };
   const options = { budgetMs, signal: signal ?? new AbortController().signal, now: () => now };
   return { ...(await shrinkReal(first, trier, options)), tried, now };
 }
@@ -84,6 +84,20 @@ describe('shrinking on real clusters', () => {
     const { scenario } = await shrunkBy(withOldData, { keeps: true });
     assert.ok(hasBug(scenario));
     assert.deepEqual(sizeOf(scenario), [1, 1]);
+  });
+
+  it('should keep an operation that prepares the system, without which a correct one fails', async () => {
+    const topology = { at: 0, thread: 0, f: 'topology', value: null };
+    const scenario = { ...FIRST, operations: [topology, ...FIRST.operations] };
+    const isUnprepared = ({ operations }): boolean => operations[0]?.f !== 'topology';
+    const shrunk = await shrunkBy(
+      failing((one) => isUnprepared(one) || hasBug(one)),
+      { scenario },
+    );
+    assert.deepEqual(
+      shrunk.scenario.operations.map(({ value }) => value),
+      [null, 120],
+    );
   });
 
   it('should step back from a result that failed only once', async () => {
