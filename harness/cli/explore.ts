@@ -54,6 +54,7 @@ Exit codes: 0 no failure, 1 a failure, 2 no failure but no verdict either: more 
 
 /** A real cluster that does not start takes a minute to say so. */
 const REAL_HOPELESS = 2;
+/** The time in which the first real run may begin, however small the budget is. */
 const FIRST_RUN_MS = 500;
 
 export function exploreCommand(): Command {

@@ -77,7 +77,7 @@ const OF_LINKS: readonly Ability[] = ['cut', 'reset', 'delay', 'rate', 'loss', '
 const SMALL = 3;
 const SEEDS_MAX = 1_000_000_000;
 
-/** The options with the name of the runtime if it is a real one, and with its default time limit unless one is typed. */
+/** The options with the name of a real runtime, and with its default time limit unless one is typed. */
 export async function withRuntime(
   reference: string,
   { runtime: asked, ...options }: ExploreOptions,

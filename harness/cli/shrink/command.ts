@@ -31,9 +31,9 @@ Operations, faults, nodes, clients, times and delays are removed or made smaller
 result is a repro.json, which "splitbrain replay" repeats, and a test for mocha that fails until the bug is fixed. Both
 are written into the run's directory, or beside the given repro.json. The run's report then has the new repro.
 
-An outside system is shrunk on real clusters. So is a node program with --runtime, or if it failed on real nodes and does
-not fail in the simulator. A failure there does not show every time, so each candidate is tried several times, and the
-result says how often it fails. It has no test for mocha. Ctrl-C keeps the smallest run so far.
+An outside system is shrunk on real clusters. So is a node program with --runtime, or if it failed on real nodes and
+does not fail in the simulator. A failure there does not show every time, so each candidate is tried several times, and
+the result says how often it fails. It has no test for mocha. Ctrl-C keeps the smallest run so far.
 
 Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 it fails, and was shrunk, 2 it has no verdict,
             254 bad usage or configuration, 255 the harness failed.`;

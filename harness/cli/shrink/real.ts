@@ -1,4 +1,4 @@
-/** Shrinks a failure on real clusters for `shrink`, `explore` and `test --shrink`, and writes the result as `repro.json`. */
+/** Shrinks a failure on real clusters for `shrink`, `explore` and `test --shrink`, and writes `repro.json`. */
 import { messageOf } from '../../base/errors.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Runtime } from '../../cluster/cluster.ts';

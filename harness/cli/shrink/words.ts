@@ -32,14 +32,11 @@ export function onRuntime(runtime: string | undefined): string {
 export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: AboutShrunk): string {
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
+  const goOn = `npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`;
   return [
     `Shrunk in ${seconds} s to ${contents(shrunk)}; ${tries(shrunk, runtime === undefined ? 'scenario' : 'run')}.`,
     ...(runtime === undefined ? [] : [failsWords(shrunk)]),
-    ...(shrunk.finished
-      ? []
-      : [
-          `Stopped before nothing simpler was left to try. To go on: npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`,
-        ]),
+    ...(shrunk.finished ? [] : [`Stopped before nothing simpler was left to try. To go on: ${goOn}`]),
     '',
     `${failure.kind}: ${failure.summary}`,
     '',
@@ -60,10 +57,11 @@ function failsWords({ fails }: Shrunk): string {
 
 /** Tells that a recorded failure did not show again on real clusters. */
 export function notRepeatedWords(outcomes: readonly Outcome[], { kind }: Failure, runtime: string): string {
+  const runs = plural(outcomes.length, 'run');
   const other = outcomes.find(({ valid }) => valid === false)?.failure;
   const unknown = outcomes.find(({ valid }) => valid === 'unknown')?.unknown;
   return [
-    `The violation (${kind}) showed in 0 of ${plural(outcomes.length, 'run')} on ${runtime}, so there is nothing to shrink.`,
+    `The violation (${kind}) showed in 0 of ${runs} on ${runtime}, so there is nothing to shrink.`,
     ...(other === undefined ? [] : [`Another one showed: ${other.kind}: ${other.summary}`]),
     ...(unknown === undefined ? [] : [unknown]),
   ].join('\n');

@@ -72,12 +72,7 @@ const RULES: Rules = { families: [], nodesMin: 1, partsMax: Infinity };
 const UNMEASURED: Share = { times: 0, of: 0 };
 
 /** Resolves with the smallest scenario that was found within the budget. */
-export function shrinkReal(
-  first: Failing,
-
-  trier: Trier,
-  options: RealOptions,
-): Promise<Shrunk> {
+export function shrinkReal(first: Failing, trier: Trier, options: RealOptions): Promise<Shrunk> {
   return new Shrinker(first, trier, options).run();
 }
 
