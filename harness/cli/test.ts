@@ -92,11 +92,7 @@ export function testCommand(): Command {
       '--verify-determinism',
       'simulator only: first run it twice; if the runs differ, name the first difference and exit with 254',
     )
-    .addOption(
-      new Option('--shrink [budget]', 'simulator only: shrink a failing run for this much real time').preset(
-        '60s',
-      ),
-    )
+    .addOption(new Option('--shrink [budget]', 'shrink a failing run for this much real time').preset('60s'))
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print a JSON object a line for each run')
     .addHelpText('after', EXAMPLES)
@@ -110,7 +106,8 @@ export async function runPrepared(prepared: Prepared, options: TestOptions): Pro
   const count = wholeNumber('--test-count', options.testCount, 1);
   outDirectory(options.out);
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', prepared);
-  if (shrinkBudget(options) !== undefined) requireSimulator('--shrink', prepared);
+  // Refuses a malformed budget before anything starts.
+  shrinkBudget(options);
   const { interruptibly, reapLeftovers, requireRuntime } = await import('./common/cluster-steps.ts');
   const observer = terminalObserver(options.json === true);
   const say = (line: string): void => observer.phase(line);
@@ -189,7 +186,7 @@ export interface FinishedRun {
   readonly record: RunRecord;
 }
 
-/** Runs the test once with this seed, in its own directory. Repeats a simulated failure, and shrinks it if asked. */
+/** Runs the test once with this seed, in its own directory. Repeats a simulated failure. Shrinks a failure if asked. */
 export async function runOnce(
   prepared: Prepared,
   options: TestOptions,
@@ -227,9 +224,17 @@ export async function runOnce(
       signal,
       observer,
     });
-    if (runtime.simulates !== true || record.results.valid !== false) return { directory, record };
-    const { followUp } = await import('./shrink/failed-run.ts');
-    return await followUp({ directory, record }, shrinkBudget(options), { observer, signal });
+    const [run, budgetMs, watch] = [{ directory, record }, shrinkBudget(options), { observer, signal }];
+    if (record.results.valid !== false) return run;
+    if (runtime.simulates === true) {
+      const { followUp } = await import('./shrink/failed-run.ts');
+      return await followUp(run, budgetMs, watch);
+    }
+    if (budgetMs === undefined) return run;
+    const { followUpOnClusters } = await import('./shrink/real.ts');
+    const { stockTestbed } = await import('../api/testbed.ts');
+    const testbed = stockTestbed(target, targetModule);
+    return await followUpOnClusters(run, { testbed, runtime, budgetMs, watch });
   } finally {
     observer.end();
   }

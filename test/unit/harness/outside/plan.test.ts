@@ -83,11 +83,9 @@ describe('plan for an outside system', () => {
 
   it('should refuse the commands that simulate, and list the faults that are left', async () => {
     const file = fileOf(BOTH);
-    for (const command of ['explore', 'cap']) {
-      const { code, stderr } = await splitbrain([command, file], { cwd: directory.path });
-      assert.equal(code, 254);
-      assert.match(stderr, new RegExp(`${command} needs a program .* db is an outside system`));
-    }
+    const { code, stderr } = await splitbrain(['cap', file], { cwd: directory.path });
+    assert.equal(code, 254);
+    assert.match(stderr, /cap needs a program .* db is an outside system/);
     const { stdout } = await splitbrain(['faults', file]);
     assert.match(stdout, /docker +process\n +partition/);
     assert.doesNotMatch(stdout, /crash-point/);
