@@ -202,6 +202,7 @@ async function searched({ plan }: Prepared, testbed: Testbed, given: Partial<Tes
   return {
     scenarioOf: (seed) => ({
       ...drawScenario(space, seed),
+      ...(plan.finalTimeoutMs === undefined ? {} : { finalTimeoutMs: plan.finalTimeoutMs }),
       ...(plan.failFast === true ? { failFast: true } : {}),
     }),
     command: isPlain ? `${searchCommandOf(space.target, options, {})} --seeds` : undefined,

@@ -12,7 +12,7 @@ import type { NodeState } from '../../cluster/cluster.ts';
 import type { Container } from '../../engine/docker/container.ts';
 import { letIdle } from '../../engine/docker/conversation.ts';
 import { outputsOf } from '../../engine/docker/exec.ts';
-import { stateAfterFailure } from '../../engine/docker/container-state.ts';
+import { endWords, stateAfterFailure } from '../../engine/docker/container-state.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
 import type { OutputLog } from '../output-log.ts';
@@ -117,9 +117,9 @@ export class Program {
   }
 
   async ending(): Promise<string> {
-    const { ExitCode, OOMKilled } = await this.container.inspect();
-    const advice = ExitCode === 0 ? (this.#options.ifCompleted ?? '') : '';
-    return `exit code ${ExitCode}${OOMKilled ? ', out of memory' : ''}${advice}`;
+    const state = await this.container.inspect();
+    const advice = state.ExitCode === 0 ? (this.#options.ifCompleted ?? '') : '';
+    return endWords(state) + advice;
   }
 
   /** The container's state. If that is `down`, waits until the exit has been handled. */

@@ -39,6 +39,8 @@ export interface Scenario {
   /** How long clients work, in simulated time. */
   readonly timeLimitMs: number;
   readonly operationTimeoutMs: number;
+  /** As in the plan of a test. */
+  readonly finalTimeoutMs?: number;
   /** Network, disks and clocks while no fault is in force. */
   readonly settings: SimSettings;
   readonly faults: readonly ScheduledFault[];
@@ -89,6 +91,7 @@ const shape = z.strictObject({
   rate: z.number().positive().exactOptional(),
   timeLimitMs: ms,
   operationTimeoutMs: ms,
+  finalTimeoutMs: z.number().positive().exactOptional(),
   settings: z.custom<JsonObject>(
     (value) => typeof value === 'object' && value !== null,
     'expected an object',
