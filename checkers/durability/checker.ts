@@ -18,6 +18,7 @@ import { isClient, type Call, type History } from '../../harness/history/operati
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { callWords, show } from '../../harness/history/words.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { addKeyMoves, type Damage, type Locator } from '../placement/key-moves.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -160,7 +161,7 @@ function checkTransactions(history: History, context: CheckContext, ignored: rea
  * there. `unknown` if no key was read after a write and after the last fault. It takes histories of `write`, `delete`
  * and `read`, or of `txn`.
  */
-export function durability(options: DurabilityOptions = {}): WorkloadChecker {
+export function durability(options: DurabilityOptions = {}): WorkloadChecker & Named<'durability'> {
   const ignoring = (harmless: readonly string[]): WorkloadChecker => ({
     name,
     ignoring: (...more) => ignoring([...harmless, ...more]),

@@ -1,6 +1,7 @@
 /** A checker for workloads: `isolation({ consistency: ['serializable'] })`. Each kind of anomaly is a problem. */
 import type { Checker, Examined, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { listWords } from '../../harness/base/words.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { leftOutOf } from '../common/calls.ts';
@@ -26,7 +27,7 @@ export interface IsolationCheckerOptions extends IsolationOptions {
 }
 
 /** False if transactions show an anomaly that the isolation level forbids. */
-export function isolation(options: IsolationCheckerOptions = {}): Checker {
+export function isolation(options: IsolationCheckerOptions = {}): Checker & Named<'isolation'> {
   const assume = { ...options.assume, ...options.implied };
   return {
     name: 'isolation',

@@ -15,6 +15,7 @@ import { availableParallelism } from 'node:os';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { worst, type Checker, type Validity, type Verdict } from '../../harness/history/checker.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { guarded, ModelError } from '../models/guard.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
@@ -180,7 +181,10 @@ function partsOf(recorded: Calls, model: Model, options: CheckOptions): Part[] {
 }
 
 /** A checker for workloads: `linearizable('kv')`. Each key that is not linearizable is a problem. */
-export function linearizable(model: ModelSource, options: LinearizableOptions = {}): Checker {
+export function linearizable(
+  model: ModelSource,
+  options: LinearizableOptions = {},
+): Checker & Named<'linearizable'> {
   return {
     name: 'linearizable',
     check: (history, { timeoutMs }) => verdictOn(history, { ...options, model, timeoutMs }),

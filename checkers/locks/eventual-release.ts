@@ -15,6 +15,7 @@ import { canonical, isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { callMark, type Lane } from '../../harness/history/figure.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
 import { byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { ASKS, asksForLock, isGrant, LOCK_FUNCTIONS } from './holds.ts';
@@ -160,7 +161,7 @@ function check(history: History, withinMs: number): Verdict {
  *
  * @param withinMs the longest lease, plus the time that an acquire may take
  */
-export function eventualRelease(withinMs: number): Checker {
+export function eventualRelease(withinMs: number): Checker & Named<'eventual-release'> {
   return {
     name: 'eventual-release',
     needsNoFinal: true,

@@ -15,6 +15,7 @@
  */
 import type { Checker } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
 import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { ASKS, asksForLock, isShared, LOCK_FUNCTIONS } from './holds.ts';
@@ -161,7 +162,7 @@ function check(history: History): ReturnType<Checker['check']> {
  * False if tokens do not increase, or a resource accepted a lower token after a greater one. `unknown` without
  * tokens.
  */
-export const fencing: Checker = {
+export const fencing: Checker & Named<'fencing'> = {
   name: 'fencing',
   prefixClosed: true,
   applies: (history) => history.some(asksForLock),

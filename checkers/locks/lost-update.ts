@@ -17,6 +17,7 @@ import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { callMark, processLanes } from '../../harness/history/figure.ts';
 import { subjectOf } from '../../harness/history/words.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { resourcesOf, type Effect, type ReadOfResource, type ResourceHistory } from './effects.ts';
 import { entriesOf, nameOf } from '../common/calls.ts';
 import { LOCK_FUNCTIONS, UPDATES } from './holds.ts';
@@ -187,4 +188,4 @@ function check(history: History): Verdict {
 }
 
 /** False if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */
-export const lostUpdate: Checker = { name: 'lost-update', check };
+export const lostUpdate: Checker & Named<'lost-update'> = { name: 'lost-update', check };

@@ -14,6 +14,7 @@
  * requests, which `fencing`, `lost-update` and `reader-isolation` check.
  */
 import type { Checker } from '../../harness/history/checker.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { endOfLease, findOverlaps } from './holds.ts';
 import { overlapVerdict } from './overlaps.ts';
 
@@ -21,7 +22,7 @@ import { overlapVerdict } from './overlaps.ts';
  * False if two processes must have held a lock at once, not both as readers. `unknown` if no process was granted
  * one.
  */
-export const mutualExclusion: Checker = {
+export const mutualExclusion: Checker & Named<'mutual-exclusion'> = {
   name: 'mutual-exclusion',
   prefixClosed: true,
   check: (history) => overlapVerdict('lock', history, findOverlaps(history, endOfLease)),

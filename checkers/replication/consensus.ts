@@ -20,6 +20,7 @@ import type { Checker, LogEntry } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { callMark, type Figure, type Lane, type Mark } from '../../harness/history/figure.ts';
 import { callWords, show, subjectOf } from '../../harness/history/words.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { firstAndLast, reported, sketchCalls, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
@@ -228,7 +229,7 @@ function problemsOf(instance: Instance): Sketch[] {
  * False if an instance decided two values or one that was not proposed, or if it lost its decision. `unknown` if no
  * instance decided.
  */
-export const consensus: Checker = {
+export const consensus: Checker & Named<'consensus'> = {
   name: 'consensus',
   check(history, { logs }) {
     const instances = instancesOf(history, logs);

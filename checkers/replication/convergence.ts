@@ -15,6 +15,7 @@ import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../.
 import { entriesOf } from '../common/calls.ts';
 import { listWords, plural, spanWords } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import { perKey } from '../common/per-key.ts';
 
@@ -191,7 +192,7 @@ function explain(kind: string): (flaw: Flaw) => Problem {
 }
 
 /** `convergence`: false if replicas stay different. `unknown` if their copies could not be compared. */
-export const convergence: Checker = {
+export const convergence: Checker & Named<'convergence'> = {
   name: 'convergence',
   check(history, context) {
     const lastFault = history.findLastIndex((entry) => !isClient(entry));

@@ -18,6 +18,7 @@ import {
   type ProgressStart,
 } from '../../harness/history/progress.ts';
 import type { Figure, Lane, Mark } from '../../harness/history/figure.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { listWords, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords } from '../standard/errors.ts';
 import { firstAndLast } from '../common/sketch.ts';
@@ -128,7 +129,7 @@ function judge(phase: ProgressPhase): Verdict {
  * the phase was interrupted, or no probe saw that the minority was gone. It does not apply to histories without
  * such a phase.
  */
-export const progress: Checker = {
+export const progress: Checker & Named<'progress'> = {
   name: PROGRESS,
   applies: (history) => findProgress(history) !== undefined,
   check(history) {

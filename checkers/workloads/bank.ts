@@ -12,6 +12,7 @@ import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { plural } from '../../harness/base/words.ts';
 import { answered, callsOf, readsExamined, returnOf, type Answered } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
@@ -170,7 +171,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
 }
 
 /** `bank`: false if a read shows another total, or a negative balance. `unknown` if no read succeeded. */
-export function bank(options: BankOptions = {}): WorkloadChecker {
+export function bank(options: BankOptions = {}): WorkloadChecker & Named<'bank'> {
   return perKey({
     name: 'bank',
     prefixClosed: true,

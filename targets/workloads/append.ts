@@ -4,7 +4,7 @@
  */
 import { linearizable, models } from '../../checkers/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const READ_SHARE = 0.15;
@@ -13,15 +13,20 @@ export const appendUpdates = fromFunction((index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'read', value: null } : { f: 'append', value: index },
 );
 
-export const append: Workload = {
+export const appendOperations = {
+  read: {
+    does: '{ key } returns the list, null if there is none',
+    returns: is.either(is.list(is.number), is.null),
+  },
+  append: { does: '{ key, value } adds the value to the end of the list', value: is.number },
+};
+
+export const append = defineWorkload({
   name: 'append',
   summary: 'append to and read lists under many keys; must be linearizable',
-  operations: {
-    read: '{ key } returns the list, null if there is none',
-    append: '{ key, value } adds the value to the end of the list',
-  },
+  operations: appendOperations,
   generator: (options) => onManyKeys(options, () => ({ updates: appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('append')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.kv)],
-};
+});

@@ -6,7 +6,7 @@ import { bank as bankChecker } from '../../checkers/index.ts';
 import { fromFunction, op, repeat, sequence } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { ACCOUNTS } from '../lib/transactions/client.ts';
 import { OPENING_BALANCE } from '../lib/transactions/steps.ts';
 import { attempts } from './contention.ts';
@@ -20,13 +20,18 @@ function transfer(random: Random, contention = 1): JsonObject {
   return { from, to, amount: 1 + random.int(AMOUNT_MAX) };
 }
 
-export const bank: Workload = {
+export const bank = defineWorkload({
   name: 'bank',
   summary: 'transfer money between accounts and read all balances; the total never changes',
   operations: {
-    transfer:
-      '{ value: { from, to, amount } } moves the amount, or fails if the first account has too little',
-    read: `returns the balances, at first { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
+    transfer: {
+      does: '{ value: { from, to, amount } } moves the amount, or fails if the first account has too little',
+      value: is.object({ from: is.string, to: is.string, amount: is.number }),
+    },
+    read: {
+      does: `returns the balances, at first { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
+      returns: is.record(is.either(is.number, is.null)),
+    },
   },
   generator: ({ contention }) =>
     fromFunction((_index, { random }) =>
@@ -38,4 +43,4 @@ export const bank: Workload = {
     sequence(attempts(op('transfer', (random) => transfer(random))), attempts(repeat(op('read')))),
   finalGenerator: () => attempts(op('read')),
   checkers: [bankChecker({ total: ACCOUNTS.length * OPENING_BALANCE })],
-};
+});

@@ -5,7 +5,7 @@
  */
 import { consensus as consensusChecker } from '../../checkers/index.ts';
 import { fromFunction, onKey, repeat, op, sequence } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { readEveryKey, retried } from './keys.ts';
 
 /** A new instance begins after this many operations. */
@@ -15,12 +15,19 @@ const NEWEST_SHARE = 0.5;
 const OLDER = 12;
 const READ_SHARE = 0.25;
 
-export const consensus: Workload = {
+export const consensus = defineWorkload({
   name: 'consensus',
   summary: 'propose values to many instances and read them; each instance chooses one proposed value',
   operations: {
-    propose: '{ key, value } returns the chosen value of the instance, which may be another proposed one',
-    read: '{ key } returns the chosen value, null if there is none yet',
+    propose: {
+      does: '{ key, value } returns the chosen value of the instance, which may be another proposed one',
+      value: is.number,
+      returns: is.number,
+    },
+    read: {
+      does: '{ key } returns the chosen value, null if there is none yet',
+      returns: is.either(is.number, is.null),
+    },
   },
   generator: ({ contention = 1, keyLife = 1 }) =>
     fromFunction((index, { random }) => {
@@ -39,4 +46,4 @@ export const consensus: Workload = {
   },
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [consensusChecker],
-};
+});

@@ -4,7 +4,7 @@
  */
 import { linearizable, models } from '../../checkers/index.ts';
 import { fromFunction, op, repeat } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const READ_SHARE = 0.3;
@@ -16,16 +16,16 @@ const updates = fromFunction((_index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'read', value: null } : ADD,
 );
 
-export const counter: Workload = {
+export const counter = defineWorkload({
   name: 'counter',
   summary: 'add to and read counters under many keys; must be linearizable',
   operations: {
-    read: '{ key: ["counter", name] } returns the sum, 0 at first',
-    add: '{ key: ["counter", name], value } adds a whole number',
+    read: { does: '{ key: ["counter", name] } returns the sum, 0 at first', returns: is.number },
+    add: { does: '{ key: ["counter", name], value } adds a whole number', value: is.number },
   },
   generator: (options) => onManyKeys(options, () => ({ updates }), { keyOf: (index) => ['counter', index] }),
   progressGenerator: () =>
     updateAndRead(repeat(op(ADD.f, ADD.value)), repeat(op('read')), ['counter', 'progress']),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.counter)],
-};
+});

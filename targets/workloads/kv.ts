@@ -3,18 +3,22 @@
  * and lost values. Lists reveal, in every later read, an append that was lost, moved or applied twice.
  */
 import { linearizable, models } from '../../checkers/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
-import { append, appendUpdates } from './append.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { appendOperations, appendUpdates } from './append.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
-import { register, registerUpdates } from './register.ts';
+import { registerOperations, registerUpdates } from './register.ts';
 
-export const kv: Workload = {
+export const kv = defineWorkload({
   name: 'kv',
   summary: 'registers and lists under many keys of one store; must be linearizable',
-  operations: { ...append.operations, ...register.operations },
+  operations: {
+    ...appendOperations,
+    ...registerOperations,
+    read: { ...registerOperations.read, returns: is.either(is.number, is.list(is.number), is.null) },
+  },
   generator: (options) =>
     onManyKeys(options, (index) => ({ updates: index % 2 === 0 ? registerUpdates : appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.kv)],
-};
+});

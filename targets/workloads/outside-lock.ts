@@ -14,9 +14,9 @@ import {
   phases,
   sequence,
 } from '../../harness/generator/index.ts';
-import type { Operations } from '../../harness/outside/client.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../harness/run/define-workload.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { type LockProtocol, holdersOf } from '../lib/guarded-resource/outside-holders.ts';
+import { type Holders, type LockProtocol, holdersOf } from '../lib/guarded-resource/outside-holders.ts';
 import { RELEASED_WITHIN_MS, CONTENDERS, attempts } from './contention.ts';
 
 /** A holder's time between its read and its write, in lease lengths. A pause is long, as systems expire leases late. */
@@ -34,15 +34,21 @@ const holding = sequence(
   op('release', (random) => ({ dies: random.chance(DYING_SHARE) })),
 );
 
-const steps: Omit<Workload, 'checkers'> = {
-  name: 'lock',
+const operations = {
+  acquire: { does: '{ key } acquires the lock; returns { token, untilMs }' },
+  update: {
+    does: '{ key, value: { think } } reads the resource, waits for `think` leases, and writes',
+    value: is.object({ think: is.number }),
+  },
+  release: {
+    does: '{ key, value: { dies } } releases the lock, unless the holder dies first',
+    value: is.object({ dies: is.boolean }),
+  },
+};
+
+const steps: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
   summary:
     'acquire a lock, update the resource that it guards, and release it; some holders pause, and some die',
-  operations: {
-    acquire: '{ key } acquires the lock; returns { token, untilMs }',
-    update: '{ key, value: { think } } reads the resource, waits for `think` leases, and writes',
-    release: '{ key, value: { dies } } releases the lock, unless the holder dies first',
-  },
   generator: () =>
     concurrentKeys(
       CONTENDERS,
@@ -61,11 +67,15 @@ const steps: Omit<Workload, 'checkers'> = {
 
 export interface OutsideLock<Connection> {
   /** Checks `mutual-exclusion` and `eventual-release`; with tokens also `fencing` and `lost-update`. */
-  readonly workload: Workload;
+  readonly workload: TypedWorkload<
+    'lock',
+    typeof operations,
+    'mutual-exclusion' | 'eventual-release' | 'fencing' | 'lost-update'
+  >;
   /** The workload's operations, for the target's `client`. */
-  readonly client: Operations<Connection>;
+  readonly client: Holders<Connection>;
   /** For a variant: holders that trust the lock alone, and show the resource no token. */
-  readonly unfencedClient: Operations<Connection>;
+  readonly unfencedClient: Holders<Connection>;
 }
 
 /**
@@ -83,8 +93,9 @@ export function outsideLock<Grant, Connection = unknown>(
     throw new UsageError(`outsideLock: leaseMs: expected a number from 1 to ${LEASE_MS_MAX}, got ${leaseMs}`);
   // Without tokens, no lease can keep a paused holder from overwriting an update.
   const ofResource = token === undefined ? [] : [fencing, lostUpdate];
+  const checkers = [mutualExclusion, ...ofResource, eventualRelease(RELEASED_WITHIN_MS)];
   return {
-    workload: { ...steps, checkers: [mutualExclusion, ...ofResource, eventualRelease(RELEASED_WITHIN_MS)] },
+    workload: defineWorkload({ ...steps, name: 'lock', operations, checkers }),
     client: holdersOf(protocol, true),
     unfencedClient: holdersOf(protocol, false),
   };

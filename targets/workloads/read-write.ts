@@ -5,6 +5,7 @@
  */
 import { durability, linearizable, models } from '../../checkers/index.ts';
 import { fromFunction, type Generator } from '../../harness/generator/index.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { large } from '../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
@@ -16,23 +17,26 @@ const updates = fromFunction((index, { random }) =>
   index > 0 && random.chance(READ_SHARE) ? { f: 'read', value: null } : { f: 'write', value: index },
 );
 
+export const readWriteOperations = {
+  read: { does: '{ key } returns the value, null if there is none', returns: is.either(is.number, is.null) },
+  write: { does: '{ key, value } sets the value', value: is.number },
+};
+
 /** Everything but the name, the summary and the checkers. */
 export const readsAndWrites: Omit<Workload, 'name' | 'summary' | 'checkers'> = {
-  operations: {
-    read: '{ key } returns the value, null if there is none',
-    write: '{ key, value } sets the value',
-  },
+  operations: { read: readWriteOperations.read.does, write: readWriteOperations.write.does },
   generator: (options) => onManyKeys(options, () => ({ updates })),
   progressGenerator: () => updateAndRead(numbered('write')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
 };
 
-export const readWrite: Workload = {
+export const readWrite = defineWorkload({
   name: 'read-write',
   summary: 'read and write registers under many keys; must be linearizable and keep what they acknowledged',
   ...readsAndWrites,
+  operations: readWriteOperations,
   checkers: [linearizable(models.register), durability()],
-};
+});
 
 const FUNCTIONS = ['read', 'read', 'write', 'write', 'delete'];
 /** Every delete leaves the same value, which makes a key harder to check. So keys are used more briefly. */

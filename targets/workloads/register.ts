@@ -5,8 +5,9 @@
  */
 import { linearizable, models } from '../../checkers/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
+import { readWriteOperations } from './read-write.ts';
 
 const READ_SHARE = 0.15;
 const WRITE_SHARE = 0.5;
@@ -20,16 +21,21 @@ export const registerUpdates = fromFunction((index, { random }) => {
   return { f: 'cas', value: [Math.max(0, index - 1 - random.int(RECENT)), index] };
 });
 
-export const register: Workload = {
+export const registerOperations = {
+  ...readWriteOperations,
+  cas: {
+    does: '{ key, value: [expected, next] } sets the value if it is the expected one, otherwise fails',
+    value: is.tuple(is.number, is.number),
+    returns: is.either(is.boolean, is.nothing),
+  },
+};
+
+export const register = defineWorkload({
   name: 'register',
   summary: 'read, write and compare-and-set registers under many keys; must be linearizable',
-  operations: {
-    read: '{ key } returns the value, null if there is none',
-    write: '{ key, value } sets the value',
-    cas: '{ key, value: [expected, next] } sets the value if it is the expected one, otherwise fails',
-  },
+  operations: registerOperations,
   generator: (options) => onManyKeys(options, () => ({ updates: registerUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models['cas-register'])],
-};
+});

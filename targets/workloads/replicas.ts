@@ -5,13 +5,13 @@
 import { convergence, durability, linearizable, models } from '../../checkers/index.ts';
 import { op, phases } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { readEveryKey } from './keys.ts';
-import { readsAndWrites } from './read-write.ts';
+import { readWriteOperations, readsAndWrites } from './read-write.ts';
 import { attempts } from './contention.ts';
 
 /** Hides `copies` operations from a register checker. They come last, so all other entries keep their index. */
-function beforeCopies(checker: Checker): Checker {
+function beforeCopies<Own extends Checker>(checker: Own): Checker & Pick<Own, 'name'> {
   return {
     name: checker.name,
     check: (history, context) =>
@@ -22,13 +22,16 @@ function beforeCopies(checker: Checker): Checker {
   };
 }
 
-export const replicas: Workload = {
+export const replicas = defineWorkload({
   ...readsAndWrites,
   name: 'replicas',
   summary: 'read and write registers under many keys; in the end, all replicas must have the same values',
   operations: {
-    ...readsAndWrites.operations,
-    copies: '{ key } waits until all replicas are up to date, and returns their values by node',
+    ...readWriteOperations,
+    copies: {
+      does: '{ key } waits until all replicas are up to date, and returns their values by node',
+      returns: is.record(is.json),
+    },
   },
   finalGenerator: ({ keys }) =>
     phases(
@@ -36,4 +39,4 @@ export const replicas: Workload = {
       readEveryKey(keys, () => attempts(op('copies'))),
     ),
   checkers: [convergence, durability(), beforeCopies(linearizable(models.register))],
-};
+});

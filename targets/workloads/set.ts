@@ -7,7 +7,7 @@
 import { linearizable, models } from '../../checkers/index.ts';
 import { type Generator, fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { type KeyedOperations, numbered, numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const READ_SHARE = 0.15;
@@ -42,17 +42,26 @@ function operationsOn(index: number): KeyedOperations {
 
 const finalReadOf = (key: Json): Generator => (isGrowing(numberOf(key)) ? repeat(op('read')) : containsAny);
 
-export const set: Workload = {
+const ELEMENTS = is.list(is.number);
+
+export const set = defineWorkload({
   name: 'set',
   summary: 'add to, remove from and read sets under many keys; must be linearizable',
   operations: {
-    read: '{ key: ["set", name] } returns the elements as a list, in any order',
-    contains: '{ key: ["set", name], value } returns true or false',
-    add: '{ key: ["set", name], value } adds the element',
-    remove: '{ key: ["set", name], value } removes the element',
+    read: {
+      does: '{ key: ["set", name] } returns the elements as a list, in any order',
+      returns: is.either(ELEMENTS, is.object({ $set: ELEMENTS }), is.null),
+    },
+    contains: {
+      does: '{ key: ["set", name], value } returns true or false',
+      value: is.number,
+      returns: is.boolean,
+    },
+    add: { does: '{ key: ["set", name], value } adds the element', value: is.number },
+    remove: { does: '{ key: ["set", name], value } removes the element', value: is.number },
   },
   generator: (options) => onManyKeys(options, operationsOn, { keyOf: (index) => ['set', index] }),
   progressGenerator: () => updateAndRead(numbered('add'), repeat(op('read')), ['set', 'progress']),
   finalGenerator: ({ keys }) => readEveryKey(keys, finalReadOf),
   checkers: [linearizable(models.set)],
-};
+});

@@ -13,7 +13,12 @@ import { UsageError } from '../../harness/base/errors.ts';
 import { fromFunction, op, repeat, sequence, sleep, type Generator } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import {
+  type Signatures,
+  type TypedWorkload,
+  defineWorkload,
+  is,
+} from '../../harness/run/define-workload.ts';
 import { numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 /** Keys in a group. The key of an operation is the number of its group. */
@@ -53,21 +58,48 @@ export interface TransactionOptions {
   readonly settleMs?: number;
 }
 
-export interface TransactionWorkload extends Workload {
+const ASKED = is.tuple(is.exactly('r'), is.number, is.null);
+const APPEND = is.tuple(is.exactly('append'), is.number, is.number);
+const WRITE = is.tuple(is.exactly('w'), is.number, is.number);
+const LIST_READ = is.tuple(is.exactly('r'), is.number, is.either(is.list(is.number), is.null));
+const VALUE_READ = is.tuple(is.exactly('r'), is.number, is.either(is.number, is.null));
+
+export const listOperations = {
+  txn: {
+    does: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
+    value: is.list(is.either(ASKED, APPEND)),
+    returns: is.list(is.either(LIST_READ, APPEND)),
+  },
+};
+
+const registerOperations = {
+  txn: {
+    does: '{ value: [["r", key, null], ["w", key, value], …] } returns the steps, with the values read',
+    value: is.list(is.either(ASKED, WRITE)),
+    returns: is.list(is.either(VALUE_READ, WRITE)),
+  },
+};
+
+type Transactions<Name extends string, Declared> = TypedWorkload<Name, Declared, 'isolation' | 'durability'>;
+
+export type TransactionWorkload<Name extends string = never, Declared = Signatures> = Transactions<
+  Name,
+  Declared
+> & {
   /**
    * The same workload with other options. Throws a UsageError for a wrong one.
    *
    * @example listAppend.with({ consistency: 'snapshot-isolation' })
    */
-  with(options: TransactionOptions): Workload;
-}
+  with(options: TransactionOptions): Transactions<Name, Declared>;
+};
 
-interface Kind {
-  readonly name: string;
+interface Kind<Name, Declared> {
+  readonly name: Name;
   readonly write: 'append' | 'w';
   /** Completes "transactions that …". */
   readonly does: string;
-  readonly txn: string;
+  readonly operations: Declared;
 }
 
 const STRICT = 'strict-serializable';
@@ -102,13 +134,16 @@ function orderOfWrites(consistency: Level): IsolationCheckerOptions {
   return consistency === STRICT ? { assume, implied: { linearizableKeys: true } } : { assume };
 }
 
-function workloadOf(kind: Kind, options: TransactionOptions): Workload {
-  const { name, write, does, txn } = kind;
+function workloadOf<Name extends string, Declared extends Signatures>(
+  kind: Kind<Name, Declared>,
+  options: TransactionOptions,
+): Transactions<Name, Declared> {
+  const { name, write, does, operations } = kind;
   const { consistency, settleMs } = checked(name, options);
-  return {
+  return defineWorkload({
     name,
     summary: `transactions that ${does}; must satisfy ${consistency}, and nothing is lost`,
-    operations: { txn },
+    operations,
     generator: (clients) =>
       onManyKeys(clients, (group) => ({ updates: transactions(write, group), reads: readAll(group) })),
     progressGenerator: () =>
@@ -129,10 +164,12 @@ function workloadOf(kind: Kind, options: TransactionOptions): Workload {
       }),
       durability(),
     ],
-  };
+  });
 }
 
-function withOptions(kind: Kind): TransactionWorkload {
+function withOptions<Name extends string, Declared extends Signatures>(
+  kind: Kind<Name, Declared>,
+): TransactionWorkload<Name, Declared> {
   return { ...workloadOf(kind, {}), with: (options) => workloadOf(kind, options) };
 }
 
@@ -140,12 +177,12 @@ export const listAppend = withOptions({
   name: 'list-append',
   write: 'append',
   does: 'append to and read several lists',
-  txn: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
+  operations: listOperations,
 });
 
 export const rwRegister = withOptions({
   name: 'rw-register',
   write: 'w',
   does: 'write and read several registers',
-  txn: '{ value: [["r", key, null], ["w", key, value], …] } returns the steps, with the values read',
+  operations: registerOperations,
 });

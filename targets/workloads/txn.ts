@@ -6,8 +6,9 @@
 import { linearizable, models } from '../../checkers/index.ts';
 import { type Generator, fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import { defineWorkload } from '../../harness/run/define-workload.ts';
 import { numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
+import { listOperations } from './transactions.ts';
 
 /** Number of lists in a group. The key of an operation is the number of its group. */
 const LISTS = 3;
@@ -37,12 +38,10 @@ function readAll(group: number): Generator {
 /** The group of the operations that prove progress. The other groups are numbered from 0. */
 const PROGRESS = -1;
 
-export const txn: Workload = {
+export const txn = defineWorkload({
   name: 'txn',
   summary: 'transactions that append to and read several lists; must be linearizable',
-  operations: {
-    txn: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
-  },
+  operations: listOperations,
   generator: (options) =>
     onManyKeys(options, (group) => ({ updates: transactions(group), reads: readAll(group) }), SMALL),
   progressGenerator: () =>
@@ -53,4 +52,4 @@ export const txn: Workload = {
     ),
   finalGenerator: ({ keys }) => readEveryKey(keys, (key) => readAll(numberOf(key))),
   checkers: [linearizable(models['multi-list'])],
-};
+});

@@ -19,6 +19,11 @@ export interface LockProtocol<Grant, Connection = unknown> {
   token?(this: void, grant: Grant): number;
 }
 
+/** The client's functions for a lock. */
+export type Holders<Connection> = Readonly<
+  Record<'acquire' | 'update' | 'release', NonNullable<Operations<Connection>[string]>>
+>;
+
 /** One lock in one run. */
 interface Guarded<Grant> {
   /** By the holder's session. */
@@ -31,7 +36,7 @@ interface Guarded<Grant> {
 export function holdersOf<Grant, Connection>(
   protocol: LockProtocol<Grant, Connection>,
   isFenced: boolean,
-): Operations<Connection> {
+): Holders<Connection> {
   const guardedOf = locksOfRuns<Grant>();
   const grantOf = (call: Call): Grant => {
     const { grants } = guardedOf(call);

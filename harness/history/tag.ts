@@ -1,0 +1,19 @@
+/**
+ * Tags tell the compiler the names of checkers and workloads. A tag is an optional property that never exists. So a
+ * tagged type accepts all that the plain type accepts, and `[register].push(counter)` compiles. A literal type would
+ * refuse that.
+ */
+
+export type Tag<Name extends string, Content = never> = { readonly [Each in Name as `is ${Each}`]?: Content };
+
+/** The names in the tags of a type, or `string` if it has none. */
+export type TagsOf<T> = T extends unknown
+  ? [keyof T & `is ${string}`] extends [never]
+    ? string
+    : Unprefixed<keyof T>
+  : never;
+
+type Unprefixed<Key> = Key extends `is ${infer Name}` ? Name : never;
+
+/** For the type of a checker: `Checker & Named<'fencing'>`. A copy with another name loses the tag. */
+export type Named<Name extends string> = { readonly name: string & Tag<Name> };

@@ -1,0 +1,61 @@
+/**
+ * Workloads that declare what their operations take and return. The compiler checks an outside system's client against
+ * the declaration (client-types.ts), and so does the run (harness/client/results.ts).
+ *
+ * The generator decides the values, and the checkers decide what a result must be. So the declaration does not hold for
+ * a copy that replaces either, such as `{ ...register, generator }`.
+ */
+import type { Signatures } from '../client/signature.ts';
+import type { Checker } from '../history/checker.ts';
+import type { Tag, TagsOf } from '../history/tag.ts';
+import type { Workload } from './target.ts';
+
+export { type Signatures, is } from '../client/signature.ts';
+
+/** A workload with tags for its operations, and for the names of its checkers. */
+export type TypedWorkload<Name extends string, Declared, Checkers extends string> = Workload & {
+  readonly generator: Workload['generator'] & Tag<Name, Declared>;
+  readonly checkers: Workload['checkers'] & Tag<Checkers>;
+};
+
+interface Declaration<Name, Declared, Checkers> extends Omit<Workload, 'name' | 'operations' | 'checkers'> {
+  readonly name: Name;
+  readonly operations: Declared;
+  readonly checkers: Checkers;
+}
+
+/** By the list of checkers. Each workload has a list of its own. */
+const declarations = new WeakMap<object, { readonly generator: unknown; readonly signatures: Signatures }>();
+
+/**
+ * Makes a workload whose operations have types.
+ *
+ * @example
+ *   defineWorkload({
+ *     name, summary, generator, checkers,
+ *     operations: {
+ *       read: { does: '{ key } returns the value', returns: is.either(is.number, is.null) },
+ *       write: { does: '{ key, value } sets the value', value: is.number },
+ *     },
+ *   });
+ */
+export function defineWorkload<
+  const Name extends string,
+  Declared extends Signatures,
+  const Checkers extends readonly Checker[],
+>(
+  declaration: Declaration<Name, Declared, Checkers>,
+): TypedWorkload<Name, Declared, TagsOf<Checkers[number]['name']>> {
+  const { generator, operations: signatures } = declaration;
+  const checkers = [...declaration.checkers];
+  declarations.set(checkers, { generator, signatures });
+  const operations = Object.fromEntries(Object.entries(signatures).map(([f, { does }]) => [f, does]));
+  const workload: Workload = { ...declaration, operations, checkers };
+  return workload as TypedWorkload<Name, Declared, TagsOf<Checkers[number]['name']>>;
+}
+
+/** Undefined unless `defineWorkload` has made both the generator and the checkers of the workload. */
+export function signaturesOf(workload: Workload): Signatures | undefined {
+  const declared = declarations.get(workload.checkers);
+  return declared?.generator === workload.generator ? declared.signatures : undefined;
+}
