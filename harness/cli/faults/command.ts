@@ -23,10 +23,15 @@ interface FaultsOptions {
   readonly markdown?: string | true;
 }
 
-/** The families that a target allows, and the runtimes on which it runs. */
-async function choicesOf(
-  reference: string,
-): Promise<{ faults: readonly FaultFamily[]; runtimes: readonly Runtime[] }> {
+interface Choices {
+  readonly faults: readonly FaultFamily[];
+  readonly runtimes: readonly Runtime[];
+  /** A line for each of the target's runtimes that cannot be used on this machine. */
+  readonly obstacles?: readonly string[];
+}
+
+/** The families that a target allows, and the runtimes on which it runs. Throws a UsageError if it runs on none. */
+async function choicesOf(reference: string): Promise<Choices> {
   const registry = await import('../common/registry.ts');
   const { loadTarget, targetModuleOf } = await import('../../run/load-target.ts');
   const { ableFamilies } = await import('../../run/faults/nemesis-spec.ts');
@@ -35,23 +40,38 @@ async function choicesOf(
   const target = await loadTarget(module);
   const names =
     target.system === undefined ? registry.runtimes.map(({ name }) => name) : runtimeNames(target.system);
-  const runtimes = await Promise.all(
-    names.map((runtime) => registry.runtimeFor(target, module, { runtime })),
-  );
+  const runtimes: Runtime[] = [];
+  const obstacles: string[] = [];
+  for (const name of names) {
+    try {
+      const runtime = await registry.runtimeFor(target, module, { runtime: name });
+      runtimes.push(runtime);
+      const found = await runtime.probe();
+      if (!found.available) obstacles.push(`${name} is not available here: ${found.detail}; ${found.remedy}`);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      obstacles.push(`${name} is not available here: ${error.message}`);
+    }
+  }
+  if (runtimes.length === 0) throw new UsageError(obstacles.join('\n'));
   const able = runtimes.flatMap((runtime) => ableFamilies(registry.faults, runtime, target));
-  return { faults: registry.faults.filter((family) => able.includes(family)), runtimes };
+  return { faults: registry.faults.filter((family) => able.includes(family)), runtimes, obstacles };
 }
 
 async function show(target: string | undefined, { json, markdown }: FaultsOptions): Promise<void> {
-  const { faults, runtimes } = await (target === undefined
-    ? import('../common/registry.ts')
-    : choicesOf(target));
+  const {
+    faults,
+    runtimes,
+    obstacles = [],
+  }: Choices = target === undefined ? await import('../common/registry.ts') : await choicesOf(target);
   const { faultRows, faultsMarkdown, faultsText } = await import('./table.ts');
   const rows = faultRows(faults, runtimes);
   if (typeof markdown === 'string') await writeSection(markdown, faultsMarkdown(rows, runtimes));
   else if (markdown === true) process.stdout.write(`${faultsMarkdown(rows, runtimes)}\n`);
   else if (json === true) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
-  else process.stdout.write(`${faultsText(rows, runtimes)}\n`);
+  else process.stdout.write(`${[faultsText(rows, runtimes), ...obstacles].join('\n\n')}\n`);
+  if (markdown !== undefined || json === true)
+    for (const line of obstacles) process.stderr.write(`note: ${line}\n`);
 }
 
 async function writeSection(file: string, section: string): Promise<void> {
