@@ -15,6 +15,7 @@ import { tracePart, type TracePart } from './html/trace-part.ts';
 import { sceneOf } from './scene.ts';
 import { sentenceOf } from '../harness/history/problem-kind.ts';
 import { problemsOf } from './words.ts';
+import { withSystemKeys } from './system-keys.ts';
 
 /** A run counts as short up to this many entries of history and logs. */
 const SHORT_ENTRIES = 20_000;
@@ -28,7 +29,7 @@ export const chromeTrace: Reporter = {
   wanted: ({ results, history, logs, trace }) =>
     (results.valid === false || trace !== undefined) &&
     Object.values(logs).reduce((entries, log) => entries + log.length, history.length) <= SHORT_ENTRIES,
-  render,
+  render: (record) => render(withSystemKeys(record)),
 };
 
 interface Track {

@@ -18,11 +18,12 @@ import {
   stoppedWords,
   targetWords,
 } from './words.ts';
+import { withSystemKeys } from './system-keys.ts';
 
 export const junit: Reporter = {
   name: 'junit',
   file: 'junit.xml',
-  render: (record) => renderJunit(record),
+  render: (record) => renderJunit(withSystemKeys(record)),
 };
 
 type Outcome =

@@ -3,16 +3,21 @@
  * can make no link, image or heading there.
  */
 import { sentenceOf } from '../harness/history/problem-kind.ts';
-import { callWords, nodeOf, show } from '../harness/history/words.ts';
+import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { brokenClaim, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from './story.ts';
 import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
+import { withSystemKeys } from './system-keys.ts';
 
 const ROWS_MAX = 8;
 /** Length limit for each escaped text, because CI servers refuse a summary of more than a megabyte. */
 const TEXT_MAX = 1000;
 
-export const markdown: Reporter = { name: 'markdown', file: 'summary.md', render };
+export const markdown: Reporter = {
+  name: 'markdown',
+  file: 'summary.md',
+  render: (record) => render(withSystemKeys(record)),
+};
 
 function render(record: RunRecord): string {
   const { plan, results } = record;
@@ -51,7 +56,7 @@ function storyBlocks({ sentence, mismatch, problem, scene, cause, also }: Story)
   const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
     const { invoke, completion } = call;
     const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
-    const key = invoke.key === undefined ? '' : show(invoke.key);
+    const key = invoke.key === undefined ? '' : showKey(invoke.key);
     return [`${call === scene.culprit ? '✗ ' : ''}${callWords(call)}`, key, nodeOf(call) ?? '', ...times];
   });
   return [

@@ -20,6 +20,16 @@ export function show(value: Json | undefined): string {
   return elements === undefined ? JSON.stringify(value) : `#{${showItems(elements)}}`;
 }
 
+/** A key as a text, as the client of an outside system gets it. */
+export function keyText(key: Json): string {
+  return typeof key === 'string' ? key : JSON.stringify(key);
+}
+
+/** Like `show`. A key that is one word is whole and has no quotes, so that a reader can paste it. */
+export function showKey(key: Json): string {
+  return typeof key === 'string' && /^[!-~]{1,200}$/.test(key) ? key : show(key);
+}
+
 function showItems(items: readonly Json[]): string {
   const list = (part: readonly Json[]): string => part.map((item) => JSON.stringify(item)).join(',');
   const left = items.length - LIST_ENDS.first - LIST_ENDS.last;

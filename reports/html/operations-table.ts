@@ -3,7 +3,7 @@
  * these three only.
  */
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
-import { nodeOf } from '../../harness/history/words.ts';
+import { nodeOf, showKey } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Scene } from '../scene.ts';
 import { seconds } from '../words.ts';
@@ -89,8 +89,9 @@ function repeated(value: Json): Child {
 
 function operationRow(call: Call, isCulprit: boolean): Markup {
   const { invoke, completion } = call;
+  const key = invoke.key === undefined ? '' : markup`<code>${showKey(invoke.key)}</code>`;
   return markup`<tr class="${isCulprit ? 'culprit' : ''}">
-    <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${code(invoke.key)}</td>
+    <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${key}</td>
     <td class="wide">${completion?.type ?? 'info'} ${resultOf(call)}</td>
     <td>${invoke.process}</td><td>${nodeOf(call)}</td>
     ${numberCells(seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time))}</tr>`;

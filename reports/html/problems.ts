@@ -3,7 +3,7 @@
  * operations. The first card leaves out what the first screen shows.
  */
 import type { Call } from '../../harness/history/operation.ts';
-import { show } from '../../harness/history/words.ts';
+import { showKey } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { periodOf, sceneOf, timesOf, type Scene } from '../scene.ts';
 import { sentenceOf } from '../../harness/history/problem-kind.ts';
@@ -63,7 +63,7 @@ export function alsoSeen({ also, group }: Story, record: RunRecord): Child {
   if (also === undefined) return undefined;
   const items = group.problems.slice(1, 1 + ALSO_MAX).map((problem) => {
     const scene = sceneOf(problem, record);
-    const key = scene.key === undefined ? '' : `Key ${show(scene.key)}: `;
+    const key = scene.key === undefined ? '' : `Key ${showKey(scene.key)}: `;
     return markup`<li>${key}${sentenceOf(problem)} ${timelineButton(scene, '')}</li>`;
   });
   const rest = group.problems.length - 1 - items.length;

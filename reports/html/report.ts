@@ -29,6 +29,7 @@ import {
 import { STORY_STYLE } from './story-style.ts';
 import { traceSection } from './trace-section.ts';
 import { tracePart } from './trace-part.ts';
+import { withSystemKeys } from '../system-keys.ts';
 
 /** A section that the caller adds to the page, after the problems. */
 export interface ExtraSection {
@@ -42,7 +43,11 @@ export interface ExtraSection {
 }
 
 export function htmlWith(extras: readonly ExtraSection[]): Reporter {
-  return { name: 'html', file: 'report.html', render: (record) => renderPage(record, extras) };
+  return {
+    name: 'html',
+    file: 'report.html',
+    render: (record) => renderPage(withSystemKeys(record), extras),
+  };
 }
 
 /** The page without extra sections. harness/api/html-report.ts has the page that commands write. */

@@ -17,6 +17,7 @@ import { releaseRoom } from '../../store/running.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
 import { readFacts } from '../../store/shapes.ts';
 import { STANDARD_CHECKERS, targets } from './registry.ts';
+import { withSystemKeys } from '../../../reports/system-keys.ts';
 
 export interface Rechecked {
   readonly directory: string;
@@ -32,10 +33,11 @@ export async function recheck(directory: string, timeoutMs: number): Promise<Rec
   const run = await loadRun(directory);
   const evidence = await evidenceOf(run, timeoutMs);
   const judged = judgeRun(evidence);
+  const { checks } = withSystemKeys({ ...run, results: { ...run.results, checks: judged.checks } }).results;
   return {
     directory,
     valid: judged.valid,
-    checks: judged.checks,
+    checks,
     claims: judged.claims,
     notes: [
       ...run.notes,

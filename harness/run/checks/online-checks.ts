@@ -7,12 +7,13 @@ import { messageOf } from '../../base/errors.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
-import { type Json, isJsonObject } from '../../base/json.ts';
+import { isJsonObject } from '../../base/json.ts';
 import { checkersOfRun } from './checkers.ts';
 import { isClaimed } from './claims.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import { decides, type TestPlan } from '../../store/results.ts';
 import type { Target, Workload } from '../target.ts';
+import { keyText } from '../../history/words.ts';
 
 export interface Found extends Violation {
   readonly checker: string;
@@ -57,12 +58,8 @@ export function isPrefixClosed(checker: Checker): boolean {
 
 /** The violation in words: `key 7 fails the check "linearizable" up to index 412`. */
 export function foundWords({ checker, key, index }: Found): string {
-  const what = key === undefined ? 'the history' : `key ${keyWords(key)}`;
+  const what = key === undefined ? 'the history' : `key ${keyText(key)}`;
   return `${what} fails the check "${checker}" up to index ${index}`;
-}
-
-function keyWords(key: Json): string {
-  return typeof key === 'string' ? key : JSON.stringify(key);
 }
 
 export class OnlineChecks {

@@ -91,11 +91,11 @@ export function judgeRun(evidence: Evidence): Judgement {
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
 export function resultsOf(
   evidence: Evidence & { readonly plan: TestPlan },
-  more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps'>,
+  more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix'>,
 ): RunResults {
   const { plan, history, faults } = evidence;
   const { valid, checks, claims, problems, doubts, service } = judgeRun(evidence);
-  const { startedMs, watched, stopped, notes = [], gaps = [] } = more;
+  const { startedMs, watched, stopped, notes = [], gaps = [], keyPrefix = '' } = more;
   const results = {
     valid,
     claims,
@@ -109,6 +109,7 @@ export function resultsOf(
     ...(stopped === undefined ? {} : { stopped }),
     ...(notes.length === 0 ? {} : { notes }),
     ...(gaps.length === 0 ? {} : { gaps }),
+    ...(keyPrefix === '' ? {} : { keyPrefix }),
     harnessProblems: problems,
   };
   return { ...results, summary: summarize(plan, results, doubts) };

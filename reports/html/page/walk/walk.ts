@@ -2,7 +2,7 @@
  * Walks through a linearization by keys, buttons and clicks. The walk begins at the impossible step. Only the steps
  * around the current one are drawn, so the picture has the same size for an order of any length.
  */
-import { callWords, nodeOf, show } from '../../../../harness/history/words.ts';
+import { callWords, nodeOf, showKey } from '../../../../harness/history/words.ts';
 import type { CallTable } from '../call-table.ts';
 import type { WalkData } from '../data.ts';
 import { element, facts, goTo, make } from '../dom.ts';
@@ -61,7 +61,7 @@ class Walk {
     const steps = new Steps(walk, this.#calls);
     const { key } = steps.at(steps.count - 1).call.invoke;
     element('walk-subject', HTMLElement).textContent =
-      `: problem ${walk.number}${key === undefined ? '' : `, key ${show(key)}`}`;
+      `: problem ${walk.number}${key === undefined ? '' : `, key ${showKey(key)}`}`;
     this.#number.max = String(steps.count);
     this.#middle = Infinity;
     return steps;
