@@ -11,8 +11,8 @@ import { NANOS_PER_MS, type Time } from '../base/time.ts';
  * How long and how often operations of a kind must look like mistakes before the run stops. A cluster that has just
  * started has no leader yet, so even a correct client may throw, and correct nodes may refuse everything.
  */
-const LEAST_MS = 2000;
-const LEAST_TIMES = 3;
+export const LEAST_MS = 2000;
+export const LEAST_TIMES = 3;
 
 /** Operations of one kind whose outcome looked like a mistake while no fault was active. */
 interface Suspicion {

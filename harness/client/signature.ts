@@ -4,6 +4,7 @@
  */
 import { type Json, isJsonObject } from '../base/json.ts';
 
+/** The type of an operation's value or result. `is` makes shapes. */
 export interface Shape<T = unknown> {
   /** The type as TypeScript writes it. */
   readonly words: string;

@@ -4,6 +4,7 @@
  * refuse that.
  */
 
+/** A name that only the compiler sees, with a type as its content. */
 export type Tag<Name extends string, Content = never> = { readonly [Each in Name as `is ${Each}`]?: Content };
 
 /** The names in the tags of a type, or `string` if it has none. */

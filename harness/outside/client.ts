@@ -9,9 +9,11 @@
  */
 import type { EventEmitter } from 'node:events';
 import type { Client, ClientContext, ClientFactory, Completion, Invocation } from '../client/client.ts';
+import type { Results } from '../client/results.ts';
+import { keyText } from '../history/words.ts';
 import { within } from '../base/settle.ts';
 import { messageOf } from '../base/errors.ts';
-import type { Json } from '../base/json.ts';
+import { type Json, equal, received } from '../base/json.ts';
 import { isSlip } from '../base/mistake.ts';
 import { Refusal } from '../node/program.ts';
 import { type Access, type ClientSockets, NeverSent } from '../cluster/access.ts';
@@ -37,13 +39,18 @@ export type Call<Value = Json, Connection = unknown, Port extends string = strin
   readonly connection: Connection;
 };
 
-/** Declared as a method, so that a function may name the type of its value: `({ value }: Call<number>) => …`. */
-type Perform<Value, Connection, Port extends string> = {
+/**
+ * The function of an operation. It is declared as a method, so that it may name the type of its value:
+ * `({ value }: Call<number>) => …`.
+ */
+export type Perform<Value, Connection, Port extends string> = {
   perform(call: Call<Value, Connection, Port>): unknown;
 }['perform'];
 
 /** Functions by the name of the operation. Each returns the operation's value, or nothing to keep the given one. */
 export interface Operations<Connection = unknown, Port extends string = string> {
+  /** Never exists. It tells the compiler that an object with a spread of these may have any function. */
+  readonly 'is open'?: never;
   /** Returns whether the comparison succeeded. */
   readonly cas?: Perform<readonly [expected: Json, next: Json], Connection, Port>;
   readonly [f: string]: Perform<Json, Connection, Port> | undefined;
@@ -55,18 +62,24 @@ export interface Driver<Connection = unknown, Port extends string = string> {
   disconnect?(this: void, connection: Connection): unknown;
 }
 
-const tables = new WeakMap<ClientFactory, Operations>();
+const tables = new WeakMap<ClientFactory, readonly [Operations, Driver]>();
 
-export function clientOf(operations: Operations, driver: Driver): ClientFactory {
-  const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context);
-  tables.set(factory, operations);
+export function clientOf(operations: Operations, driver: Driver, results?: Results): ClientFactory {
+  const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context, results);
+  tables.set(factory, [operations, driver]);
   return factory;
 }
 
 /** The operations that a client can perform. Undefined unless `clientOf` has made it. */
 export function operationsOf(factory: ClientFactory | undefined): string[] | undefined {
   const table = factory && tables.get(factory);
-  return table && Object.keys(table);
+  return table && Object.keys(table[0]);
+}
+
+/** The same client, whose functions report to `results`. A client that `clientOf` has not made stays as it is. */
+export function reporting(factory: ClientFactory, results: Results): ClientFactory {
+  const table = tables.get(factory);
+  return table === undefined ? factory : clientOf(...table, results);
 }
 
 class OperationsClient implements Client {
@@ -75,14 +88,16 @@ class OperationsClient implements Client {
   readonly #context: ClientContext;
   readonly #outside: NonNullable<ClientContext['outside']>;
   readonly #sockets: ClientSockets;
+  readonly #results: Results | undefined;
   #connection: Promise<unknown> | undefined;
 
-  constructor(operations: Operations, driver: Driver, context: ClientContext) {
+  constructor(operations: Operations, driver: Driver, context: ClientContext, results?: Results) {
     if (context.outside === undefined)
       throw new TypeError('`client: { … }` needs a system made by service, compose or running');
     this.#operations = operations;
     this.#driver = driver;
     this.#context = context;
+    this.#results = results;
     this.#outside = context.outside;
     this.#sockets = context.outside.system.sockets();
     context.outside.onClose(() => void this.#close());
@@ -91,13 +106,18 @@ class OperationsClient implements Client {
   async invoke(invocation: Invocation, timeoutMs: number): Promise<Completion> {
     const { node } = this.#context;
     try {
-      const answer = await this.#perform(invocation, timeoutMs);
+      // A copy, because a function may fill in the steps of a transaction, and the history holds the original.
+      const given = received(invocation.value);
+      const returned = await this.#perform({ ...invocation, value: given }, timeoutMs);
+      const answer = returned === undefined && !equal(given, invocation.value) ? given : returned;
+      this.#results?.returned(invocation, answer, this.#operations[invocation.f]);
       // The checkers must see the value exactly as the history file stores it.
       const value = answer === undefined ? invocation.value : (JSON.parse(JSON.stringify(answer)) as Json);
       return { type: 'ok', value, node };
     } catch (error) {
       if (isSlip(error)) throw error;
-      if (!(error instanceof Refusal)) this.#outside.moveOn();
+      if (error instanceof Refusal) this.#results?.refused(invocation.f);
+      else this.#outside.moveOn();
       const isCertain = error instanceof Refusal || error instanceof NeverSent;
       return { type: isCertain ? 'fail' : 'info', error: messageOf(error), node };
     }
@@ -121,7 +141,7 @@ class OperationsClient implements Client {
       sleep: (ms) => context.sleep(ms),
     };
     const connection = await this.#connected(session);
-    const text = system.keyPrefix + (typeof key === 'string' ? key : JSON.stringify(key));
+    const text = system.keyPrefix + keyText(key);
     try {
       return await this.#sockets.during(
         f,

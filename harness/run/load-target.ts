@@ -15,7 +15,7 @@ import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
 import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
 import { optionRangesShape } from './search-options.ts';
-import type { Target, Workload } from './target.ts';
+import type { Target, Variant, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
 export function isPath(name: string): boolean {
@@ -116,15 +116,25 @@ const shape = z.object({
   ),
 });
 
+const DRIVER = z.object({ client: FUNCTION, connect: FUNCTION, disconnect: FUNCTION }).partial().shape;
+
+const VARIANT = only({
+  ...DRIVER,
+  system: SYSTEM,
+  nodeModule: z.string(),
+  mistake: z.string(),
+  caughtBy: z.string(),
+}).partial();
+
 const outsideShape = only({
   ...shape.shape,
-  ...z.object({ client: FUNCTION, connect: FUNCTION, disconnect: FUNCTION, mayMiss: FUNCTION }).partial()
-    .shape,
+  ...DRIVER,
+  mayMiss: FUNCTION.optional(),
   nodesMin: z.int().optional(),
   checkers: z.array(z.unknown()).optional(),
   nodeModule: z.literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })'),
   system: SYSTEM,
-  variants: z.record(z.string(), z.object({ system: SYSTEM.optional() })).optional(),
+  variants: z.record(z.string(), VARIANT).optional(),
   searchOptions: z.undefined('only node programs have options').optional(),
   invariants: z.undefined('only node programs have a status').optional(),
   unrecorded: z.undefined('only node programs have a status').optional(),
@@ -156,10 +166,23 @@ export function requireNodeProgram({ name, system }: Target, what: string): void
   );
 }
 
-/** Throws a UsageError if the client of an outside system has no function for an operation of the workload. */
+/**
+ * Throws a UsageError if the client of an outside system has no function for an operation of the workload, or if a
+ * function of the variant would never be called.
+ */
 export function requireOperations(target: Target, workload: Workload, variant = ''): void {
   const known = operationsOf(target.variants?.[variant]?.client ?? target.client);
   if (known === undefined) return;
+  const used = [
+    ...(operationsOf(target.client) ?? []),
+    ...target.workloads.flatMap(({ operations }) => Object.keys({ ...operations })),
+  ];
+  const idle = known.find((f) => !used.includes(f));
+  if (idle !== undefined)
+    throw new UsageError(
+      `${target.name}: variants.${variant}.client: there is no operation "${idle}"${didYouMean(idle, used)}; ` +
+        `there are ${[...new Set(used)].join(', ')}`,
+    );
   const missing = Object.entries({ ...workload.operations }).find(([f]) => !known.includes(f));
   if (missing === undefined) return;
   throw new UsageError(
@@ -168,11 +191,20 @@ export function requireOperations(target: Target, workload: Workload, variant = 
   );
 }
 
-/** Throws a UsageError when no workload runs the checker of a claim: the claim would never be tested. */
+/**
+ * Throws a UsageError when no workload runs the checker of a claim, which would never be tested, or that of an outside
+ * system's variant, which would never be caught.
+ */
 export function requireClaims(target: Target, standardCheckers: readonly Checker[]): void {
   const { workloads, checkers = [], claims } = target;
   const all = [...workloads.flatMap((workload) => workload.checkers), ...checkers, ...standardCheckers];
   const names = [...new Set(all.map(({ name }) => name))];
+  for (const [variant, { caughtBy }] of Object.entries<Partial<Variant>>(target.variants ?? {}))
+    if (target.system !== undefined && caughtBy !== undefined && !names.includes(caughtBy))
+      throw new UsageError(
+        `${target.name}: variants.${variant}.caughtBy: none of its workloads has the checker "${caughtBy}"` +
+          `${didYouMean(caughtBy, names)}; there are ${names.join(', ')}`,
+      );
   const untested = claims.find(({ checker }) => !names.includes(checker));
   if (untested === undefined) return;
   const { property, checker } = untested;

@@ -7,11 +7,14 @@ import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { CheckContext, Checker } from '../history/checker.ts';
 import type { History } from '../history/operation.ts';
+import type { TagsOf } from '../history/tag.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import { type Driver, type Operations, clientOf } from '../outside/client.ts';
 import type { System } from '../outside/system.ts';
 import type { CheckResult, FaultRecord } from '../store/results.ts';
+import type { Complete, DeclaredBy, Fits, Replacing, Takes } from './client-types.ts';
+import type { Among, Faults, StandardCheckerName } from './names.ts';
 import type { OptionRanges } from './search-options.ts';
 
 /** Passed to a workload when its generators are made. */
@@ -88,13 +91,13 @@ export interface Need {
 }
 
 /** A promise that the target makes and the gate tests. */
-export interface Claim {
+export interface Claim<CheckerName = string, Family = string> {
   /** In the field's terms: 'linearizable', 'one leader a term'. */
   readonly property: string;
   /** Name of the checker that judges the claim. A workload tests only the claims whose checkers it runs. */
-  readonly checker: string;
+  readonly checker: CheckerName;
   /** Fault families under which the claim holds: a list, all, or all except some. */
-  readonly under: readonly string[] | 'any' | { readonly except: readonly string[] };
+  readonly under: readonly Family[] | 'any' | { readonly except: readonly Family[] };
   /** What must have happened in a run. Otherwise the claim is NOT TESTED, though its checker found nothing. */
   readonly needs?: readonly Need[];
 }
@@ -200,14 +203,114 @@ export interface OutsideTarget<Connection = unknown, Port extends string = strin
   >;
 }
 
-/** Checks the type of a target. Use it for the default export of the target's module. */
-export function defineTarget<Connection, Port extends string>(
-  target: OutsideTarget<Connection, Port>,
-): Target;
-export function defineTarget(target: Target): Target;
-export function defineTarget(target: Target | OutsideTarget): Target {
-  if (target.system === undefined) return target as Target;
-  const outside = target as OutsideTarget;
+/** The names of the checkers in a list, or `string` if the compiler does not know them all. */
+type NamesOf<Checkers extends readonly Checker[]> = Checkers extends unknown
+  ? string extends TagsOf<Checkers>
+    ? number extends Checkers['length']
+      ? string
+      : TagsOf<Checkers[number]['name']>
+    : TagsOf<Checkers>
+  : never;
+
+/** The name of one of a target's checkers. A node program can also fail as `run-away`. */
+type CheckerOf<
+  Given extends string,
+  Workloads extends readonly Workload[],
+  Checkers extends readonly Checker[],
+  Module,
+> = Among<
+  Given,
+  number extends Workloads['length']
+    ? string
+    : | NamesOf<Workloads[number]['checkers'] | Checkers>
+      | StandardCheckerName
+      | ([Module] extends [never] ? never : 'run-away')
+>;
+
+/** The fields in which both kinds of target name checkers and faults. */
+interface Naming<Workloads, Checkers, CheckerName, Family, Nemesis> {
+  /** `Workload` refuses a misspelt field. `[]` keeps a list that begins with a spread a tuple. */
+  readonly workloads: (Workloads & readonly Workload[]) | readonly [];
+  readonly checkers?: Checkers;
+  readonly claims?: readonly Claim<CheckerName, Family>[];
+  readonly nemesis?: Nemesis;
+  readonly variants?: Readonly<
+    Record<
+      string,
+      Partial<Record<keyof Variant | keyof Driver, unknown>> & { readonly caughtBy: CheckerName }
+    >
+  >;
+}
+
+type Unnamed<Kind> = Omit<Kind, keyof Naming<0, 0, 0, 0, 0>>;
+
+type ClientFor<Declared, Given, Rule, Connection, Port extends string> =
+  ClientFactory | (Given & Takes<Declared, Connection, Port> & NoInfer<Rule>);
+
+/**
+ * The other fields of either kind of target. Overloads would be simpler, but the compiler reports a mistake in an
+ * overloaded call far from its place. `Client` is the type of the client as it is written, and `Own` has those of the
+ * variants by name.
+ */
+type Parts<Declared, Client, Own, Connection, Port extends string, Module, CheckerName> = (
+  | (Omit<Unnamed<OutsideTarget<Connection, Port>>, 'client'> & {
+      readonly client?: ClientFor<Declared, Client, Complete<Declared, Client>, Connection, Port>;
+    })
+  | (Unnamed<Target> & { readonly nodeModule: Module; readonly claims: unknown })
+) & {
+  readonly variants?: {
+    readonly [Name in keyof Own]: Driver<Connection, Port> &
+      ([Module] extends [never] ? unknown : Pick<Variant, 'nodeModule'>) & {
+        readonly mistake: string;
+        readonly caughtBy: CheckerName;
+        readonly system?: System<Port>;
+        readonly client?: ClientFor<
+          Declared,
+          Own[Name],
+          Replacing<Declared, Client, Own[Name]>,
+          Connection,
+          Port
+        >;
+      };
+  };
+};
+
+/**
+ * Checks the type of a target, with the operations and checkers of its workloads. Use it for the default export of the
+ * target's module.
+ */
+export function defineTarget<
+  Connection,
+  Port extends string,
+  const Workloads extends readonly Workload[] = readonly Workload[],
+  const Checkers extends readonly Checker[] = [],
+  Client = Record<string, unknown>,
+  VariantClients = Record<string, Record<string, unknown>>,
+  CheckerName extends string = string,
+  Family extends string = string,
+  Nemesis extends string = string,
+  Module extends string = never,
+>(
+  target: Naming<
+    Workloads,
+    Checkers,
+    CheckerOf<CheckerName, Workloads, Checkers, Module>,
+    Faults<Family, [Module] extends [never] ? false : true>,
+    Faults<Nemesis>
+  > &
+    Parts<
+      DeclaredBy<Workloads>,
+      Client,
+      VariantClients,
+      Connection,
+      Port,
+      Module,
+      CheckerOf<CheckerName, Workloads, Checkers, Module>
+    > &
+    NoInfer<Fits<DeclaredBy<Workloads>, Client, VariantClients>>,
+): Target {
+  if (target.system === undefined) return target as unknown as Target;
+  const outside = target as unknown as OutsideTarget;
   const variants = Object.entries(outside.variants ?? {}).map(([name, variant]): [string, Variant] => [
     name,
     withClient(variant, outside),
@@ -217,10 +320,10 @@ export function defineTarget(target: Target | OutsideTarget): Target {
 }
 
 /** A target or one of its variants, with a client in place of its operations. */
-function withClient<Parts extends Partial<OutsideParts<unknown, string>>>(
-  parts: Parts,
+function withClient<Own extends Partial<OutsideParts<unknown, string>>>(
+  parts: Own,
   target: OutsideTarget,
-): Omit<Parts, 'client'> & Pick<Target, 'nodeModule' | 'client'> {
+): Omit<Own, 'client'> & Pick<Target, 'nodeModule' | 'client'> {
   const { client = target.client, ...rest } = parts;
   if (typeof client !== 'object') return { nodeModule: '', ...rest, ...(client && { client }) };
   const inherited = typeof target.client === 'object' ? target.client : {};

@@ -82,6 +82,7 @@ const registerOperations = {
 
 type Transactions<Name extends string, Declared> = TypedWorkload<Name, Declared, 'isolation' | 'durability'>;
 
+/** The type of `listAppend` and `rwRegister`. */
 export type TransactionWorkload<Name extends string = never, Declared = Signatures> = Transactions<
   Name,
   Declared

@@ -15,7 +15,7 @@ import { terminalObserver } from '../common/terminal.ts';
 import { type Selection, type SuiteSource, planSuite } from './plan.ts';
 import { Simulators, runShard } from './run.ts';
 
-export interface VerifyOptions extends EntryOptions {
+export interface VerifyOptions<Nemesis = unknown> extends EntryOptions<Nemesis> {
   /** Real time after which no run begins. Default: no limit. */
   readonly budget?: string;
   readonly knownFailures?: readonly Omit<KnownFailure, 'target'>[];
@@ -92,7 +92,10 @@ export async function assertGreen(
  * @example
  * test('likes', { timeout: 120_000 }, async () => void (await verifyTarget('./likes.ts', { runtime: 'sim' })));
  */
-export async function verifyTarget(target: string | URL, options: VerifyOptions = {}): Promise<Gate> {
+export async function verifyTarget<const Nemesis>(
+  target: string | URL,
+  options: VerifyOptions<Nemesis> = {},
+): Promise<Gate> {
   const verification = verificationOf(target, options);
   const simulators = new Simulators(verification.jobs);
   try {

@@ -5,7 +5,8 @@
  * the rule for tokens.
  */
 import { Refusal } from '../../../harness/node/program.ts';
-import type { Call, Operations } from '../../../harness/outside/client.ts';
+import type { Json } from '../../../harness/base/json.ts';
+import type { Call, Perform } from '../../../harness/outside/client.ts';
 import { leaseEnd } from './lock-service.ts';
 
 /** How a client acquires and releases the lock `call.key`. Errors are handled as in any other operation. */
@@ -21,7 +22,7 @@ export interface LockProtocol<Grant, Connection = unknown> {
 
 /** The client's functions for a lock. */
 export type Holders<Connection> = Readonly<
-  Record<'acquire' | 'update' | 'release', NonNullable<Operations<Connection>[string]>>
+  Record<'acquire' | 'update' | 'release', Perform<Json, Connection, string>>
 >;
 
 /** One lock in one run. */

@@ -20,7 +20,8 @@ const faults = {
   partition: { ...means(cut), carries: async (link) => !(await tell('has', cut(link))) },
 };
 const send = (f) => ({ post, key, value }) => post('client', '/' + f, { key, value });
-const unawaited = () => void Promise.reject(new Error('stray'));
+const unawaited = () => (Promise.reject(new Error('stray')), null);
+const asText = async (call) => (await send('read')(call))?.toString() ?? null;
 export default defineTarget({
   name: 'theirs',
   system: running({
@@ -31,7 +32,10 @@ export default defineTarget({
     faults: ${hasFaults ? 'faults' : 'undefined'},
   }),
   client: { read: send('read'), write: send('write'), cas: send('cas') },
-  variants: { amnesia: { client: { read: unawaited }, mistake: 'reads see nothing', caughtBy: 'linearizable' } },
+  variants: {
+    amnesia: { client: { read: unawaited }, mistake: 'reads see nothing', caughtBy: 'linearizable' },
+    text: { client: { read: asText }, mistake: 'reads return text', caughtBy: 'linearizable' },
+  },
   workloads: [register],
 });`;
 
@@ -118,11 +122,21 @@ describe('splitbrain test on a running cluster', () => {
     assert.deepEqual([...inForce], []);
   });
 
+  it('should blame the client, and not the system, for a read that returns text', async () => {
+    await theirCluster({ hasFaults: false });
+    const args = `${TEST} --time-limit 1m --variant text --fail-fast`.split(' ');
+    const { code, stderr } = await splitbrain(args, { cwd: directory.path });
+    assert.equal(code, 254, stderr);
+    assert.match(stderr, /"read" \(at .*theirs.ts:\d+\) returned '\d+', .* expects number \| null; .*Number/);
+  });
+
   it('should inject no fault without means, replay a failure, and not see the data of earlier runs', async () => {
     await theirCluster({ hasFaults: false });
     const failed = await run(`${TEST} --time-limit 1s --variant amnesia`);
     assert.deepEqual([failed.code, failed.plan.nemesis], [1, 'none']);
     assert.match(failed.results.notes[0], /may lack an await: stray \(at .*theirs.ts:\d+/);
+    const summary = readFileSync(join(failed.directory, 'summary.md'), 'utf8');
+    assert.ok(summary.includes(`| ${failed.plan.runId}-`), summary);
     const again = await run(`replay ${failed.directory} --times 1`);
     assert.deepEqual([again.code, again.plan.runtime], [1, 'running']);
     assert.equal((await run(`${TEST} --time-limit 2s`)).code, 0);

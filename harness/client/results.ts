@@ -1,0 +1,117 @@
+/**
+ * Tells a slip in a client from corrupt data. Node.js runs a target without a type check, and a read that returns the
+ * text "5" for the number 5 would fail a correct database.
+ *
+ * The history keeps every result as it is. A function is blamed only if it has returned the wrong type while no fault
+ * was in force, and has never shown that it can return the right one. So a system that begins to return garbage in the
+ * middle of a run still fails its checks.
+ */
+import { inspect } from 'node:util';
+import { UsageError } from '../base/errors.ts';
+import type { Json } from '../base/json.ts';
+import { atFunction } from '../base/mistake.ts';
+import { NANOS_PER_MS } from '../base/time.ts';
+import type { Invocation } from './client.ts';
+import { LEAST_MS, LEAST_TIMES, type MistakeWatch } from './mistakes.ts';
+import type { Shape, Signatures } from './signature.ts';
+
+/** A correct read may return nothing for an empty key, and a correct `cas` may match. But not this often in a row. */
+const DOUBTFUL_TIMES = 10;
+
+/** The wrong results of a function that has not yet returned a telling one. */
+interface Suspicion {
+  readonly since: number;
+  times: number;
+  /** Whether a correct function may have returned all of them. */
+  isDoubtful: boolean;
+  mistake: () => UsageError;
+}
+
+export class Results {
+  readonly #signatures: Signatures;
+  readonly #watch: MistakeWatch;
+  readonly #proven = new Set<string>();
+  readonly #suspicions = new Map<string, Suspicion>();
+
+  constructor(signatures: Signatures, watch: MistakeWatch) {
+    this.#signatures = signatures;
+    this.#watch = watch;
+  }
+
+  /** Records what the client's function `code` has returned. */
+  returned({ f, value }: Invocation, result: unknown, code: unknown): void {
+    const wanted = this.#wanted(f);
+    if (wanted === undefined) return;
+    const { time, isCalm, found } = this.#watch;
+    if (result !== undefined && wanted.fits(result)) {
+      if (isTelling(result, value)) this.#prove(f);
+      return;
+    }
+    if (!isCalm()) return;
+    const mistake = (): UsageError => mistakeOf(f, result, wanted, code);
+    const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0, isDoubtful: true, mistake };
+    this.#suspicions.set(f, suspicion);
+    suspicion.times++;
+    if (result === undefined || wanted.fits(undefined)) return;
+    if (suspicion.isDoubtful) Object.assign(suspicion, { isDoubtful: false, mistake });
+    if (suspicion.times >= LEAST_TIMES && time.now() - suspicion.since >= LEAST_MS * NANOS_PER_MS)
+      found(suspicion.mistake());
+  }
+
+  /** Records a `Refusal`. A function that says no in this way need not return false. */
+  refused(f: string): void {
+    if (this.#wanted(f)?.fits(undefined) === true) this.#prove(f);
+  }
+
+  /**
+   * Throws a UsageError if a function is still suspected when the run ends.
+   *
+   * @param isCutShort whether a violation has ended the run, which a single slip may have caused
+   */
+  conclude(isCutShort: boolean): void {
+    for (const { isDoubtful, times, mistake } of this.#suspicions.values())
+      if (!isDoubtful || isCutShort || times >= DOUBTFUL_TIMES) throw mistake();
+  }
+
+  #wanted(f: string): Shape | undefined {
+    return this.#proven.has(f) || !Object.hasOwn(this.#signatures, f)
+      ? undefined
+      : this.#signatures[f].returns;
+  }
+
+  #prove(f: string): void {
+    this.#proven.add(f);
+    this.#suspicions.delete(f);
+  }
+}
+
+/**
+ * Whether a result has data of the system in it. A wrong function may return null, 0 or [] for an empty key too, repeat
+ * what it was given, and say true.
+ */
+function isTelling(result: unknown, given: Json | undefined): boolean {
+  if (typeof result === 'boolean') return !result;
+  if (typeof result !== 'object' || result === null) return Boolean(result) && result !== given;
+  const parts: Readonly<Partial<Record<string, Json>>> = Object(given) as Record<string, Json>;
+  return Object.entries(result).some(([name, part]) => isTelling(part, parts[name]));
+}
+
+function mistakeOf(f: string, result: unknown, wanted: Shape, code: unknown): UsageError {
+  const limits = { depth: 2, breakLength: Infinity, compact: true, maxArrayLength: 4, maxStringLength: 50 };
+  const given = result === undefined ? 'nothing' : inspect(result, limits);
+  return new UsageError(
+    `the client's function "${f}"${atFunction(code)} returned ${given}, and the workload expects ` +
+      `${wanted.words.replace(' | undefined', '')}; ${remedyFor(result, wanted)}`,
+  );
+}
+
+function remedyFor(result: unknown, wanted: Shape): string {
+  if (wanted.fits(false)) return 'return true or false, as in `return count === 1`';
+  if (result === undefined) return 'return what the system has answered, also for an empty key';
+  if (result instanceof Uint8Array) return 'decode the bytes, as in JSON.parse(String(…))';
+  if (typeof result === 'object' && wanted.fits(0))
+    return 'return the value itself, as in rows[0]?.value ?? null';
+  if (typeof result === 'string' && !wanted.fits(0)) return 'parse the text, as in JSON.parse(…)';
+  if (typeof result !== 'object') return 'convert it, as in Number(…)';
+  return 'pick the values out of the answer, and convert texts as in Number(…)';
+}
