@@ -43,7 +43,8 @@ export class Results {
     const wanted = this.#wanted(f);
     if (wanted === undefined) return;
     const { time, isCalm, found } = this.#watch;
-    if (result !== undefined && wanted.fits(result)) {
+    const fits: boolean = wanted.fits(result);
+    if (result !== undefined && fits) {
       if (isTelling(result, value)) this.#prove(f);
       return;
     }

@@ -55,7 +55,7 @@ type FamiliesIn<Text extends string> = Text extends `${infer First},${infer Rest
 type Wrong<Name extends string, MayBeOwn> = Name extends FaultName | 'none'
   ? never
   : // A record over `string`, or over a pattern such as `k${string}`, requires no field.
-    Record<never, never> extends Record<Name, true>
+    Partial<Record<Name, unknown>> extends Record<Name, unknown>
     ? never
     : [MayBeOwn, Shortened<Name> & Shortened<FaultName>] extends [true, never]
       ? never
