@@ -84,7 +84,7 @@ module.exports = {
         '^nemesis/',
         '^harness/(history|generator)/',
         '^harness/(client/(client|connection)|cluster/(access|cluster|membership))\\.ts',
-        '^harness/(node/(assertions|program)|outside/client|run/(search-options|target))\\.ts',
+        '^harness/(node/(assertions|program)|outside/client|run/(define-workload|search-options|target))\\.ts',
         '^harness/base/(json|random|fnv|errors|module-url|time|words|searching)\\.ts',
       ],
     ),

@@ -41,7 +41,7 @@ export { always, rarely, sometimes } from './node/assertions.ts';
 export type { OptionRange } from './run/search-options.ts';
 export type { Access, NodeAccess } from './cluster/access.ts';
 export { hostAndPort, HttpError, NeverSent } from './cluster/access.ts';
-export type { Call, Operations, Session } from './outside/client.ts';
+export type { Call, Operations, Perform, Session } from './outside/client.ts';
 export type { Compose, Image, Maelstrom, Placement, Running, Service, System } from './outside/system.ts';
 export { compose, maelstrom, running, service } from './outside/system.ts';
 export type { Random } from './base/random.ts';
@@ -56,4 +56,7 @@ export type {
   Workload,
   WorkloadOptions,
 } from './run/target.ts';
+export type { Shape } from './client/signature.ts';
+export type { Named, Tag } from './history/tag.ts';
+export { type TypedWorkload, defineWorkload, is } from './run/define-workload.ts';
 export { defineTarget } from './run/target.ts';

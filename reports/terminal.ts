@@ -23,6 +23,7 @@ import {
   totalsOf,
   verdictWords,
 } from './words.ts';
+import { withSystemKeys } from './system-keys.ts';
 
 export interface LiveState {
   /** The current phase, unless it is the main one: `starting 5 nodes`, `healing`, `checking`. */
@@ -94,7 +95,8 @@ export function liveLine(state: LiveState, columns: number): string {
 }
 
 /** The terminal summary of a test. At most 24 lines, unless broken claims need more, and no line break at its end. */
-export function terminalSummary(record: RunRecord, options: TerminalOptions): string {
+export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
+  const record = withSystemKeys(stored);
   const { plan, results } = record;
   const { stopped, notes = [] } = results;
   const room = roomIn(options);

@@ -7,7 +7,10 @@
  */
 import { plainClient } from '../client/client.ts';
 import { Impatience } from '../client/impatience.ts';
-import { Mistakes } from '../client/mistakes.ts';
+import { type MistakeWatch, Mistakes } from '../client/mistakes.ts';
+import { Results } from '../client/results.ts';
+import { reporting } from '../outside/client.ts';
+import { signaturesOf } from './define-workload.ts';
 import { ClientWorker } from '../client/worker.ts';
 import type { Abilities, Cluster } from '../cluster/cluster.ts';
 import type { FaultFamily, FaultLedger } from '../cluster/fault.ts';
@@ -106,6 +109,7 @@ export interface DriveOutcome {
   readonly happened: readonly GivenFault[];
   readonly problems: readonly Problem[];
   readonly notes: readonly string[];
+  readonly keyPrefix: string;
   /** Present if a violation ended it early. */
   readonly stopped?: EarlyStop;
 }
@@ -150,6 +154,7 @@ class Drive {
   /** The mistake in the target that keeps it from being tested. */
   #mistake: UsageError | undefined;
   /** Every key that was used, by its canonical form. */
+  readonly #results: Results;
   readonly #keys = new Map<string, Json>();
   /** Whether the cluster was whole, with settled members, when the faults were last healed. */
   #isWhole = true;
@@ -207,21 +212,23 @@ class Drive {
     const { habits } = plan;
     this.#impatience =
       habits && new Impatience(habits, this.#time, createRandom(plan.seed).fork('impatience'));
+    const watch: MistakeWatch = {
+      time: this.#time,
+      isCalm: () => this.#nemesis.inForce.length === 0,
+      found: (mistake) => this.#refuse(mistake),
+    };
+    this.#results = new Results(signaturesOf(request.workload) ?? {}, watch);
     const working = {
       impatience: this.#impatience,
       crowded: habits?.crowd?.node,
       cluster,
-      factory,
+      factory: reporting(factory, this.#results),
       timeoutMs: plan.operationTimeoutMs,
       random: createRandom(plan.seed).fork('clients'),
       call: this.#ledger.callAsClient.bind(this.#ledger),
       ...(plan.localClients === true ? { reaches: this.#ledger.reaches.bind(this.#ledger) } : {}),
       nodes: () => this.#ledger.members(),
-      mistakes: new Mistakes({
-        time: this.#time,
-        isCalm: () => this.#nemesis.inForce.length === 0,
-        found: (mistake) => this.#refuse(mistake),
-      }),
+      mistakes: new Mistakes(watch),
     };
     this.#clients = Array.from(
       { length: plan.concurrency },
@@ -262,6 +269,7 @@ class Drive {
       if (!this.#over.aborted && this.#request.final !== false) await this.#final();
       await lookLast();
       if (this.#mistake !== undefined) throw this.#mistake;
+      if (!signal.aborted) this.#results.conclude(this.#early !== undefined);
     } catch (error) {
       // Some faults strike repeatedly until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
@@ -281,6 +289,7 @@ class Drive {
       happened: this.#nemesis.happened,
       problems: this.#problems,
       notes: this.#cluster.notes ?? [],
+      keyPrefix: this.#cluster.system?.keyPrefix ?? '',
       ...(this.#early === undefined ? {} : { stopped: this.#early }),
     };
   }

@@ -152,6 +152,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
 
 interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'notes' | 'stopped' | 'watched'> {
   readonly startedMs?: number;
+  readonly keyPrefix?: string;
   readonly history: History;
   /** Why the test could not begin, or not go on. */
   readonly error?: HarnessError;

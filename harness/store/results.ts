@@ -245,6 +245,8 @@ export interface RunResults {
    * Remarks that change no verdict, one sentence each: for example, a check that could not follow the run to its end.
    */
   readonly notes?: readonly string[];
+  /** What precedes each key of the history in the system, if anything. */
+  readonly keyPrefix?: string;
   /** Failures outside the target: a cluster that did not heal, a container engine that went away. */
   readonly harnessProblems: readonly Problem[];
   /** The incomplete parts of the record, if any. */

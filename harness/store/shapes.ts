@@ -189,6 +189,7 @@ const resultsShape = z.object({
     .object({ checker: unchecked, operation: z.number(), time: z.number(), why: z.string() })
     .optional(),
   notes: z.array(z.string()).optional(),
+  keyPrefix: z.string().optional(),
   gaps: z.array(z.enum(['history', 'logs'])).optional(),
   replays: z.object({ runs: z.int().min(0), same: z.int().min(0) }).optional(),
   harnessProblems: z.array(unchecked),

@@ -1,4 +1,5 @@
 /** What a user writes in `splitbrain.config.ts`. config-shape.ts checks it, and entries.ts multiplies its lists. */
+import type { EachFaults } from '../run/names.ts';
 
 /** A value, or a list of values. A test runs with every combination of its lists. */
 type Each<T> = T | readonly T[];
@@ -7,7 +8,7 @@ type Each<T> = T | readonly T[];
 type Duration = string;
 
 /** The options of `splitbrain test` in camel case, and those that only a suite has. */
-export interface EntryOptions {
+export interface EntryOptions<Nemesis = unknown> {
   /** Names the entry in reports, in JUnit and in the file of durations. Default: made from its options. */
   readonly name?: string;
   /** Default: 20 in the simulator, and 1 elsewhere. With `expect`, the most runs: 200 and 10. */
@@ -26,7 +27,7 @@ export interface EntryOptions {
   readonly variant?: Each<string>;
   readonly runtime?: Each<string>;
   readonly workload?: Each<string>;
-  readonly nemesis?: Each<string>;
+  readonly nemesis?: EachFaults<Nemesis>;
   readonly schedule?: Each<string>;
   readonly interval?: Each<Duration>;
   readonly nodes?: Each<number>;
@@ -52,7 +53,7 @@ export interface EntryOptions {
   readonly shrink?: Duration | boolean;
 }
 
-export interface SuiteTest extends EntryOptions {
+export interface SuiteTest<Nemesis = unknown> extends EntryOptions<Nemesis> {
   /** A registered name, or a path relative to the configuration. */
   readonly target: Each<string>;
   /** The test belongs only to these profiles. `default` is the one without `--profile`. */
@@ -83,8 +84,8 @@ export interface Profile {
   readonly oldFailures?: 'block' | 'report';
 }
 
-export interface SuiteConfig extends Profile {
-  readonly tests: readonly SuiteTest[];
+export interface SuiteConfig<Nemeses extends readonly unknown[] = readonly unknown[]> extends Profile {
+  readonly tests: { readonly [At in keyof Nemeses]: SuiteTest<Nemeses[At]> };
   readonly profiles?: Readonly<Record<string, Profile>>;
   readonly knownFailures?: readonly KnownFailure[];
   /** A shell command that installs and builds in a checkout of the base, such as `npm ci && npm run build`. */
@@ -101,6 +102,8 @@ export interface SuiteConfig extends Profile {
  * @example
  * export default defineSuite({ budget: '10m', tests: [{ target: './likes.ts', runtime: 'sim', runs: 200 }] });
  */
-export function defineSuite(config: SuiteConfig): SuiteConfig {
+export function defineSuite<const Nemeses extends readonly unknown[]>(
+  config: SuiteConfig<Nemeses>,
+): SuiteConfig {
   return config;
 }

@@ -33,6 +33,7 @@ import { znodes } from './znodes.ts';
 export { holderDied, lockContended } from '../lib/guarded-resource/claims.ts';
 export type { LockProtocol } from '../lib/guarded-resource/outside-holders.ts';
 export { type OutsideLock, outsideLock } from './outside-lock.ts';
+export type { TransactionWorkload } from './transactions.ts';
 export {
   append,
   bank,

@@ -29,7 +29,7 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
  * @example
  * verify('./likes.ts', { runtime: 'sim', nemesis: ['partition', 'kill'], runs: 50 });
  */
-export function verify(target: string | URL, options: VerifyOptions = {}): void {
+export function verify<const Nemesis>(target: string | URL, options: VerifyOptions<Nemesis> = {}): void {
   const { describe, it, after } = globalThis as Partial<Mocha>;
   if (describe === undefined || it === undefined || after === undefined)
     throw new UsageError("verify needs mocha; in another runner, await verifyTarget from 'splitbrain/suite'");
