@@ -51,7 +51,7 @@ async function up(reference: string, options: UpOptions): Promise<void> {
   const target = await loadTarget(targetModule);
   const { system } = target;
   requireVariant(target, options.variant);
-  if (system?.kind === 'running' || system?.kind === 'maelstrom')
+  if (system !== undefined && system.kind !== 'service' && system.kind !== 'compose')
     throw new UsageError(`up starts nodes that have addresses, which ${system.kind}(…) does not; use test`);
   if (system !== undefined && options.memory !== undefined)
     throw new UsageError(

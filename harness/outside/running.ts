@@ -50,11 +50,11 @@ export function runningRuntime(system: Running): Runtime {
   };
 }
 
-class RunningNodes implements Deployment {
+export class RunningNodes implements Deployment {
   readonly runtime = 'running';
   readonly isBorrowed = true;
   readonly links?: Parts['links'];
-  readonly #system: Running;
+  readonly #system: Pick<Running, 'nodes' | 'faults' | 'logs'>;
   readonly #site: Site;
   readonly #nodes: readonly NodeId[];
   /** How to undo each fault in force, by its name: `kill of n1`. */
@@ -62,7 +62,7 @@ class RunningNodes implements Deployment {
   /** The nonces of delivered pings, until the `heard` probe asks for them. */
   readonly #heard = new Set<unknown>();
 
-  constructor(system: Running, site: Site) {
+  constructor(system: Pick<Running, 'nodes' | 'faults' | 'logs'>, site: Site) {
     this.#system = system;
     this.#site = site;
     this.#nodes = Object.keys(system.nodes);

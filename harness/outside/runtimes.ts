@@ -28,6 +28,8 @@ function makersOf(system: System): Readonly<Partial<Record<string, Maker>>> {
       return { docker: async (base) => (await import('./compose/runtime.ts')).composeRuntime(system, base) };
     case 'running':
       return { running: async () => (await import('./running.ts')).runningRuntime(system) };
+    case 'kubernetes':
+      return { running: async () => (await import('./kubernetes/runtime.ts')).kubernetesRuntime(system) };
     case 'maelstrom':
       return {
         process: async (base) => (await import('./maelstrom/runtime.ts')).maelstromRuntime(system, base),

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { didYouMean } from '../base/errors.ts';
 import { hostAndPort } from '../cluster/access.ts';
+import { NAMESPACE } from '../engine/kubectl.ts';
 
 /** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
@@ -118,6 +119,25 @@ const RUNNING = only({
   message: 'expected a function, because it is the probe that confirms kills and pauses',
 });
 
+const SELECTOR = "expected the labels of the pods, as 'app=etcd'";
+const CONTEXT = 'expected a context of kubectl, because the current one is never used';
+const NAMESPACE_WORDS = "expected the name of the pods' namespace";
+
+const KUBERNETES = only({
+  kind: z.literal('kubernetes'),
+  context: z.string(CONTEXT).regex(/\S/, CONTEXT),
+  namespace: z.string(NAMESPACE_WORDS).regex(NAMESPACE, NAMESPACE_WORDS),
+  selector: z.string(SELECTOR).regex(/\w/, `${SELECTOR}; an empty selector would strike every pod`),
+  ports: z
+    .record(z.string(), AMOUNT.max(65_535), 'expected numbers by name, as { client: 2379 }')
+    .refine(hasEntries, 'expected at least the port for clients'),
+  partitionImage: TEXT.optional(),
+  ...PROTOCOL,
+}).refine(({ ready }) => ready !== undefined, {
+  path: ['ready'],
+  message: 'expected a function, because a forwarded port is open even if the program is not',
+});
+
 const MAELSTROM = only({
   kind: z.literal('maelstrom'),
   command: TEXT,
@@ -132,6 +152,6 @@ const MAELSTROM = only({
 
 export const SYSTEM = z.discriminatedUnion(
   'kind',
-  [SERVICE, COMPOSE, RUNNING, MAELSTROM],
-  'expected the result of service(…), compose(…), running(…) or maelstrom(…)',
+  [SERVICE, COMPOSE, RUNNING, KUBERNETES, MAELSTROM],
+  'expected the result of service(…), compose(…), running(…), kubernetes(…) or maelstrom(…)',
 );

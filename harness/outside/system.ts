@@ -130,6 +130,20 @@ export interface Running<Port extends string = string> extends Omit<Protocol<Por
   logs?(this: void, node: Access<Port>): string | Promise<string>;
 }
 
+export interface Kubernetes<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
+  /** A context of `kubectl`. The current context is never used. */
+  readonly context: string;
+  readonly namespace: string;
+  /** The labels of the pods that are nodes, as for `kubectl --selector`: `app=etcd`. No other pod is touched. */
+  readonly selector: string;
+  /** The TCP ports of the pods by name, with the port for clients first. */
+  readonly ports: Readonly<Record<Port, number>>;
+  /** The node serves clients, unless this throws or returns false. */
+  ready(this: void, node: Access<Port>): unknown;
+  /** The image of the ephemeral container that cuts links, with `sh`, `iptables` and `nc`. Partitions need it. */
+  readonly partitionImage?: string;
+}
+
 export interface Maelstrom {
   readonly args?: readonly string[];
   readonly env?: Texts;
@@ -149,6 +163,7 @@ export type System<Port extends string = string> =
   | ({ readonly kind: 'service' } & Service<Port>)
   | ({ readonly kind: 'compose'; readonly file: string } & Compose)
   | ({ readonly kind: 'running' } & Running<Port>)
+  | ({ readonly kind: 'kubernetes' } & Kubernetes<Port>)
   | ({ readonly kind: 'maelstrom'; readonly command: string } & Maelstrom);
 
 /** Nodes are containers from any image, or local processes from any binary. */
@@ -164,6 +179,11 @@ export function compose(file: string, options: Compose = {}): System {
 /** A cluster that is running already. splitbrain neither starts nor removes it. */
 export function running<Port extends string>(options: Running<Port>): System<Port> {
   return { ...options, kind: 'running' };
+}
+
+/** Nodes are the pods of a StatefulSet or Deployment that is running already. splitbrain acts through `kubectl`. */
+export function kubernetes<Port extends string>(options: Kubernetes<Port>): System<Port> {
+  return { ...options, kind: 'kubernetes' };
 }
 
 /** Nodes are local processes that speak Maelstrom's protocol on standard input and output. */

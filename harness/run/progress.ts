@@ -87,7 +87,9 @@ function drawTaker(takers: readonly FaultFamily[], random: Random): FaultFamily 
 }
 
 /** Whether all claims hold under this family: the phase must not add faults under which the target promises less. */
-function isAllowed({ name }: FaultFamily, { claims }: Target): boolean {
+function isAllowed({ name }: FaultFamily, { claims, system }: Target): boolean {
+  // Kubernetes replaces a deleted pod at once, so a kill would not leave the majority alone.
+  if (name === 'kill' && system?.kind === 'kubernetes') return false;
   return claims.every((claim) => isClaimed(claim, [name]));
 }
 

@@ -12,7 +12,8 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { FRAME_MARK, decodeFrame, linesIn } from '../../../harness/cli/suite/kubernetes/frames.ts';
-import { Kubectl } from '../../../harness/cli/suite/kubernetes/kubectl.ts';
+import { kubectlAt } from '../../../harness/cli/suite/kubernetes/submit.ts';
+import type { Kubectl } from '../../../harness/engine/kubectl.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
 import { findJournals, readJournal } from '../../../harness/suite/journal.ts';
 import { sleep } from '../../../harness/base/time.ts';
@@ -75,8 +76,8 @@ describe('a suite on Kubernetes', function () {
       );
       this.skip();
     }
-    kubectl = new Kubectl(PLACE);
-    await kubectl.check();
+    kubectl = kubectlAt(PLACE);
+    await kubectl.requireContext();
     mkdirSync(project, { recursive: true });
     const files = {
       'package.json': '{ "type": "module" }',

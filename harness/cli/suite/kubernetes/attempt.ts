@@ -6,7 +6,7 @@
 import { printable } from '../../../base/words.ts';
 import { EXIT } from '../../../base/errors.ts';
 import { FRAME_MARK } from './frames.ts';
-import type { Kubectl } from './kubectl.ts';
+import type { Kubectl } from '../../../engine/kubectl.ts';
 import { CONTAINER, DISRUPTED } from './manifest.ts';
 import { Receiver } from './receiver.ts';
 import type { PodState } from './status.ts';
@@ -119,25 +119,21 @@ export class Attempt {
 
   async #read(): Promise<void> {
     const reading = (this.#reading = { stop: new AbortController(), heardAt: performance.now() });
-    const fail = (error: unknown): void => {
-      this.#error ??= error as Error;
-      reading.stop.abort();
-    };
     const take = (line: string): void => {
       reading.heardAt = performance.now();
       if (line.startsWith(FRAME_MARK)) this.#caughtUpAt = -Infinity;
       try {
         if (!reading.stop.signal.aborted) this.receiver.take(line);
       } catch (error) {
-        fail(error);
+        this.#error ??= error as Error;
+        reading.stop.abort();
       }
     };
     if (this.#endedAt !== undefined) this.#lastReadings++;
     this.receiver.rewind();
-    const isAtEnd = await this.#kubectl
-      .readLog(this.state.name, CONTAINER, take, reading.stop.signal)
-      .catch(fail);
-    if (isAtEnd === true && this.receiver.isCaughtUp) this.#caughtUpAt = performance.now();
+    const args = ['logs', this.state.name, `--container=${CONTAINER}`, '--follow'];
+    const { ok } = await this.#kubectl.follow(args, take, reading.stop.signal);
+    if (ok && this.receiver.isCaughtUp) this.#caughtUpAt = performance.now();
     this.#reading = undefined;
   }
 }

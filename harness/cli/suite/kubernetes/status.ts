@@ -1,6 +1,6 @@
 /** Asks the cluster about a job and its pods, and keeps the few fields of its answers that the submitter needs. */
 import { printable } from '../../../base/words.ts';
-import type { Kubectl } from './kubectl.ts';
+import type { Kubectl } from '../../../engine/kubectl.ts';
 import { CONTAINER, JOB_LABEL } from './manifest.ts';
 
 const PREFIX = 'batch.kubernetes.io/job-';

@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
+import { Kubectl, NAMESPACE } from '../../../engine/kubectl.ts';
 import { commitWords } from '../../../suite/attempts.ts';
 import type { Header } from '../../../suite/journal.ts';
 import { readDurations } from '../../../suite/shards.ts';
@@ -18,8 +19,17 @@ import { type SuitePlan, planSuite } from '../plan.ts';
 import { type SuiteOptions, selectionOf, sourceOf } from '../suite.ts';
 import { clearVerdict } from '../verdict.ts';
 import { runJob } from './job.ts';
-import { Kubectl } from './kubectl.ts';
 import { readPodTemplate } from './manifest.ts';
+
+/** What the submitter does in the namespace. */
+const RIGHTS = [
+  'get pods/log',
+  'create jobs.batch',
+  'list jobs.batch',
+  'delete jobs.batch',
+  'list pods',
+  'get pods',
+];
 
 export interface SubmitOptions extends SuiteOptions {
   readonly kubernetes?: string;
@@ -50,7 +60,9 @@ export async function submitSuite(given: string | undefined, options: SubmitOpti
   const store = outDirectory(options.out);
   clearVerdict(store);
   observer.phase(`checking the namespace ${kubectl.namespace} of ${kubectl.context}`);
-  await kubectl.check();
+  await kubectl.requireContext();
+  await kubectl.requireRights(RIGHTS);
+  kubectl.detach();
   const name = `splitbrain-${randomBytes(5).toString('hex')}`;
   const usualMs =
     header.budgetMs === undefined
@@ -109,7 +121,7 @@ function settingsOf(options: SubmitOptions) {
     refuse(`--shards: at most ${SHARDS_MAX}. Give each pod more cores with --pod-template`);
   if (jobs !== undefined) wholeNumber('--jobs', jobs, 1);
   return {
-    kubectl: new Kubectl(kubernetes),
+    kubectl: kubectlAt(kubernetes),
     image,
     shards,
     template: podTemplate === undefined ? undefined : readPodTemplate(podTemplate),
@@ -161,4 +173,14 @@ function doubtsAbout({ checkout }: Origin): string[] {
   const unchecked = 'Only the configuration and the files of the targets were compared with the image.';
   if (checkout === undefined) return [`This directory has no commit. ${unchecked}`];
   return checkout.dirty ? [`This directory has changes that are not committed. ${unchecked}`] : [];
+}
+
+/** `place` is `<context>/<namespace>`. The name of a context may have slashes of its own. */
+export function kubectlAt(place: string): Kubectl {
+  const [, context = '', namespace = ''] = /^(.+)\/(.+)$/.exec(place) ?? [];
+  if (NAMESPACE.test(namespace)) return new Kubectl({ context, namespace }, '--kubernetes');
+  throw new UsageError(
+    `--kubernetes: expected <context>/<namespace>, such as staging/tests, got "${place}". ` +
+      '`kubectl config get-contexts` lists the contexts',
+  );
 }

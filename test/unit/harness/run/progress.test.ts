@@ -219,6 +219,21 @@ describe('progress phase', () => {
     assert.ok(new Set(seeds.map((start) => JSON.stringify(start))).size > 10);
   });
 
+  it('should not take a minority away by kills on Kubernetes, which brings it back at once', () => {
+    const away = (kind: string): number => {
+      const families = faults.filter(({ name }) => name === 'kill');
+      const request = {
+        plan: planFor(5),
+        target: { ...target, system: { kind } },
+        workload,
+        schedule: [],
+        families,
+      };
+      return (planProgress(request) ?? assert.fail()).start.away.length;
+    };
+    assert.deepEqual([away('running'), away('kubernetes')], [2, 0]);
+  });
+
   it('should separate as many nodes as the target tolerates, by default the largest minority', () => {
     const away = (of: Target): number => {
       const request = { plan: planFor(5), target: of, workload, schedule: [], families: faults };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type Job, runJob } from '../../../../../../harness/cli/suite/kubernetes/job.ts';
-import { Kubectl } from '../../../../../../harness/cli/suite/kubernetes/kubectl.ts';
+import { Kubectl } from '../../../../../../harness/engine/kubectl.ts';
 import { terminalObserver } from '../../../../../../harness/cli/common/terminal.ts';
 import { joinAttempts } from '../../../../../../harness/suite/attempts.ts';
 import { findJournals, readJournal } from '../../../../../../harness/suite/journal.ts';
@@ -40,7 +40,7 @@ describe('a job on Kubernetes', () => {
       whyForeign: () => undefined,
     };
     const limits = { pollMs: 5, startTimeoutMs: 60_000, deadlineMs: 60_000 };
-    const kubectl = new Kubectl(`${CONTEXT}/tests`);
+    const kubectl = new Kubectl({ context: CONTEXT, namespace: 'tests' }, '--kubernetes');
     const outcome = await runJob(
       { ...job, ...limits, kubectl, ...more },
       terminalObserver(true),

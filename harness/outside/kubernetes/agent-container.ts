@@ -1,0 +1,69 @@
+/**
+ * The ephemeral container from which splitbrain works in a pod's network. Kubernetes cannot remove such a container, so
+ * it stays idle after the run, and later runs use it again.
+ */
+import { UsageError } from '../../base/errors.ts';
+import { type ContainerStatus, type Pod, isLive, stateWords } from './pod.ts';
+import type { SelectedPods } from './watch.ts';
+
+const PREFIX = 'splitbrain-';
+/** Includes pulling the image. */
+const START_MS = 120_000;
+const IMAGE_TROUBLE = /Image|Registry/;
+
+/** Ends at once if the image is unfit, so that every such container that runs can be used. */
+const IDLE = `for tool in iptables nc timeout head grep sed; do
+  command -v $tool > /dev/null || { echo "the image has no $tool"; exit 1; }
+done
+iptables -w -S INPUT > /dev/null || exit 1
+trap 'exit 0' TERM
+while :; do sleep 3600 & wait; done`;
+
+const SECURITY = {
+  runAsUser: 0,
+  runAsNonRoot: false,
+  allowPrivilegeEscalation: false,
+  capabilities: { drop: ['ALL'], add: ['NET_ADMIN', 'NET_RAW'] },
+};
+
+/** The name of splitbrain's container in this pod, if one runs. */
+export function agentContainerOf({ status }: Pod): string | undefined {
+  const all = status.ephemeralContainerStatuses ?? [];
+  return all.find(({ name, state }) => name.startsWith(PREFIX) && state.running !== undefined)?.name;
+}
+
+/** Adds the container, and returns its name once it runs. */
+export async function addAgentContainer(
+  pods: SelectedPods,
+  pod: Pod,
+  image: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const name = `${PREFIX}${(pod.spec.ephemeralContainers?.length ?? 0) + 1}`;
+  const container = { name, image, command: ['sh', '-c', IDLE], securityContext: SECURITY };
+  const { ok, reason } = await pods.addContainer(pod, {
+    ...container,
+    imagePullPolicy: 'IfNotPresent',
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+  });
+  if (!ok)
+    throw new UsageError(
+      `system: partitions need an ephemeral container with NET_ADMIN, and the cluster refuses it: ${reason}. ` +
+        `${reason.includes('PodSecurity') ? 'Give the namespace the Pod Security level privileged' : 'Allow it'}, ` +
+        'or use --nemesis kill',
+    );
+  const state = (): ContainerStatus['state'] =>
+    pods.get(pod.metadata.uid)?.status.ephemeralContainerStatuses?.find((one) => one.name === name)?.state ??
+    {};
+  const isDecided = (): boolean => {
+    const [now, { running, terminated, waiting }] = [pods.get(pod.metadata.uid), state()];
+    if (now === undefined || !isLive(now)) return true;
+    return (running ?? terminated) !== undefined || IMAGE_TROUBLE.test(waiting?.reason ?? '');
+  };
+  await pods.until(isDecided, START_MS, signal);
+  if (state().running !== undefined) return name;
+  throw new UsageError(
+    `system.partitionImage: ${image} does not run in the pod ${pod.metadata.name} (${stateWords(state())}). ` +
+      'Name an image that the cluster can pull, with sh, iptables and nc',
+  );
+}

@@ -1,0 +1,203 @@
+/**
+ * The selected pods as a running cluster (running.ts), whose functions for faults splitbrain brings itself. This file
+ * gives each node its pod, and joins the parts: the watch, the nodes, and the links between them.
+ */
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, isIPv6 } from 'node:net';
+import { HarnessError } from '../../base/errors.ts';
+import { settleAll, settledWithin } from '../../base/settle.ts';
+import { type Addresses, type NodeAddresses, hostAndPort } from '../../cluster/access.ts';
+import type { ClusterPlan, NodeState } from '../../cluster/cluster.ts';
+import { TAG_VARIABLE } from '../../engine/process/group.ts';
+import { RunMarks } from '../../engine/process/marks.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Site } from '../deployment.ts';
+import { RunningNodes } from '../running.ts';
+import type { Kubernetes, Running } from '../system.ts';
+import { PodLinks } from './links.ts';
+import { PodNode, type Surroundings } from './node.ts';
+import { type Pod, ipsOf, isLive, lineOf } from './pod.ts';
+import type { SelectedPods } from './watch.ts';
+
+const RUNNING_MS = 60_000;
+const PROGRESS_MS = 5000;
+/** kubectl closes a connection within this time if the pod refuses it. */
+const REFUSAL_MS = 300;
+const KILL_NOTE =
+  'A kill deleted the pod. Its program got SIGTERM shortly before SIGKILL, and Kubernetes replaced the pod at once: ' +
+  'only clients stayed away until the fault ended.';
+
+export interface Selection {
+  readonly system: Kubernetes;
+  readonly pods: SelectedPods;
+  /** The line (pod.ts) of each node. */
+  readonly lines: ReadonlyMap<NodeId, string>;
+  /** Undefined if the run cuts no links. */
+  readonly partitionImage: string | undefined;
+  /** Throws if the cluster does not allow the run's faults. */
+  readonly check: () => Promise<void>;
+}
+
+export class PodDeployment extends RunningNodes {
+  readonly #notes: ReadonlySet<string>;
+  readonly #selection: Selection;
+  readonly #plan: ClusterPlan;
+  readonly #around: Surroundings;
+  readonly #nodes: Readonly<Record<NodeId, PodNode>>;
+  readonly #links: PodLinks;
+  readonly #reach: Record<NodeId, Addresses> = {};
+  readonly #over = new AbortController();
+  #marks: RunMarks | undefined;
+  #watching: Promise<void> | undefined;
+  #hasStarted = false;
+
+  constructor(selection: Selection, plan: ClusterPlan, site: Site) {
+    const { system, pods, lines, partitionImage } = selection;
+    const notes = new Set<string>();
+    const note = (sentence: string): void => void notes.add(sentence);
+    const around = { pods, ports: system.ports, note, stopped: site.stopped };
+    const all = [...lines].map(([id, line]) => new PodNode(id, line, site.log(id), around));
+    const nodes = Object.fromEntries(all.map((node) => [node.id, node]));
+    const links = new PodLinks(all, around, plan.progress, partitionImage);
+    const faults: Running['faults'] = {
+      kill: {
+        do: ({ id }) => nodes[id].kill().then(() => note(KILL_NOTE)),
+        undo: ({ id }) => nodes[id].release().then(() => links.cover(nodes[id])),
+      },
+      ...(partitionImage !== undefined && {
+        partition: {
+          do: (link) => links.cut(link),
+          undo: (link) => links.heal(link),
+          carries: (link) => links.carries(link),
+        },
+      }),
+    };
+    super({ nodes: Object.fromEntries(all.map(({ id }) => [id, {}])), faults }, site);
+    this.#notes = notes;
+    this.#selection = selection;
+    this.#plan = plan;
+    this.#around = around;
+    this.#nodes = nodes;
+    this.#links = links;
+  }
+
+  get notes(): string[] {
+    const strangers = [...this.#unclaimed().values()].flat().map(({ metadata }) => metadata.name);
+    const spared = `These pods appeared during the test, and no fault struck them: ${strangers.join(', ')}.`;
+    return [...this.#notes, ...(strangers.length > 0 ? [spared] : [])];
+  }
+
+  override async start(): Promise<void> {
+    const { pods, check, partitionImage } = this.#selection;
+    await check();
+    this.#around.stopped.throwIfAborted();
+    // A forwarding kubectl would never notice that the harness was killed. The next start finds it by this tag.
+    const tag = `splitbrain-${randomUUID()}`;
+    this.#marks = new RunMarks(this.#plan.runId);
+    this.#marks.set('kubectl', { leader: 'none', tag });
+    pods.kubectl.detach({ [TAG_VARIABLE]: tag });
+    for (const { id, forward } of this.#all) this.#reach[id] = await forward.listen();
+    this.#watching = pods.watch(() => this.#look(), this.#over.signal);
+    this.#look();
+    await this.#awaitPods();
+    this.#hasStarted = true;
+    if (partitionImage !== undefined) this.#plan.progress('starting the containers that cut links');
+    await this.#links.start();
+    await Promise.all(this.#all.map(({ forward }) => forward.open()));
+    await super.start();
+  }
+
+  override addresses(id: NodeId): NodeAddresses {
+    const ip = ipsOf(this.#nodes[id].pod).at(0) ?? id;
+    const host = isIPv6(ip) ? `[${ip}]` : ip;
+    const advertised = Object.entries(this.#around.ports).map(
+      ([name, port]) => [name, `${host}:${port}`] as const,
+    );
+    return { reach: this.#reach[id], advertised: Object.fromEntries(advertised) };
+  }
+
+  override async state(id: NodeId): Promise<NodeState> {
+    this.#around.pods.requireContact();
+    return super.state(id);
+  }
+
+  override async isListening(id: NodeId): Promise<boolean> {
+    if ((await this.#nodes[id].forward.open()) === undefined) return false;
+    const socket = connect(hostAndPort(Object.values(this.#reach[id])[0])).resume();
+    await settledWithin(once(socket, 'end'), REFUSAL_MS);
+    const isOpen = socket.readable;
+    socket.destroy();
+    return isOpen;
+  }
+
+  hint(id: NodeId): Promise<string | undefined> {
+    const { whyNotRunning, forward } = this.#nodes[id];
+    const refused = forward.failure && `kubectl port-forward ended (${forward.failure})`;
+    return Promise.resolve(whyNotRunning ?? refused);
+  }
+
+  override async collect(): Promise<void> {
+    if (this.#watching === undefined) return;
+    await settleAll(this.#all.map((node) => node.collect()));
+    // The watch may lag behind a crash in the last moment.
+    await this.#around.pods.list();
+  }
+
+  override async stop(): Promise<void> {
+    try {
+      await settleAll([this.#links.stop(), super.stop()]);
+    } finally {
+      this.#over.abort();
+      for (const { forward } of this.#all) forward.close();
+      await Promise.allSettled([this.#watching, ...this.#all.map((node) => node.collect())]);
+      this.#marks?.remove();
+    }
+  }
+
+  get #all(): PodNode[] {
+    return Object.values(this.#nodes);
+  }
+
+  /** The live pods that no node has, by their line. */
+  #unclaimed(): Map<string, Pod[]> {
+    const taken = new Set(this.#all.map(({ pod }) => pod));
+    return Map.groupBy(
+      this.#around.pods.all.filter((pod) => isLive(pod) && !taken.has(pod)),
+      lineOf,
+    );
+  }
+
+  #look(): void {
+    if (this.#over.signal.aborted) return;
+    const unclaimed = this.#unclaimed();
+    for (const node of this.#all) {
+      node.look();
+      const next = node.pod === undefined ? unclaimed.get(node.line)?.shift() : undefined;
+      if (next !== undefined) node.adopt(next, !this.#hasStarted);
+    }
+    this.#links.follow();
+  }
+
+  async #awaitPods(): Promise<void> {
+    const { pods, stopped } = this.#around;
+    const { readyTimeoutMs = RUNNING_MS } = this.#selection.system;
+    const deadline = performance.now() + readyTimeoutMs;
+    const late = (): PodNode | undefined =>
+      this.#all.find(({ whyNotRunning }) => whyNotRunning !== undefined);
+    for (;;) {
+      await pods.until(
+        () => late() === undefined,
+        Math.min(PROGRESS_MS, deadline - performance.now()),
+        stopped,
+      );
+      const { id, whyNotRunning } = late() ?? {};
+      if (id === undefined) return;
+      if (stopped.aborted || performance.now() >= deadline)
+        throw new HarnessError(
+          `${id} did not run within ${readyTimeoutMs / 1000} s (readyTimeoutMs): ${whyNotRunning}`,
+        );
+      this.#plan.progress(`waiting for ${id} to run: ${whyNotRunning}`);
+    }
+  }
+}

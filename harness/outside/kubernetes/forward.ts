@@ -1,0 +1,118 @@
+/**
+ * A node's addresses on this machine. They lead through `kubectl port-forward` to the node's present pod. kubectl ends
+ * when its pod does, and also when a single connection is refused or reset. So splitbrain owns the listeners, and
+ * starts a new kubectl behind them when a client needs one.
+ */
+import { once } from 'node:events';
+import { type AddressInfo, type Server, type Socket, connect, createServer } from 'node:net';
+import { sleep } from '../../base/time.ts';
+import type { Addresses } from '../../cluster/access.ts';
+import type { Kubectl } from '../../engine/kubectl.ts';
+
+const HOST = '127.0.0.1';
+/** The least time between two starts of kubectl for one node. */
+const RETRY_MS = 500;
+
+interface Tunnel {
+  /** kubectl's port for each port of the pod. Undefined if kubectl ended before it listened. */
+  readonly opened: Promise<ReadonlyMap<number, number> | undefined>;
+  readonly end: AbortController;
+}
+
+export class Forward {
+  /** Why the last kubectl ended by itself. */
+  failure: string | undefined;
+  readonly #kubectl: Kubectl;
+  readonly #ports: Readonly<Record<string, number>>;
+  readonly #servers: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+  #pod: string | undefined;
+  #tunnel: Tunnel | undefined;
+  /** Resolves when the next kubectl may start. */
+  #rested: Promise<unknown> = Promise.resolve();
+
+  constructor(kubectl: Kubectl, ports: Readonly<Record<string, number>>) {
+    this.#kubectl = kubectl;
+    this.#ports = ports;
+  }
+
+  async listen(): Promise<Addresses> {
+    const addresses: Record<string, string> = {};
+    for (const [name, port] of Object.entries(this.#ports)) {
+      const server = createServer(
+        { allowHalfOpen: true, noDelay: true },
+        (client) => void this.#serve(client, port),
+      );
+      this.#servers.push(server);
+      await once(server.listen(0, HOST), 'listening');
+      addresses[name] = `${HOST}:${(server.address() as AddressInfo).port}`;
+    }
+    return addresses;
+  }
+
+  /** Leads new connections to the pod of this name, or nowhere. A change breaks the open connections. */
+  leadTo(pod: string | undefined): void {
+    if (pod === this.#pod) return;
+    this.#pod = pod;
+    this.#tunnel?.end.abort();
+    this.#tunnel = undefined;
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** Starts kubectl if none runs. Resolves to its ports. */
+  open(): Tunnel['opened'] {
+    if (this.#pod !== undefined) this.#tunnel ??= this.#dig(this.#pod);
+    return this.#tunnel?.opened ?? Promise.resolve(undefined);
+  }
+
+  close(): void {
+    this.leadTo(undefined);
+    for (const server of this.#servers) server.close();
+  }
+
+  #dig(pod: string): Tunnel {
+    const end = new AbortController();
+    const wanted = new Set(Object.values(this.#ports));
+    const ports = new Map<number, number>();
+    const { promise: opened, resolve } = Promise.withResolvers<typeof ports | undefined>();
+    const take = (line: string): void => {
+      const match = /^Forwarding from \S+:(\d+) -> (\d+)/.exec(line);
+      if (match === null || ports.set(Number(match[2]), Number(match[1])).size < wanted.size) return;
+      this.failure = undefined;
+      resolve(ports);
+    };
+    const args = [
+      'port-forward',
+      `pod/${pod}`,
+      `--address=${HOST}`,
+      ...[...wanted].map((port) => `:${port}`),
+    ];
+    void this.#rested
+      .then(async () => {
+        this.#rested = sleep(RETRY_MS);
+        const { reason } = await this.#kubectl.follow(args, take, end.signal);
+        if (!end.signal.aborted) this.failure = reason;
+      })
+      .finally(() => {
+        if (this.#tunnel?.end === end) this.#tunnel = undefined;
+        resolve(undefined);
+      });
+    return { opened, end };
+  }
+
+  async #serve(client: Socket, port: number): Promise<void> {
+    this.#track(client);
+    const local = (await this.open())?.get(port);
+    if (local === undefined || client.destroyed) return void client.destroy();
+    const pod = this.#track(connect({ host: HOST, port: local, noDelay: true }));
+    client.pipe(pod).pipe(client);
+    pod.on('close', () => client.destroySoon());
+    // A reset would end kubectl, and with it the connections of all other clients.
+    client.on('close', () => pod.unpipe(client).resume().end());
+  }
+
+  #track(socket: Socket): Socket {
+    this.#sockets.add(socket);
+    return socket.on('error', () => undefined).on('close', () => this.#sockets.delete(socket));
+  }
+}

@@ -1,0 +1,290 @@
+/**
+ * Cuts and probes the links between pods. Each pod has a rule for each peer's address, which drops or admits the peer's
+ * packets, and counts them (agent.ts). All changes of one moment reach a pod as one batch. Rules follow a node to its
+ * next pod, and come back after a broken connection to a pod. The report says if a cut was out of force meanwhile.
+ *
+ * A probe makes the sender begin a connection, and reads the receiver's counts. So it sees one direction alone. It
+ * calls a link cut only if packets have arrived and were dropped.
+ */
+import { randomBytes } from 'node:crypto';
+import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
+import { poll } from '../../base/polling.ts';
+import { oneAtATime, settleAll } from '../../base/settle.ts';
+import { sleep } from '../../base/time.ts';
+import { type Link, linkName } from '../../cluster/cluster.ts';
+import type { NodeId } from '../../node/program.ts';
+import { addAgentContainer, agentContainerOf } from './agent-container.ts';
+import { Agent, SILENCE_MS, type Treatment } from './agent.ts';
+import type { PodNode, Surroundings } from './node.ts';
+import { type Pod, ipsOf, isLive } from './pod.ts';
+
+/** Probes go to the discard port, where they disturb no program, unless a network policy keeps them from it. */
+const QUIET_PORT = 9;
+const ARRIVAL = { withinMs: 1500, everyMs: 50 };
+const RETRY_MS = 1000;
+
+interface Post {
+  readonly uid: string;
+  readonly agent: Promise<Agent>;
+  /** Present once the agent has its chain. */
+  open?: Agent;
+}
+
+export class PodLinks {
+  readonly #nodes: ReadonlyMap<NodeId, PodNode>;
+  readonly #around: Surroundings;
+  readonly #say: (line: string) => void;
+  readonly #image: string | undefined;
+  readonly #run = `splitbrain-${randomBytes(4).toString('hex')}`;
+  readonly #cuts = new Set<string>();
+  readonly #posts = new Map<NodeId, Post>();
+  readonly #inTurn = oneAtATime();
+  /** The last error at each node that has a pod and no agent. */
+  readonly #failures = new Map<NodeId, unknown>();
+  #update: Promise<void> | undefined;
+  #round: { readonly links: Link[]; readonly seen: Promise<Map<string, boolean>> } | undefined;
+  #isFollowing = false;
+
+  /** @param image undefined if the run cuts no links */
+  constructor(nodes: readonly PodNode[], around: Surroundings, say: (line: string) => void, image?: string) {
+    this.#nodes = new Map(nodes.map((node) => [node.id, node]));
+    this.#around = around;
+    this.#say = say;
+    this.#image = image;
+  }
+
+  /** Removes the rules of dead runs, and refuses pods that a live run works on. */
+  async start(): Promise<void> {
+    const [first, ...others] = this.#nodes.values();
+    if (this.#image === undefined) return settleAll([first, ...others].map((node) => this.#onlyClean(node)));
+    // One pod goes first, because a container with a wrong image stays in its pod.
+    await this.#postAt(first)?.agent;
+    await settleAll(others.map(async (node) => void (await this.#postAt(node)?.agent)));
+    this.#isFollowing = true;
+    await this.#apply();
+  }
+
+  /** Call after every change of the pods. */
+  follow(): void {
+    if (!this.#isFollowing) return;
+    for (const node of this.#nodes.values()) this.#postAt(node);
+    this.#apply().catch(() => undefined);
+  }
+
+  /** Waits until the node's present pod has its rules. */
+  async cover(node: PodNode): Promise<void> {
+    if (!this.#isFollowing) return;
+    await this.#postAt(node)?.agent.catch(() => undefined);
+    await this.#apply();
+  }
+
+  cut(link: Link): Promise<void> {
+    this.#cuts.add(linkName(link));
+    return this.#apply();
+  }
+
+  heal(link: Link): Promise<void> {
+    this.#cuts.delete(linkName(link));
+    return this.#isFollowing ? this.#apply() : Promise.resolve();
+  }
+
+  /** Throws if the probe has shown neither that the link carries nor that it is cut. */
+  async carries(link: Link): Promise<boolean> {
+    const links: Link[] = [];
+    const round = (this.#round ??= {
+      links,
+      seen: this.#soon(() => {
+        this.#round = undefined;
+        return this.#probe(links);
+      }),
+    });
+    round.links.push(link);
+    const carries = (await round.seen).get(linkName(link));
+    if (carries !== undefined) return carries;
+    const mute = [link.from, link.to].find((id) => this.#agentAt(id) === undefined);
+    if (mute !== undefined) throw new HarnessError(`there is no connection to the pod of ${mute}`);
+    throw new HarnessError(
+      `no packet from ${link.from} arrived at ${link.to}. Does a network policy keep the pods apart?`,
+    );
+  }
+
+  /** Removes all rules. */
+  async stop(): Promise<void> {
+    this.#isFollowing = false;
+    const posts = [...this.#posts];
+    this.#posts.clear();
+    const close = async ([id, { uid, agent }]: [NodeId, Post]): Promise<void> => {
+      const open = await agent.catch(() => undefined);
+      await open?.close().catch((error: unknown) => {
+        if (this.#livePodOf(id)?.metadata.uid !== uid) return;
+        throw new HarnessError(
+          `${messageOf(error)}. The pod removes its rules within ${SILENCE_MS / 1000} s`,
+        );
+      });
+    };
+    await settleAll(posts.map(close));
+  }
+
+  #livePodOf(id: NodeId): Pod | undefined {
+    const pod = this.#nodes.get(id)?.pod;
+    return pod !== undefined && isLive(pod) && ipsOf(pod).length > 0 ? pod : undefined;
+  }
+
+  /** Starts an agent in the node's pod, unless it has one. A pod that is being deleted keeps the rules it has. */
+  #postAt(node: PodNode): Post | undefined {
+    const [pod, old] = [this.#livePodOf(node.id), this.#posts.get(node.id)];
+    if (pod === undefined || old?.uid === pod.metadata.uid || this.#around.stopped.aborted) return old;
+    old?.open?.abandon();
+    // A second try in the same pod has no `old`, and keeps the failure until it succeeds.
+    if (old !== undefined) this.#failures.delete(node.id);
+    const post: Post = { uid: pod.metadata.uid, agent: this.#openAgent(pod) };
+    this.#posts.set(node.id, post);
+    void this.#keep(node, post);
+    return post;
+  }
+
+  /** Replaces the agent when it fails while its pod lives. */
+  async #keep(node: PodNode, post: Post): Promise<void> {
+    const isCurrent = (): boolean =>
+      this.#posts.get(node.id) === post && this.#livePodOf(node.id)?.metadata.uid === post.uid;
+    try {
+      post.open = await post.agent;
+      if (isCurrent()) this.#failures.delete(node.id);
+      this.follow();
+      await post.open.ended;
+      this.follow();
+    } catch (error) {
+      if (isCurrent()) this.#failures.set(node.id, error);
+      // Each new try would leave another container in the pod.
+      if (error instanceof UsageError) return;
+    }
+    await sleep(RETRY_MS, this.#around.stopped);
+    if (!isCurrent()) return;
+    this.#posts.delete(node.id);
+    this.follow();
+  }
+
+  async #openAgent(pod: Pod): Promise<Agent> {
+    const { pods, stopped } = this.#around;
+    const container =
+      agentContainerOf(pod) ?? (await addAgentContainer(pods, pod, this.#image ?? '', stopped));
+    const agent = await this.#cleanIn(pod, container);
+    await agent.open();
+    return agent;
+  }
+
+  /** A run without partitions adds no container, and needs no right to enter one. */
+  async #onlyClean({ pod }: PodNode): Promise<void> {
+    const container = pod && agentContainerOf(pod);
+    if (pod === undefined || container === undefined) return;
+    try {
+      await (await this.#cleanIn(pod, container)).close();
+    } catch (error) {
+      if (error instanceof UsageError) throw error;
+    }
+  }
+
+  async #cleanIn(pod: Pod, container: string): Promise<Agent> {
+    const { name } = pod.metadata;
+    const { pods, stopped } = this.#around;
+    const agent = new Agent(pods.kubectl, { pod: name, container, ips: ipsOf(pod), run: this.#run });
+    let hasTold = false;
+    const isBusy = async (): Promise<boolean> => {
+      const found = await agent.clean();
+      if (found.removed && !this.#isFollowing)
+        this.#say(`cleaned up after a dead run: removed its rules in ${name}`);
+      if (found.isBusy && !hasTold) this.#say(`waiting for another run to leave the pod ${name}`);
+      hasTold = true;
+      return found.isBusy;
+    };
+    // The shell of a run that has lost its connection lives on until its timer ends it.
+    const waiting = { withinMs: SILENCE_MS + 2 * RETRY_MS, everyMs: RETRY_MS };
+    if (!(await poll(isBusy, (busy) => !busy || stopped.aborted, waiting))) return agent;
+    await agent.close();
+    throw new UsageError(
+      `system: another run of splitbrain is testing the pod ${name}; wait until it has ended`,
+    );
+  }
+
+  /** Does the work in turn, after the calls that are made in the same moment. */
+  #soon<T>(work: () => Promise<T>): Promise<T> {
+    return this.#inTurn(() => sleep(0).then(work));
+  }
+
+  /** Brings the rules of all pods up to date. Rejects if a pod that needs a cut cannot get it. */
+  #apply(): Promise<void> {
+    return (this.#update ??= this.#soon(() => {
+      this.#update = undefined;
+      return settleAll([...this.#nodes.keys()].map((to) => this.#applyAt(to)));
+    }));
+  }
+
+  async #applyAt(to: NodeId): Promise<void> {
+    const post = this.#posts.get(to);
+    const isLiving = (): boolean => post !== undefined && this.#livePodOf(to)?.metadata.uid === post.uid;
+    if (isLiving() && this.#failures.has(to)) throw new HarnessError(messageOf(this.#failures.get(to)));
+    const rules = new Map<string, Treatment>();
+    for (const [from, { pod }] of this.#nodes)
+      for (const ip of from === to ? [] : ipsOf(pod))
+        rules.set(ip, this.#cuts.has(linkName({ from, to })) ? 'DROP' : 'RETURN');
+    const agent = this.#agentAt(to);
+    if (agent === undefined && isLiving() && [...rules.values()].includes('DROP'))
+      this.#around.note(
+        `A partition let packets through to ${to} until its new or reconnected pod had got the rules.`,
+      );
+    await agent?.treat(rules).catch((error: unknown) => {
+      if (isLiving()) throw error;
+    });
+  }
+
+  #agentAt(id: NodeId): Agent | undefined {
+    const agent = this.#posts.get(id)?.open;
+    return agent?.hasEnded === false ? agent : undefined;
+  }
+
+  /** Whether each link carries, by its name. Links are left out if no packet was seen on them. */
+  async #probe(links: readonly Link[]): Promise<Map<string, boolean>> {
+    const seen = new Map<string, boolean>();
+    const ips = (id: NodeId): string[] => ipsOf(this.#nodes.get(id)?.pod);
+    let open = links.filter(({ from, to }) => this.#agentAt(from) && this.#agentAt(to));
+    const before = await this.#countAt(open);
+    const look = async (): Promise<number> => {
+      const now = await this.#countAt(open);
+      for (const { from, to } of open) {
+        const [then, counts] = [before.get(to), now.get(to)];
+        const grew = (how: Treatment): boolean =>
+          ips(from).some(
+            (ip) => (counts?.get(`${how} ${ip}`) ?? 0) > (then?.get(`${how} ${ip}`) ?? Infinity),
+          );
+        if (grew('RETURN') || grew('DROP')) seen.set(linkName({ from, to }), grew('RETURN'));
+      }
+      open = open.filter((link) => !seen.has(linkName(link)));
+      return open.length;
+    };
+    for (const port of [QUIET_PORT, ...Object.values(this.#around.ports)]) {
+      const knocks = [...Map.groupBy(open, ({ from }) => from)].map(async ([from, own]) =>
+        this.#agentAt(from)?.knock(
+          port,
+          own.flatMap(({ to }) => ips(to)),
+        ),
+      );
+      await Promise.allSettled(knocks);
+      if ((await poll(look, (left) => left === 0, ARRIVAL)) === 0) break;
+    }
+    return seen;
+  }
+
+  async #countAt(links: readonly Link[]): Promise<Map<NodeId, Map<string, number> | undefined>> {
+    const receivers = [...new Set(links.map(({ to }) => to))];
+    const counts = receivers.map(
+      async (to) =>
+        [
+          to,
+          await this.#agentAt(to)
+            ?.count()
+            .catch(() => undefined),
+        ] as const,
+    );
+    return new Map(await Promise.all(counts));
+  }
+}

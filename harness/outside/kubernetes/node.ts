@@ -1,0 +1,157 @@
+/**
+ * One node over the lives of its pods. The node keeps its name and its local addresses. When its pod is gone, it takes
+ * a replacement from the same line (pod.ts).
+ */
+import { HarnessError } from '../../base/errors.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { OutputLog } from '../output-log.ts';
+import { Forward } from './forward.ts';
+import { copyLog } from './logs.ts';
+import { type Pod, hasEnded, isLive, stateWords, whyNotRunning } from './pod.ts';
+import type { SelectedPods } from './watch.ts';
+
+/** Time for a deleted pod to end. */
+const ENDING_MS = 40_000;
+/**
+ * How long a fault waits for a replacement. The wait is short, because it delays the healing of other faults, and a
+ * StatefulSet may make no pod until those are healed.
+ */
+const REPLACEMENT_MS = 15_000;
+
+/** What the nodes of a run share. */
+export interface Surroundings {
+  readonly pods: SelectedPods;
+  readonly ports: Readonly<Record<string, number>>;
+  readonly note: (sentence: string) => void;
+  /** Aborts when the cluster is stopped. */
+  readonly stopped: AbortSignal;
+}
+
+export class PodNode {
+  readonly id: NodeId;
+  readonly line: string;
+  readonly log: OutputLog;
+  readonly forward: Forward;
+  readonly #around: Surroundings;
+  #uid: string | undefined;
+  /** The uid of the last pod whose end is accounted for. */
+  #doomed: string | undefined;
+  /** While a kill is in force, clients do not reach the replacement. */
+  #isKilled = false;
+  /** How often each container of the pod has ended. */
+  #exits = new Map<string, number>();
+  readonly #copies: Promise<void>[] = [];
+  readonly #collected = new AbortController();
+
+  constructor(id: NodeId, line: string, log: OutputLog, around: Surroundings) {
+    this.id = id;
+    this.line = line;
+    this.log = log;
+    this.#around = around;
+    this.forward = new Forward(around.pods.kubectl, around.ports);
+  }
+
+  /** Undefined between two pods. */
+  get pod(): Pod | undefined {
+    const pod = this.#around.pods.get(this.#uid);
+    return pod === undefined || hasEnded(pod) ? undefined : pod;
+  }
+
+  /** Undefined if the node has a pod, and all its containers run. */
+  get whyNotRunning(): string | undefined {
+    return this.pod === undefined ? 'Kubernetes has not replaced its pod' : whyNotRunning(this.pod);
+  }
+
+  /** @param isOld whether the pod is from before the test */
+  adopt(pod: Pod, isOld: boolean): void {
+    const { name, uid } = pod.metadata;
+    this.forward.leadTo(undefined);
+    this.#uid = uid;
+    this.#exits = isOld ? exitsOf(pod) : new Map<string, number>();
+    if (!isOld) this.log.started();
+    this.log.event('info', 'pod', { name, uid });
+    const { containers } = pod.spec;
+    const gap = (): void =>
+      this.#around.note(`The log of ${this.id} may lack lines: it was rotated before they were read.`);
+    for (const { name: container } of containers) {
+      const source = { uid, container, prefix: containers.length > 1 ? `[${container}] ` : '', isOld, gap };
+      this.#copies.push(copyLog(this.#around.pods, source, this.log, this.#collected.signal));
+    }
+    this.look();
+  }
+
+  /** Call after every change of the pods. */
+  look(): void {
+    const { pod } = this;
+    const isReachable = !this.#isKilled && this.whyNotRunning === undefined;
+    // Clients stay with a pod that is being deleted, so that they are at work when its program ends.
+    if (isReachable || pod === undefined) this.forward.leadTo(pod?.metadata.name);
+    if (this.#uid === this.#doomed) return;
+    if (pod === undefined || !isLive(pod)) {
+      this.#doomed = this.#uid;
+      this.log.event('warn', 'pod-lost');
+      this.#around.note(
+        `${this.id} lost its pod, and not by a fault: it was evicted, or someone else deleted it.`,
+      );
+      return;
+    }
+    for (const [container, exits] of exitsOf(pod)) {
+      if (exits <= (this.#exits.get(container) ?? 0)) continue;
+      this.#exits.set(container, exits);
+      const { state, lastState } = pod.status.containerStatuses?.find(({ name }) => name === container) ?? {};
+      this.log.ended('error', stateWords(state?.terminated === undefined ? lastState : state), { container });
+    }
+  }
+
+  /** Resolves when the kubelet has seen the pod's containers end. A node that has no running pod is down already. */
+  async kill(): Promise<void> {
+    const { pods, stopped } = this.#around;
+    await this.#awaitPod();
+    const { pod } = this;
+    if (pod !== undefined) await this.#delete(pod, pods, stopped);
+    this.#isKilled = true;
+    this.forward.leadTo(undefined);
+  }
+
+  async release(): Promise<void> {
+    this.#isKilled = false;
+    this.look();
+    await this.#awaitPod();
+  }
+
+  /** Ends the copying of logs. */
+  async collect(): Promise<void> {
+    this.#collected.abort();
+    await Promise.all(this.#copies);
+  }
+
+  async #delete(pod: Pod, pods: SelectedPods, stopped: AbortSignal): Promise<void> {
+    const { name, uid } = pod.metadata;
+    this.#doomed = uid;
+    const { ok, reason } = await pods.delete(pod);
+    if (!ok) {
+      this.#doomed = undefined;
+      throw new HarnessError(`the pod ${name} could not be deleted: ${reason}`);
+    }
+    if (!(await pods.until(() => this.pod?.metadata.uid !== uid, ENDING_MS, stopped)))
+      throw new HarnessError(`the pod ${name} was deleted, and its containers were not seen to end`);
+  }
+
+  async #awaitPod(): Promise<void> {
+    await this.#around.pods.until(
+      () => this.whyNotRunning === undefined,
+      REPLACEMENT_MS,
+      this.#around.stopped,
+    );
+  }
+}
+
+function exitsOf({ status }: Pod): Map<string, number> {
+  return new Map(
+    status.containerStatuses?.map(({ name, restartCount, state, lastState }) => {
+      // A container's count of restarts grows only when it runs again.
+      const isDown = state.running === undefined && (state.terminated ?? lastState?.terminated) !== undefined;
+      return [name, restartCount + Number(isDown)];
+    }),
+  );
+}

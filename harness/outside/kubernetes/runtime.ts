@@ -1,0 +1,118 @@
+/**
+ * The runtime of `kubernetes(…)`. It has the name `running`, because all that holds for a running cluster holds here:
+ * a suite, for example, makes one run on it at a time. It reads the pods when it is made, since they are the nodes.
+ * Each run then asks only for the rights that its faults need.
+ */
+import { UsageError } from '../../base/errors.ts';
+import { type Ability, type ClusterPlan, type Runtime, type Way, native } from '../../cluster/cluster.ts';
+import { Kubectl } from '../../engine/kubectl.ts';
+import { reapMarked } from '../../engine/process/marks.ts';
+import { OutsideCluster } from '../cluster.ts';
+import type { Kubernetes } from '../system.ts';
+import { PodDeployment, type Selection } from './deployment.ts';
+import { type Pod, comesBack, nodesAmong } from './pod.ts';
+import { SelectedPods } from './watch.ts';
+
+const OPTION = 'system: kubernetes(…)';
+const RIGHTS = ['list pods', 'watch pods', 'get pods', 'get pods/log', 'create pods/portforward'];
+
+interface Family {
+  readonly ability: Ability;
+  readonly way: Way;
+  readonly rights: readonly string[];
+  /** Why these pods cannot suffer the family. */
+  obstacle(pods: readonly Pod[], system: Kubernetes): string | undefined;
+}
+
+const FAMILIES: Readonly<Record<string, Family>> = {
+  partition: {
+    ability: 'cut',
+    way: native('iptables, from an ephemeral container'),
+    rights: ['update pods/ephemeralcontainers', 'create pods/exec'],
+    obstacle(pods, { partitionImage }) {
+      const name = pods.find(({ spec }) => spec.hostNetwork === true)?.metadata.name;
+      if (name !== undefined)
+        return `the pod ${name} has hostNetwork, so its rules would strike the whole machine`;
+      return partitionImage === undefined
+        ? 'give kubernetes() a partitionImage with sh, iptables and nc'
+        : undefined;
+    },
+  },
+  kill: {
+    ability: 'kill',
+    way: native('the pod is deleted, with a grace period of 1 s'),
+    rights: ['delete pods'],
+    obstacle(pods) {
+      const name = pods.find((pod) => !comesBack(pod))?.metadata.name;
+      return name && `no StatefulSet or Deployment would bring the pod ${name} back`;
+    },
+  },
+};
+
+export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
+  const pods = podsOf(system);
+  await pods.kubectl.requireContext();
+  await pods.list().catch(async (error: unknown) => {
+    await pods.kubectl.requireRights(RIGHTS);
+    throw new UsageError(`system.selector: ${(error as Error).message}`);
+  });
+  const lines = nodesAmong(pods.all);
+  if (lines.size === 0)
+    throw new UsageError(
+      `system.selector: no pod with ${system.selector} runs in the namespace ${system.namespace} of ${system.context}. ` +
+        '`kubectl get pods --show-labels` lists the labels',
+    );
+  const families = Object.entries(FAMILIES).map(([name, family]) => ({
+    name,
+    ...family,
+    lack: family.obstacle(pods.all, system),
+  }));
+  const able = families.filter(({ lack }) => lack === undefined);
+  return {
+    name: 'running',
+    summary: 'pods that are running already',
+    abilities: new Map(able.map(({ ability, way }) => [ability, way])),
+    lacks: {
+      pause: 'no container can stop the first process of another',
+      ...Object.fromEntries(
+        families.flatMap(({ ability, lack }) => (lack === undefined ? [] : [[ability, lack]])),
+      ),
+    },
+    nodes: [...lines.keys()],
+    nemesis: able.map(({ name }) => name).join(',') || 'none',
+    probe: () => Promise.resolve({ available: true, detail: `kubectl reaches ${system.context}` }),
+    create(plan) {
+      const selection = selectionFor(system, lines, able, plan);
+      return new OutsideCluster(plan, system, (site) => new PodDeployment(selection, plan, site));
+    },
+    reap: () => Promise.resolve(reapMarked()),
+  };
+}
+
+function podsOf(system: Kubernetes): SelectedPods {
+  return new SelectedPods(new Kubectl(system, OPTION), system.selector);
+}
+
+function selectionFor(
+  system: Kubernetes,
+  lines: Selection['lines'],
+  able: readonly Family[],
+  { abilities, progress }: ClusterPlan,
+): Selection {
+  const pods = podsOf(system);
+  const asked = able.filter(({ ability }) => abilities?.has(ability) ?? true);
+  const cuts = asked.some(({ ability }) => ability === 'cut');
+  async function check(): Promise<void> {
+    progress(`checking the namespace ${system.namespace} of ${system.context}`);
+    const rights = [...RIGHTS, ...asked.flatMap((family) => family.rights)];
+    await pods.kubectl.requireRights(
+      rights,
+      asked.length === 0 ? '' : '. Fewer faults (--nemesis) need fewer',
+    );
+    await pods.list();
+    // An earlier run of the same command may lie between now and the first look at the pods.
+    const lack = asked.map((family) => family.obstacle(pods.all, system)).find(Boolean);
+    if (lack !== undefined) throw new UsageError(`${OPTION}: ${lack}`);
+  }
+  return { system, pods, lines, partitionImage: cuts ? system.partitionImage : undefined, check };
+}
