@@ -3,7 +3,8 @@
  * it stays idle after the run, and later runs use it again.
  */
 import { UsageError } from '../../base/errors.ts';
-import { type ContainerStatus, type Pod, isLive, stateWords } from './pod.ts';
+import { tablesOf } from './agent.ts';
+import { type ContainerStatus, type Pod, ipsOf, isLive, stateWords } from './pod.ts';
 import type { SelectedPods } from './watch.ts';
 
 const PREFIX = 'splitbrain-';
@@ -12,10 +13,10 @@ const START_MS = 120_000;
 const IMAGE_TROUBLE = /Image|Registry/;
 
 /** Ends at once if the image is unfit, so that every such container that runs can be used. */
-const IDLE = `for tool in iptables nc timeout head grep sed; do
+const IDLE = `for tool in $* nc timeout head grep sed; do
   command -v $tool > /dev/null || { echo "the image has no $tool"; exit 1; }
 done
-iptables -w -S INPUT > /dev/null || exit 1
+for table; do $table -w -S INPUT > /dev/null || exit 1; done
 trap 'exit 0' TERM
 while :; do sleep 3600 & wait; done`;
 
@@ -39,10 +40,15 @@ export async function addAgentContainer(
   image: string,
   signal: AbortSignal,
 ): Promise<string> {
+  // The runtime has refused such pods, but a replacement may come from a new template.
+  if (pod.spec.hostNetwork === true)
+    throw new UsageError(`system: the pod ${pod.metadata.name} has hostNetwork`);
   const name = `${PREFIX}${(pod.spec.ephemeralContainers?.length ?? 0) + 1}`;
-  const container = { name, image, command: ['sh', '-c', IDLE], securityContext: SECURITY };
   const { ok, reason } = await pods.addContainer(pod, {
-    ...container,
+    name,
+    image,
+    command: ['sh', '-c', IDLE, 'sh', ...tablesOf(ipsOf(pod))],
+    securityContext: SECURITY,
     imagePullPolicy: 'IfNotPresent',
     terminationMessagePolicy: 'FallbackToLogsOnError',
   });

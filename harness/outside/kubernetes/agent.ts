@@ -6,7 +6,7 @@
  * killed, and when it has heard nothing for a while. The chain is named after the run and the shell's process. By that
  * name, a new shell tells the chains of dead runs, which it removes, from that of a live run.
  */
-import { isIP } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { oneAtATime, within } from '../../base/settle.ts';
 import { printable } from '../../base/words.ts';
@@ -56,7 +56,10 @@ export interface AgentPlace {
   readonly run: string;
 }
 
-const tableOf = (ip: string): string => (isIP(ip) === 6 ? 'ip6tables' : 'iptables');
+/** The programs that make rules for these addresses. */
+export function tablesOf(ips: readonly string[]): string[] {
+  return [...new Set(ips.map((ip) => (isIPv6(ip) ? 'ip6tables' : 'iptables')))];
+}
 
 export class Agent {
   /** Resolves to the reason when the shell can no longer be reached. */
@@ -71,7 +74,7 @@ export class Agent {
 
   constructor(kubectl: Kubectl, { pod, container, ips, run }: AgentPlace) {
     this.#pod = pod;
-    this.#tables = [...new Set(ips.map(tableOf))];
+    this.#tables = tablesOf(ips);
     const shell = ['sh', '-c', SCRIPT, 'sh', run, ...this.#tables];
     const args = ['exec', pod, `--container=${container}`, '--stdin', '--', ...shell];
     const beat = setInterval(() => void this.#ask(['true']).catch(() => undefined), BEAT_MS);
@@ -105,7 +108,7 @@ export class Agent {
       ...[...this.#rules].filter(([ip, how]) => wanted.get(ip) !== how).map((rule) => ['-D', ...rule]),
     ];
     for (const table of this.#tables) {
-      const own = changes.filter(([, ip]) => tableOf(ip) === table);
+      const own = changes.filter(([, ip]) => tablesOf([ip]).includes(table));
       if (own.length > 0) await this.#ask(['change', table, ...own.flat()]);
     }
     this.#rules = wanted;

@@ -1,10 +1,7 @@
 /**
- * Cuts and probes the links between pods. Each pod has a rule for each peer's address, which drops or admits the peer's
+ * Cuts the links between pods. Each pod has a rule for each peer's address, which drops or admits the peer's
  * packets, and counts them (agent.ts). All changes of one moment reach a pod as one batch. Rules follow a node to its
  * next pod, and come back after a broken connection to a pod. The report says if a cut was out of force meanwhile.
- *
- * A probe makes the sender begin a connection, and reads the receiver's counts. So it sees one direction alone. It
- * calls a link cut only if packets have arrived and were dropped.
  */
 import { randomBytes } from 'node:crypto';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
@@ -17,10 +14,8 @@ import { addAgentContainer, agentContainerOf } from './agent-container.ts';
 import { Agent, SILENCE_MS, type Treatment } from './agent.ts';
 import type { PodNode, Surroundings } from './node.ts';
 import { type Pod, ipsOf, isLive } from './pod.ts';
+import { probePods } from './probe.ts';
 
-/** Probes go to the discard port, where they disturb no program, unless a network policy keeps them from it. */
-const QUIET_PORT = 9;
-const ARRIVAL = { withinMs: 1500, everyMs: 50 };
 const RETRY_MS = 1000;
 
 interface Post {
@@ -57,9 +52,12 @@ export class PodLinks {
   async start(): Promise<void> {
     const [first, ...others] = this.#nodes.values();
     if (this.#image === undefined) return settleAll([first, ...others].map((node) => this.#onlyClean(node)));
+    const enter = async (node: PodNode): Promise<void> => {
+      await this.#postAt(node)?.agent;
+    };
     // One pod goes first, because a container with a wrong image stays in its pod.
-    await this.#postAt(first)?.agent;
-    await settleAll(others.map(async (node) => void (await this.#postAt(node)?.agent)));
+    await enter(first);
+    await settleAll(others.map(enter));
     this.#isFollowing = true;
     await this.#apply();
   }
@@ -95,7 +93,11 @@ export class PodLinks {
       links,
       seen: this.#soon(() => {
         this.#round = undefined;
-        return this.#probe(links);
+        return probePods(links, {
+          agentAt: (id) => this.#agentAt(id),
+          ipsAt: (id) => ipsOf(this.#nodes.get(id)?.pod),
+          ports: Object.values(this.#around.ports),
+        });
       }),
     });
     round.links.push(link);
@@ -230,7 +232,7 @@ export class PodLinks {
     const agent = this.#agentAt(to);
     if (agent === undefined && isLiving() && [...rules.values()].includes('DROP'))
       this.#around.note(
-        `A partition let packets through to ${to} until its new or reconnected pod had got the rules.`,
+        'A partition let packets through to a new or reconnected pod, until that pod had got its rules.',
       );
     await agent?.treat(rules).catch((error: unknown) => {
       if (isLiving()) throw error;
@@ -240,51 +242,5 @@ export class PodLinks {
   #agentAt(id: NodeId): Agent | undefined {
     const agent = this.#posts.get(id)?.open;
     return agent?.hasEnded === false ? agent : undefined;
-  }
-
-  /** Whether each link carries, by its name. Links are left out if no packet was seen on them. */
-  async #probe(links: readonly Link[]): Promise<Map<string, boolean>> {
-    const seen = new Map<string, boolean>();
-    const ips = (id: NodeId): string[] => ipsOf(this.#nodes.get(id)?.pod);
-    let open = links.filter(({ from, to }) => this.#agentAt(from) && this.#agentAt(to));
-    const before = await this.#countAt(open);
-    const look = async (): Promise<number> => {
-      const now = await this.#countAt(open);
-      for (const { from, to } of open) {
-        const [then, counts] = [before.get(to), now.get(to)];
-        const grew = (how: Treatment): boolean =>
-          ips(from).some(
-            (ip) => (counts?.get(`${how} ${ip}`) ?? 0) > (then?.get(`${how} ${ip}`) ?? Infinity),
-          );
-        if (grew('RETURN') || grew('DROP')) seen.set(linkName({ from, to }), grew('RETURN'));
-      }
-      open = open.filter((link) => !seen.has(linkName(link)));
-      return open.length;
-    };
-    for (const port of [QUIET_PORT, ...Object.values(this.#around.ports)]) {
-      const knocks = [...Map.groupBy(open, ({ from }) => from)].map(async ([from, own]) =>
-        this.#agentAt(from)?.knock(
-          port,
-          own.flatMap(({ to }) => ips(to)),
-        ),
-      );
-      await Promise.allSettled(knocks);
-      if ((await poll(look, (left) => left === 0, ARRIVAL)) === 0) break;
-    }
-    return seen;
-  }
-
-  async #countAt(links: readonly Link[]): Promise<Map<NodeId, Map<string, number> | undefined>> {
-    const receivers = [...new Set(links.map(({ to }) => to))];
-    const counts = receivers.map(
-      async (to) =>
-        [
-          to,
-          await this.#agentAt(to)
-            ?.count()
-            .catch(() => undefined),
-        ] as const,
-    );
-    return new Map(await Promise.all(counts));
   }
 }

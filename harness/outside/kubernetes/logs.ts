@@ -45,8 +45,9 @@ export async function copyLog(
     let known = last;
     let overlaps = false;
     const take = (line: string): void => {
-      const [, stamp, text] = /^(\d{4}-\S+) (.*)$/s.exec(line) ?? [];
-      if (text === undefined) return;
+      const parts = /^(\d{4}-\S+) (.*)$/s.exec(line);
+      if (parts === null) return;
+      const [, stamp, text] = parts;
       if (known !== undefined && stamp <= known.stamp) return void (overlaps = true);
       // If the same incarnation's log lacks the last line, it was rotated while nobody read it.
       if (known !== undefined && !overlaps && known.restarts === status()?.restartCount) gap();

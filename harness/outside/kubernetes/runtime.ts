@@ -3,14 +3,14 @@
  * a suite, for example, makes one run on it at a time. It reads the pods when it is made, since they are the nodes.
  * Each run then asks only for the rights that its faults need.
  */
-import { UsageError } from '../../base/errors.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
 import { type Ability, type ClusterPlan, type Runtime, type Way, native } from '../../cluster/cluster.ts';
 import { Kubectl } from '../../engine/kubectl.ts';
 import { reapMarked } from '../../engine/process/marks.ts';
 import { OutsideCluster } from '../cluster.ts';
 import type { Kubernetes } from '../system.ts';
 import { PodDeployment, type Selection } from './deployment.ts';
-import { type Pod, comesBack, nodesAmong } from './pod.ts';
+import { type Pod, comesBack, isLive, nodesAmong } from './pod.ts';
 import { SelectedPods } from './watch.ts';
 
 const OPTION = 'system: kubernetes(…)';
@@ -54,18 +54,18 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
   await pods.kubectl.requireContext();
   await pods.list().catch(async (error: unknown) => {
     await pods.kubectl.requireRights(RIGHTS);
-    throw new UsageError(`system.selector: ${(error as Error).message}`);
+    throw new UsageError(`system.selector: ${messageOf(error)}`);
   });
   const lines = nodesAmong(pods.all);
   if (lines.size === 0)
     throw new UsageError(
-      `system.selector: no pod with ${system.selector} runs in the namespace ${system.namespace} of ${system.context}. ` +
+      `system.selector: no pod with ${system.selector} runs in the namespace ${system.namespace}. ` +
         '`kubectl get pods --show-labels` lists the labels',
     );
   const families = Object.entries(FAMILIES).map(([name, family]) => ({
     name,
     ...family,
-    lack: family.obstacle(pods.all, system),
+    lack: family.obstacle(pods.all.filter(isLive), system),
   }));
   const able = families.filter(({ lack }) => lack === undefined);
   return {
@@ -111,7 +111,7 @@ function selectionFor(
     );
     await pods.list();
     // An earlier run of the same command may lie between now and the first look at the pods.
-    const lack = asked.map((family) => family.obstacle(pods.all, system)).find(Boolean);
+    const lack = asked.map((family) => family.obstacle(pods.all.filter(isLive), system)).find(Boolean);
     if (lack !== undefined) throw new UsageError(`${OPTION}: ${lack}`);
   }
   return { system, pods, lines, partitionImage: cuts ? system.partitionImage : undefined, check };

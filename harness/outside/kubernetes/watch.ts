@@ -3,15 +3,13 @@
  * `kubectl get --watch` serves all nodes, so no step of a test has to ask for a pod.
  */
 import { EventEmitter, once } from 'node:events';
-import { HarnessError } from '../../base/errors.ts';
+import { HarnessError, messageOf } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { sleep, startTimer } from '../../base/time.ts';
 import type { Answer, Kubectl } from '../../engine/kubectl.ts';
 import type { Pod } from './pod.ts';
 
 const RETRY_MS = 1000;
-/** A cluster that has not answered this many times in a row counts as gone. */
-const FAILURES_MAX = 3;
 
 export class SelectedPods {
   readonly kubectl: Kubectl;
@@ -19,7 +17,8 @@ export class SelectedPods {
   /** By uid. */
   readonly #pods = new Map<string, Pod>();
   readonly #changes = new EventEmitter().setMaxListeners(0);
-  #failures: string[] = [];
+  /** Present while the watch is broken and the cluster does not answer. */
+  #failure: string | undefined;
   #serverPath: Promise<string> | undefined;
 
   constructor(kubectl: Kubectl, selector: string) {
@@ -52,13 +51,15 @@ export class SelectedPods {
     this.#changes.on('change', changed);
     const args = [...this.#query, '--watch', '--output-watch-events'];
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      const watched = this.kubectl.follow(args, (line) => this.#take(line), signal);
+      const failed = new AbortController();
+      const watched = this.kubectl.follow(
+        args,
+        (line) => this.#take(line),
+        AbortSignal.any([signal, failed.signal]),
+      );
       // A new watch does not tell which pods went away while there was none.
-      if (!isFirst)
-        await this.list().then(
-          () => (this.#failures = []),
-          (error: unknown) => this.#failures.push((error as Error).message),
-        );
+      if (!isFirst) this.#failure = await this.list().then(() => undefined, messageOf);
+      if (this.#failure !== undefined) failed.abort();
       await watched;
       await sleep(RETRY_MS, signal);
     }
@@ -66,7 +67,7 @@ export class SelectedPods {
 
   /** Throws if the cluster no longer answers. Clients then fail for a reason that is not the system's. */
   requireContact(): void {
-    if (this.#failures.length >= FAILURES_MAX) throw new HarnessError(this.#failures.at(-1));
+    if (this.#failure !== undefined) throw new HarnessError(this.#failure);
   }
 
   /** Waits until the pods meet the condition, the time is up, or the signal aborts. Returns whether they meet it. */
@@ -91,10 +92,10 @@ export class SelectedPods {
 
   /** `kubectl debug` cannot name the pod by uid, and its older versions cannot set the container's user. */
   addContainer(pod: Pod, container: JsonObject): Promise<Answer> {
-    const { name, uid } = pod.metadata;
-    const spec = { ephemeralContainers: [...(pod.spec.ephemeralContainers ?? []), container] };
-    const body = { apiVersion: 'v1', kind: 'Pod', metadata: { name, uid }, spec };
-    return this.#send('replace', pod, '/ephemeralcontainers', body);
+    // Without a version, a change of the pod's status is no conflict.
+    const metadata = { ...pod.metadata, resourceVersion: undefined };
+    const spec = { ...pod.spec, ephemeralContainers: [...(pod.spec.ephemeralContainers ?? []), container] };
+    return this.#send('replace', pod, '/ephemeralcontainers', { ...pod, metadata, spec });
   }
 
   async #send(verb: string, { metadata }: Pod, part: string, body: object): Promise<Answer> {

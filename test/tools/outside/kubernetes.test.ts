@@ -21,7 +21,8 @@ import {
 const etcdTarget = (options: object): string => `import { kubernetes } from 'splitbrain';
 import etcd from ${JSON.stringify(join(ROOT, 'targets/outside/etcd.ts'))};
 const { ready, leads } = etcd.system;
-export default { ...etcd, system: kubernetes({ ...${JSON.stringify(options)}, ports: { client: 2379 }, ready, leads }) };`;
+const system = kubernetes({ ...${JSON.stringify(options)}, ports: { client: 2379 }, ready, leads });
+export default { ...etcd, system };`;
 
 const webTarget = (
   options: object,
@@ -81,7 +82,7 @@ describe('a system on Kubernetes', function () {
 
   before(async function () {
     if (!existsSync(SCRIPTS) || process.getuid?.() !== 0) {
-      console.log(`  skipped: these tests need root, and the scripts in ${SCRIPTS}`);
+      process.stdout.write(`  skipped: these tests need root, and the scripts in ${SCRIPTS}\n`);
       this.skip();
     }
     down = await clusterUp();
@@ -119,6 +120,7 @@ describe('a system on Kubernetes', function () {
         until(text, () => run.log(node).includes(text) || (!running.has(run) && assert.fail(said))),
       ended: once(child, 'close').then(([code]) => {
         running.delete(run);
+        said += run.read('web/latest/harness.log');
         return { code, said, results: stdout === '' ? undefined : JSON.parse(stdout).results };
       }),
     };
@@ -254,7 +256,7 @@ describe('a system on Kubernetes', function () {
       await inPod(pod, 'splitbrain-1', 'kill', '-KILL', first.split('-').at(-1));
       await until('a new chain', async () => ![first, undefined].includes(await cutBy()));
       run.signal('SIGINT');
-      assert.match((await run.ended).said, /A partition let packets through to web-n1/);
+      assert.match((await run.ended).said, /A partition let packets through/);
       assert.deepEqual(await chainsIn('web'), []);
     });
 
@@ -287,7 +289,12 @@ describe('a system on Kubernetes', function () {
       const subjects = [{ kind: 'ServiceAccount', name: 'default', namespace: 'default' }];
       await apply(
         { ...group, kind: 'Role', rules },
-        { ...group, kind: 'RoleBinding', subjects, roleRef: { kind: 'Role', name: 'reader' } },
+        {
+          ...group,
+          kind: 'RoleBinding',
+          subjects,
+          roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'reader' },
+        },
       );
       assert.match(
         await refusal({ context: 'reader' }, 'kill,partition'),
