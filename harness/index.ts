@@ -42,8 +42,17 @@ export type { OptionRange } from './run/search-options.ts';
 export type { Access, NodeAccess } from './cluster/access.ts';
 export { hostAndPort, HttpError, NeverSent } from './cluster/access.ts';
 export type { Call, Operations, Perform, Session } from './outside/client.ts';
-export type { Compose, Image, Maelstrom, Placement, Running, Service, System } from './outside/system.ts';
-export { compose, maelstrom, running, service } from './outside/system.ts';
+export type {
+  Compose,
+  Image,
+  Kubernetes,
+  Maelstrom,
+  Placement,
+  Running,
+  Service,
+  System,
+} from './outside/system.ts';
+export { compose, kubernetes, maelstrom, running, service } from './outside/system.ts';
 export type { Random } from './base/random.ts';
 export type {
   Claim,
