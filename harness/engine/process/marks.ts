@@ -9,6 +9,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -26,9 +27,12 @@ import { killGroup, type Group } from './group.ts';
 /** An unfinished record of this age must have been left by a dead process. */
 const WRITING_MS_MAX = 60_000;
 const MOUNTS = '/proc/self/mounts';
+const NAMESPACE = '/proc/self/ns/pid';
 
 const RECORD = z.object({
   owner: z.string(),
+  /** The PID namespace in which the marks are valid. Containers may share the temporary directory. */
+  namespace: z.string().optional(),
   nodes: z.record(z.string(), z.string()),
   // A short tag could also match unrelated processes.
   tags: z.record(z.string(), z.string().min(32).optional()).default({}),
@@ -36,7 +40,7 @@ const RECORD = z.object({
 
 export class RunMarks {
   readonly #file: string;
-  readonly #record: z.infer<typeof RECORD> = { owner: ownMark(), nodes: {}, tags: {} };
+  readonly #record: z.infer<typeof RECORD> = { owner: ownMark(), namespace: ownNamespace(), nodes: {}, tags: {} };
 
   constructor(runId: string) {
     this.#file = join(marksDirectory(), `${runId}.json`);
@@ -77,6 +81,7 @@ export function reapMarked(): string[] {
     const file = join(directory, name);
     const record = readRecord(file);
     if (record === undefined || isAlive(record.owner)) continue;
+    if (record.namespace !== undefined && record.namespace !== ownNamespace()) continue;
     for (const [node, leader] of Object.entries(record.nodes)) {
       for (const { mark } of killGroup({ leader, tag: record.tags[node] }))
         done.push(`ended process ${mark} (${node} of ${basename(name, '.json')})`);
@@ -94,6 +99,10 @@ function removeUnfinished(directory: string): void {
     const written = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? Infinity;
     if (Date.now() - written > WRITING_MS_MAX) rmSync(file, { force: true });
   }
+}
+
+function ownNamespace(): string | undefined {
+  return existsSync(NAMESPACE) ? readlinkSync(NAMESPACE) : undefined;
 }
 
 function filesOf(record: string): string {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -65,12 +65,17 @@ describe('nodes of a killed harness', () => {
     // The throttled node may or may not be stopped at this moment.
     const { n3 = true, ...others } = await settled({ n1: false, n2: true, n3: true });
     assert.deepEqual(others, { n1: false, n2: true });
+    const record = join(tmpdir(), `splitbrain-${process.getuid?.()}`, `orphans-${harness.pid}.json`);
+    const own = readFileSync(record, 'utf8');
+    // A harness in another PID namespace only seems dead from here.
+    writeFileSync(record, JSON.stringify({ ...JSON.parse(own), namespace: 'pid:[1]' }));
+    assert.deepEqual([await processRuntime.reap(), alive().n2], [[], true]);
+    writeFileSync(record, own);
     const lines = await processRuntime.reap();
     const ended = (node: string): boolean => lines.some((line) => line.includes(`process ${marks[node]} `));
     assert.deepEqual([ended('n1'), ended('n2'), ended('n3')], [false, true, n3]);
     const none = { n1: false, n2: false, n3: false };
     assert.deepEqual(await settled(none), none);
-    const record = join(tmpdir(), `splitbrain-${process.getuid?.()}`, `orphans-${harness.pid}.json`);
     assert.equal(existsSync(record), false);
   });
 });
