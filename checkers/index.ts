@@ -13,6 +13,7 @@ export { electionSafety } from './replication/election-safety.ts';
 export { errors } from './standard/errors.ts';
 export { eventualRelease } from './locks/eventual-release.ts';
 export { fencing } from './locks/fencing.ts';
+export { idempotence } from './messages/idempotence.ts';
 export { interruption } from './replication/interruption.ts';
 export { isolation } from './isolation/checker.ts';
 export { checkIsolation, judgeTransactions, recordTransactions } from './isolation/index.ts';

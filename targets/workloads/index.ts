@@ -15,6 +15,7 @@ import { jobs } from './jobs.ts';
 import { kv } from './kv.ts';
 import { lock, optimistic } from './lock.ts';
 import { logWorkloads } from './log.ts';
+import { idempotent } from './messages/idempotent.ts';
 import { readWriteLock } from './read-write-lock.ts';
 import { readWrite } from './read-write.ts';
 import { records } from './records.ts';
@@ -32,6 +33,7 @@ import { znodes } from './znodes.ts';
 
 export { holderDied, lockContended } from '../lib/guarded-resource/claims.ts';
 export type { LockProtocol } from '../lib/guarded-resource/outside-holders.ts';
+export { type IdempotentOptions, requestKey, retriedAfterUnknown } from './messages/idempotent.ts';
 export { type OutsideLock, outsideLock } from './outside-lock.ts';
 export type { TransactionWorkload } from './transactions.ts';
 export {
@@ -43,6 +45,7 @@ export {
   counter,
   election,
   hotKeys,
+  idempotent,
   jobs,
   kv,
   listAppend,
@@ -93,4 +96,5 @@ export const workloads: readonly Workload[] = [
   records,
   batch,
   jobs,
+  idempotent,
 ];

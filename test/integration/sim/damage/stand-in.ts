@@ -6,6 +6,7 @@ import { plainClient, type ClientFactory } from '../../../../harness/client/clie
 import type { Reply } from '../../../../harness/cluster/cluster.ts';
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import type { Workload } from '../../../../harness/run/target.ts';
+import { requestKey } from '../../../../targets/workloads/index.ts';
 
 type Offsets = Readonly<Record<string, number>>;
 type Step = readonly [f: string, key: number, value: Json];
@@ -34,6 +35,7 @@ const LATENCY_MS = 5;
 function newSystem(): Handlers {
   const values = new Map<Json | undefined, Json>();
   const committed: Record<string, number> = {};
+  const requests = new Set<string>();
   let ids = 0;
   const get = (key?: Json): Json => values.get(key) ?? null;
   const list = (key?: Json): readonly Json[] => (get(key) ?? []) as readonly Json[];
@@ -55,6 +57,11 @@ function newSystem(): Handlers {
     cas: ({ key, from, to }) => (get(key) === from ? put(key, to) : 'cas-mismatch'),
     copies: ({ key }) => ({ value: { n1: get(key), n2: get(key) } }),
     txn: ({ txn }) => ({ txn: txn.map(perform) }),
+    request({ key = null, value }) {
+      const isNew = !requests.has(requestKey({ key, value }));
+      requests.add(requestKey({ key, value }));
+      return isNew ? put(key, Number(get(key)) + Number(value)) : {};
+    },
     topology: () => ({}),
     broadcast: ({ key, message }) => push(key, message),
     add: ({ key, element, delta }) =>

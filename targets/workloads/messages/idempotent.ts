@@ -1,0 +1,120 @@
+/**
+ * Idempotent requests, such as payments. Each key is an account that gets three requests, and the workload repeats
+ * them. A key has so few operations that a failure is small from the start. The amounts are 1, 10 and 100, so each
+ * digit of a total counts the effects of one request.
+ */
+import { idempotence } from '../../../checkers/index.ts';
+import type { Json } from '../../../harness/base/json.ts';
+import {
+  type Generator,
+  concurrentKeys,
+  defer,
+  delay,
+  op,
+  phases,
+  repeat,
+  reserve,
+  sequence,
+  sleep,
+  untilOk,
+} from '../../../harness/generator/index.ts';
+import { pairCalls } from '../../../harness/history/operation.ts';
+import type { Need, Workload } from '../../../harness/run/target.ts';
+import { updateAndRead } from '../keys.ts';
+import { RETRY_MS, type SettleOptions, finalReads, requireOptions } from './options.ts';
+
+export interface IdempotentOptions extends SettleOptions {
+  /**
+   * `after-unknown`: a request is only sent again while it has not succeeded, as a client's retry would.
+   * `always` (default): it is also sent twice at once, and again after its success.
+   */
+  readonly repeat?: 'always' | 'after-unknown';
+}
+
+export interface IdempotentWorkload extends Workload {
+  /**
+   * The same workload with other options. Throws a UsageError for a wrong one.
+   *
+   * @example idempotent.with({ repeat: 'after-unknown' })
+   */
+  with(options: IdempotentOptions): Workload;
+}
+
+const ATTEMPTS = 4;
+/** The pause before each key sets the pace. A rate would also pull apart the requests that are meant to race. */
+const PAUSE_MS = 300;
+
+/** The requests of a key, round by round, with a column for each client. Neighbouring clients use different nodes. */
+// prettier-ignore
+const ROUNDS = {
+  'after-unknown': [[1], [10], [100]],
+  always: [[1, 1], [10, 100], [100, 1]],
+};
+
+function send(amount: number): Generator {
+  return untilOk(delay(RETRY_MS, repeat(op('request', amount), ATTEMPTS)));
+}
+
+function round(amounts: readonly number[]): Generator {
+  const sends = amounts.map(send);
+  // With an odd number of clients, one is alone.
+  return defer(({ threads }) =>
+    threads.length === 1 ? sequence(...sends) : reserve([[1, sends[0]]], sends[1]),
+  );
+}
+
+function workloadOf(options: IdempotentOptions): Workload {
+  requireOptions('idempotent', options, { repeat: Object.keys(ROUNDS), settleMs: 'ms' });
+  const rounds = ROUNDS[options.repeat ?? 'always'];
+  const onAccount = phases(
+    defer(({ random }) => sleep(random.between(0, 2 * PAUSE_MS))),
+    ...rounds.map(round),
+    op('read'),
+  );
+  return {
+    name: 'idempotent',
+    summary: 'send requests again with the same request key; each must have one effect',
+    operations: {
+      request: '{ key, value } adds the value to the total of the key, once for each key and value',
+      read: '{ key } returns the total, 0 at first',
+    },
+    generator: () =>
+      concurrentKeys(
+        rounds[0].length,
+        (index) => index,
+        () => onAccount,
+      ),
+    progressGenerator: () => updateAndRead(repeat(op('request', 1))),
+    ...finalReads(options),
+    checkers: [idempotence],
+  };
+}
+
+/** Requests that are repeated with the same `requestKey`. The client has `request` and `read`. */
+export const idempotent: IdempotentWorkload = { ...workloadOf({}), with: workloadOf };
+
+/**
+ * The idempotency key of a call of `request`. A repeat has the same one, and no other request has. On a cluster with
+ * data of other runs, it begins with the id of the run, as the call's key does.
+ *
+ * @example request: (call) => pay({ account: call.key, amount: call.value, idempotencyKey: requestKey(call) })
+ */
+export function requestKey({ key, value }: { readonly key: Json; readonly value: Json }): string {
+  return [key, value].map((part) => (typeof part === 'string' ? part : JSON.stringify(part))).join('-');
+}
+
+/** For a claim about retries: a request had an unknown outcome, and its repeat succeeded. */
+export const retriedAfterUnknown: Need = {
+  unmet: 'no request was repeated after an unknown outcome',
+  remedy: 'add --nemesis clients',
+  isMet({ history }) {
+    const unknown = new Set<string>();
+    for (const { invoke, completion } of pairCalls(history)) {
+      if (invoke.f !== 'request') continue;
+      const request = requestKey({ key: null, ...invoke });
+      if (completion?.type === 'ok' && unknown.has(request)) return true;
+      if (completion?.type === 'info') unknown.add(request);
+    }
+    return false;
+  },
+};
