@@ -16,6 +16,8 @@ import { kv } from './kv.ts';
 import { lock, optimistic } from './lock.ts';
 import { logWorkloads } from './log.ts';
 import { idempotent } from './messages/idempotent.ts';
+import { queue } from './messages/queue.ts';
+import { stream } from './messages/stream.ts';
 import { readWriteLock } from './read-write-lock.ts';
 import { readWrite } from './read-write.ts';
 import { records } from './records.ts';
@@ -33,7 +35,9 @@ import { znodes } from './znodes.ts';
 
 export { holderDied, lockContended } from '../lib/guarded-resource/claims.ts';
 export type { LockProtocol } from '../lib/guarded-resource/outside-holders.ts';
+export type { SettleOptions } from './messages/common.ts';
 export { type IdempotentOptions, requestKey, retriedAfterUnknown } from './messages/idempotent.ts';
+export type { QueueOptions } from './messages/queue.ts';
 export { type OutsideLock, outsideLock } from './outside-lock.ts';
 export type { TransactionWorkload } from './transactions.ts';
 export {
@@ -52,6 +56,7 @@ export {
   lock,
   logWorkloads,
   optimistic,
+  queue,
   readWrite,
   readWriteLock,
   records,
@@ -61,6 +66,7 @@ export {
   sessions,
   set,
   siblings,
+  stream,
   transfer,
   trip,
   tripByEvents,
@@ -96,5 +102,7 @@ export const workloads: readonly Workload[] = [
   records,
   batch,
   jobs,
+  stream,
+  queue,
   idempotent,
 ];

@@ -21,7 +21,7 @@ import {
 import { pairCalls } from '../../../harness/history/operation.ts';
 import type { Need, Workload } from '../../../harness/run/target.ts';
 import { updateAndRead } from '../keys.ts';
-import { RETRY_MS, type SettleOptions, finalReads, requireOptions } from './options.ts';
+import { RETRY_MS, type SettleOptions, finalReads, requireOptions } from './common.ts';
 
 export interface IdempotentOptions extends SettleOptions {
   /**

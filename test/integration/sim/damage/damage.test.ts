@@ -23,7 +23,7 @@ import type { Workload } from '../../../../harness/run/target.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
 import { targets } from '../../../../targets/index.ts';
 import * as maelstrom from '../../../../targets/maelstrom/index.ts';
-import { outsideLock, workloads } from '../../../../targets/workloads/index.ts';
+import { outsideLock, queue, workloads } from '../../../../targets/workloads/index.ts';
 import { scenarioOf, testbedOf } from '../../../support/simulate.ts';
 import {
   damagedHistories,
@@ -34,7 +34,7 @@ import {
   type Run,
   type Whole,
 } from './damages.ts';
-import { standInFor } from './stand-in.ts';
+import { REDELIVERY_MS, standInFor } from './stand-in.ts';
 
 const SEED = 1;
 const RATE = 50;
@@ -63,7 +63,8 @@ function allSubjects(): Subject[] {
     release: () => undefined,
     token: Number,
   });
-  const others = [...workloads, lock.workload, ...Object.values(maelstrom)].map((workload) => ({
+  const acked = queue.with({ redeliveryMs: REDELIVERY_MS });
+  const others = [...workloads, lock.workload, acked, ...Object.values(maelstrom)].map((workload) => ({
     workload,
     testbed: workload.client ? undefined : own.find((one) => one.workload.name === workload.name)?.testbed,
   }));

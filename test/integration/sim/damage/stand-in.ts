@@ -28,9 +28,27 @@ interface Body {
 }
 
 /** A handler returns the fields of its answer, or the text of a refusal. */
-type Handlers = Readonly<Partial<Record<string, (body: Body) => JsonObject | string>>>;
+type Handlers = Readonly<Partial<Record<string, (body: Body, now: number) => JsonObject | string>>>;
 
 const LATENCY_MS = 5;
+
+export const REDELIVERY_MS = 200;
+
+/** A queue with acks hides a delivered message for a while. One without them hides it for ever. */
+function newQueues(hasAcks: boolean): Handlers {
+  const queues: Partial<Record<string, Map<Json, number>>> = {};
+  const queueOf = (key = ''): Map<Json, number> => (queues[key] ??= new Map());
+  return {
+    enqueue: ({ key, value }) => (queueOf(key).set(value, 0), {}),
+    dequeue({ key }, now) {
+      const [message] = [...queueOf(key)].find(([, hiddenUntil]) => hiddenUntil <= now) ?? [];
+      if (message === undefined) return { value: null };
+      queueOf(key).set(message, hasAcks ? now + REDELIVERY_MS : Infinity);
+      return { value: hasAcks ? { message, receipt: now } : message };
+    },
+    ack: ({ key, value }) => (queueOf(key).delete((value as JsonObject)['message']) ? {} : 'gone'),
+  };
+}
 
 function newSystem(): Handlers {
   const values = new Map<Json | undefined, Json>();
@@ -62,6 +80,7 @@ function newSystem(): Handlers {
       requests.add(requestKey({ key, value }));
       return isNew ? put(key, Number(get(key)) + Number(value)) : {};
     },
+    publish: ({ key, value }) => push(key, value),
     topology: () => ({}),
     broadcast: ({ key, message }) => push(key, message),
     add: ({ key, element, delta }) =>
@@ -80,17 +99,18 @@ function newSystem(): Handlers {
 }
 
 /** The client of this workload, connected to a new system. */
-export function standInFor({ name, client }: Workload): ClientFactory {
-  const system = newSystem();
+export function standInFor({ name, client, operations }: Workload): ClientFactory {
+  const system = name === 'queue' ? newQueues('ack' in operations) : newSystem();
   // A read does not tell a counter from a set.
-  if (name.endsWith('counter')) system['add']?.({ delta: 0 } as Body);
+  if (name.endsWith('counter')) system['add']?.({ delta: 0 } as Body, 0);
   return (context) =>
     (client ?? plainClient)({
       ...context,
       async call(_node, path, body): Promise<Reply> {
         const [type] = path.split('/');
         await context.sleep(context.random.between(0, LATENCY_MS));
-        const answer = system[type]?.(body as unknown as Body) ?? `stand-in.ts has no handler for ${type}`;
+        const answer =
+          system[type]?.(body as unknown as Body, context.now()) ?? `stand-in.ts has no handler for ${type}`;
         if (typeof answer === 'string') return { kind: 'refused', error: answer, details: {} };
         const plain = answer['value'] === undefined ? body['value'] : answer['value'];
         return { kind: 'answer', body: client === undefined ? plain : { type: `${type}_ok`, ...answer } };

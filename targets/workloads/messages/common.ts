@@ -1,9 +1,18 @@
-/** The options of these workloads. Targets run without a type check, so each option is checked here. */
+/** What the workloads of streams, queues and idempotent requests share: their options, keys and final reads. */
 import { UsageError } from '../../../harness/base/errors.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { FINAL } from '../../../checkers/messages/verdict.ts';
-import { type Generator, delay, op, repeat, sequence, sleep } from '../../../harness/generator/index.ts';
-import type { Workload } from '../../../harness/run/target.ts';
+import {
+  type Generator,
+  concurrentKeys,
+  delay,
+  limit,
+  op,
+  repeat,
+  sequence,
+  sleep,
+} from '../../../harness/generator/index.ts';
+import type { Workload, WorkloadOptions } from '../../../harness/run/target.ts';
 import { readEveryKey } from '../keys.ts';
 
 /** The words that an option allows, or `ms` for a duration. */
@@ -13,7 +22,11 @@ const MS_MAX = 600_000;
 /** Time for the final operations, besides their waits. It is generous, because a long test leaves many keys. */
 export const FINAL_MS = 60_000;
 export const RETRY_MS = 250;
+/** The final operations grow with the work, so the work has a limit. */
+export const RATE = 100;
+const OPERATIONS_PER_KEY = 200;
 
+/** Targets run without a type check, so each option is checked here. */
 export function requireOptions(
   name: string,
   options: unknown,
@@ -36,14 +49,28 @@ export function requireOptions(
 }
 
 export interface SettleOptions {
-  /** Milliseconds for the system to catch up before the final reads. Default: 1,000. */
+  /** Milliseconds for the system to catch up before its last answers count. Default: 1,000. */
   readonly settleMs?: number;
 }
 
+export const settleMsOf = ({ settleMs = 1000 }: SettleOptions): number => settleMs;
+
+/**
+ * Splits the clients between two keys, and moves on to new ones after a while. Unlike `onManyKeys`, it sets no clients
+ * aside for reads, and allows any number of unknown outcomes: these checkers need neither.
+ */
+export function onTwoKeys({ concurrency }: WorkloadOptions, operations: Generator): Generator {
+  const onOneKey = limit(OPERATIONS_PER_KEY, operations);
+  return concurrentKeys(
+    Math.ceil(concurrency / 2),
+    (index) => index,
+    () => onOneKey,
+  );
+}
+
 /** Lets the system catch up, and then reads each key once. */
-export function finalReads({
-  settleMs = 1000,
-}: SettleOptions): Pick<Workload, 'finalGenerator' | 'finalLimitMs'> {
+export function finalReads(options: SettleOptions): Pick<Workload, 'finalGenerator' | 'finalLimitMs'> {
+  const settleMs = settleMsOf(options);
   const reads = (): Generator => delay(RETRY_MS, repeat(op('read', FINAL)));
   return {
     finalGenerator: ({ keys }) => sequence(sleep(settleMs), readEveryKey(keys, reads)),

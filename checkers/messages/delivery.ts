@@ -1,0 +1,152 @@
+/**
+ * Queues that promise delivery, and no order. `enqueue` puts a message into the queue of its key, and no message is
+ * enqueued twice. `dequeue` returns one, or nil. Unlike in `total-queue`, nil only means that none is ready now. The
+ * queue is empty once a final dequeue has returned nil.
+ *
+ * Without acks, a dequeue takes its message for good. So each dequeue with an unknown outcome excuses one missing
+ * message.
+ *
+ * With acks, a dequeue returns `{ message, receipt }`, and only an `ack` of that answer takes the message. So unknown
+ * dequeues excuse nothing, and a message that no client acks must come again. A replay repeats the acks of another run,
+ * whose receipts may fit any message. Such an ack excuses one, and proves nothing.
+ */
+import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { show } from '../../harness/history/words.ts';
+import { earlierWords } from '../common/blame.ts';
+import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
+import type { WorkloadChecker } from '../common/known-functions.ts';
+import {
+  type Anomaly,
+  type KeyResult,
+  checkerOf,
+  isFinal,
+  resultOf,
+  succeeded,
+  wrongType,
+} from './verdict.ts';
+
+export interface DeliveryOptions {
+  /** Whether the queue may deliver a message that a client has taken already. Default: false. */
+  readonly atLeastOnce?: boolean;
+  /** Whether a message stays until a client acks it. Default: false. */
+  readonly acks?: boolean;
+}
+
+const RULES = {
+  'lost message':
+    'An enqueued message comes out until a client takes it. If the queue hides messages for a while, the ' +
+    'workload needs that time as `redeliveryMs`.',
+  'unexpected message': 'A queue has only messages that were enqueued.',
+  'duplicated message':
+    "A message is taken once. If the queue promises less, use queue.with({ delivery: 'at-least-once' }).",
+};
+type Found = Anomaly<keyof typeof RULES>;
+
+class Message extends Element {
+  /** The dequeues that returned it, in the order of their answers. */
+  readonly deliveries: Answered[] = [];
+  /** The calls that took it for good, or may have done so. */
+  readonly takers: Call[] = [];
+}
+
+const mayHaveActed = ({ completion }: Call): boolean => completion?.type !== 'fail';
+
+function messageIn(dequeue: Answered, acks: boolean): Json {
+  const { value } = dequeue.completion;
+  const message = acks ? (isJsonObject(value) ? (value['message'] as Json | undefined) : undefined) : value;
+  if (typeof message === 'number') return message;
+  throw wrongType(
+    dequeue,
+    acks ? 'null or { message, receipt } with a number as message' : 'null or a number',
+  );
+}
+
+/** Notes who got and who took each message. Returns the number of calls that may have taken an unknown one. */
+function follow(calls: readonly Call[], messages: Elements<Message>, acks: boolean): number {
+  const answers = new Map<string, { readonly message: Message; readonly index: number }>();
+  for (const dequeue of succeeded(calls, 'dequeue')) {
+    const { value, index } = dequeue.completion;
+    if (resultOf(dequeue.completion) === null) continue;
+    const message = messages.of(messageIn(dequeue, acks));
+    message.appear(dequeue);
+    message.deliveries.push(dequeue);
+    if (!acks) message.takers.push(dequeue);
+    else if (!answers.has(canonical(value))) answers.set(canonical(value), { message, index });
+  }
+  if (!acks)
+    return callsOf(calls, 'dequeue').filter((call) => mayHaveActed(call) && returnOf(call) === Infinity)
+      .length;
+  let blind = 0;
+  for (const ack of callsOf(calls, 'ack').filter(mayHaveActed)) {
+    const answer = answers.get(canonical(ack.invoke.value));
+    if (answer !== undefined && answer.index < ack.invoke.index) answer.message.takers.push(ack);
+    else blind++;
+  }
+  return blind;
+}
+
+function unexpected(message: Message): Found | undefined {
+  const { value, unexpectedIn: culprit, begun, failed } = message;
+  if (culprit === undefined) return undefined;
+  const did = `returned ${show(value)}, but ${message.whyAbsent(returnOf(culprit)) ?? ''}`;
+  return { kind: 'unexpected message', value, culprit, did, witnesses: [failed ?? begun] };
+}
+
+/** A delivery after the message was taken, or a second call that took it. */
+function duplicated({ value, begun, deliveries, takers }: Message): Found | undefined {
+  const taken = takers.filter((call) => returnOf(call) < Infinity).sort((a, b) => returnOf(a) - returnOf(b));
+  const first = taken.at(0);
+  const culprit = deliveries.find(({ invoke }) => invoke.index > returnOf(first)) ?? taken.at(1);
+  if (first === undefined || culprit === undefined) return undefined;
+  const verb = culprit.invoke.f === 'ack' ? 'succeeded for' : 'returned';
+  const did = `${verb} ${show(value)}, which ${first.invoke.f === 'ack' ? 'an ack' : 'a dequeue'} had taken already`;
+  return { kind: 'duplicated message', value, culprit, did, witnesses: [begun, deliveries[0], first] };
+}
+
+function lost({ value, confirmed, deliveries }: Message, empty: Answered): Found {
+  const when = confirmed === undefined ? '' : `, enqueued ${earlierWords(confirmed, empty)},`;
+  const fate = deliveries.length === 0 ? 'never came out' : 'never came again, though no client had acked it';
+  const did = `found the queue empty in the end, but ${show(value)}${when} ${fate}`;
+  return { kind: 'lost message', value, culprit: empty, did, witnesses: [confirmed, deliveries.at(-1)] };
+}
+
+function judgeKey(calls: readonly Call[], options: DeliveryOptions): KeyResult<Found['kind']> {
+  const { atLeastOnce = false, acks = false } = options;
+  const messages = new Elements(Message);
+  for (const call of callsOf(calls, 'enqueue')) messages.of(call.invoke.value).attempt(call);
+  const unseen = follow(calls, messages, acks);
+  const all = messages.all();
+  const empty = succeeded(calls, 'dequeue').findLast(
+    (call) => isFinal(call) && resultOf(call.completion) === null,
+  );
+  const acknowledged = all.filter(({ confirmed }) => confirmed !== undefined);
+  const due = acknowledged.filter(({ confirmed }) => returnOf(confirmed) < (empty?.invoke.index ?? -1));
+  const missing = due.filter(({ takers }) => takers.length === 0);
+  const isLost = empty !== undefined && missing.length > unseen;
+  const excused = isLost ? 0 : missing.length;
+  return {
+    anomalies: [
+      ...(isLost ? missing.map((message) => lost(message, empty)) : []),
+      ...all.map((message) => unexpected(message) ?? (atLeastOnce ? undefined : duplicated(message))),
+    ].filter((anomaly) => anomaly !== undefined),
+    judged: due.length - excused,
+    excused,
+    isUnread: due.length < acknowledged.length,
+  };
+}
+
+/**
+ * `delivery`: false if a message is lost, or taken twice where that is not allowed. `unknown` unless each queue was
+ * drained in the end.
+ */
+export function delivery(options: DeliveryOptions = {}): WorkloadChecker {
+  return checkerOf({
+    name: 'delivery',
+    functions: ['enqueue', 'dequeue', ...(options.acks === true ? ['ack'] : [])],
+    rules: RULES,
+    what: 'enqueued messages',
+    remedy: 'Some enqueue and some dequeue must succeed. Look at their errors.',
+    judgeKey: (calls) => judgeKey(calls, options),
+  });
+}

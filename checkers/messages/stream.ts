@@ -1,0 +1,138 @@
+/**
+ * Streams: acknowledged messages are kept, in order. `publish` appends a message to the stream of its key, and no
+ * message is published twice. `read` returns the whole stream.
+ *
+ * A read may be stale, as that of a replica is, but it must be a beginning of the stream. That is weaker than a
+ * linearizable list, and unlike `kafka` it needs no offsets. Each read is passed over a fixed number of times.
+ */
+import { equal, type Json } from '../../harness/base/json.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { show } from '../../harness/history/words.ts';
+import { earlierWords } from '../common/blame.ts';
+import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
+import type { WorkloadChecker } from '../common/known-functions.ts';
+import {
+  type Anomaly,
+  type KeyResult,
+  checkerOf,
+  isFinal,
+  resultOf,
+  succeeded,
+  wrongType,
+} from './verdict.ts';
+
+const RULES = {
+  'lost message':
+    'A message stays once it is acknowledged or read. If reads need time to catch up, raise `settleMs` of the ' +
+    'workload.',
+  'unexpected message': 'A stream has only messages that were published to it.',
+  'duplicated message': 'A message is stored once. Perhaps a driver, a proxy or a fault sent it twice.',
+  'reordered message': 'A message comes after those that were acknowledged before it was published.',
+  'diverging read': 'Of any two reads, one is a beginning of the other.',
+};
+type Found = Anomaly<keyof typeof RULES>;
+
+class Message extends Element {
+  /** The read that showed it first. */
+  seen: Answered | undefined;
+}
+
+function messagesIn(read: Answered): readonly Json[] {
+  const list = resultOf(read.completion) ?? [];
+  if (!Array.isArray(list) || list.some((item) => typeof item === 'string'))
+    throw wrongType(read, 'a list of numbers');
+  return list as readonly Json[];
+}
+
+/** The first thing that is wrong with this read alone. */
+function flawIn(read: Answered, shown: readonly Message[]): Found | undefined {
+  const before = new Set<Message>();
+  /** The publish that began last, among those of the messages so far. */
+  let latest: Call | undefined;
+  for (const message of shown) {
+    const { value, begun, failed, confirmed } = message;
+    const flaw = (kind: Found['kind'], how: string, ...witnesses: Found['witnesses']): Found => ({
+      kind,
+      value,
+      culprit: read,
+      did: `returned ${show(value)}${how}`,
+      witnesses,
+    });
+    const why = message.whyAbsent(returnOf(read));
+    if (why !== undefined) return flaw('unexpected message', `, but ${why}`, failed ?? begun);
+    if (before.has(message)) return flaw('duplicated message', ' twice', begun);
+    if (latest !== undefined && returnOf(confirmed) < latest.invoke.index) {
+      const how = ` after ${show(latest.invoke.value)}, which was published later`;
+      return flaw('reordered message', how, confirmed, latest);
+    }
+    before.add(message);
+    if (begun !== undefined && begun.invoke.index > (latest?.invoke.index ?? -1)) latest = begun;
+  }
+  return undefined;
+}
+
+function lostIn(final: Answered, kept: ReadonlySet<Message>, message: Message): Found | undefined {
+  const { value, confirmed, seen } = message;
+  const proof = [confirmed, seen].find((call) => returnOf(call) < final.invoke.index);
+  if (proof === undefined || message.begun === undefined || kept.has(message)) return undefined;
+  const known = `${proof === confirmed ? 'acknowledged' : 'read'} ${earlierWords(proof, final)}`;
+  const did = `missed message ${show(value)} in the end, which had been ${known}`;
+  const mismatch = { expected: `a stream with ${show(value)}`, got: 'one without it' };
+  return { kind: 'lost message', value, culprit: final, did, witnesses: [proof], mismatch };
+}
+
+/** If each read is a beginning of the longest one, any two agree. */
+function divergence(reads: readonly Answered[]): Found | undefined {
+  const lists = reads.map(messagesIn);
+  const longest = lists.reduce((best, list, at) => (list.length > lists[best].length ? at : best), 0);
+  for (const [at, list] of lists.entries()) {
+    const place = list.findIndex((value, index) => !equal(value, lists[longest][index]));
+    if (place < 0) continue;
+    const [first, second] = [Math.min(at, longest), Math.max(at, longest)];
+    const [old, value] = [lists[first][place], lists[second][place]];
+    const did = `returned ${show(value)} as message ${place + 1}, where another read had returned ${show(old)}`;
+    return { kind: 'diverging read', value, culprit: reads[second], did, witnesses: [reads[first]] };
+  }
+  return undefined;
+}
+
+function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
+  const messages = new Elements(Message);
+  for (const call of callsOf(calls, 'publish')) messages.of(call.invoke.value).attempt(call);
+  const shownBy = (read: Answered): Message[] => messagesIn(read).map((value) => messages.of(value));
+  const reads = succeeded(calls, 'read');
+  const flaws = new Map<string, Found>();
+  for (const read of reads) {
+    const shown = shownBy(read);
+    for (const message of shown) message.seen ??= read;
+    const flaw = flawIn(read, shown);
+    // Every later read shows the same flaw again.
+    if (flaw !== undefined && !flaws.has(flaw.kind)) flaws.set(flaw.kind, flaw);
+  }
+  const final = reads.findLast(isFinal);
+  const kept = new Set(final && shownBy(final));
+  const lost = final === undefined ? [] : messages.all().map((message) => lostIn(final, kept, message));
+  const acknowledged = messages.all().filter(({ confirmed }) => confirmed !== undefined);
+  const judged = acknowledged.filter(
+    ({ confirmed }) => returnOf(confirmed) < (final?.invoke.index ?? -1),
+  ).length;
+  return {
+    anomalies: [...lost, ...flaws.values(), divergence(reads)].filter((anomaly) => anomaly !== undefined),
+    judged,
+    isUnread: judged < acknowledged.length,
+  };
+}
+
+/**
+ * `stream-order`: false if a message is lost, duplicated or out of order, or if reads contradict each other. `unknown`
+ * without final reads.
+ */
+export const streamOrder: WorkloadChecker = checkerOf({
+  name: 'stream-order',
+  functions: ['publish', 'read'],
+  prefixClosed: true,
+  rules: RULES,
+  what: 'acknowledged messages',
+  remedy: 'Some publish must succeed. Look at their errors.',
+  judgeKey,
+});

@@ -1,0 +1,118 @@
+/** Generators that react to what a queue delivers: one sends the acks, and one drains the queues in the end. */
+import { FINAL, resultOf } from '../../../checkers/messages/verdict.ts';
+import type { Json } from '../../../harness/base/json.ts';
+import { NANOS_PER_MS } from '../../../harness/base/time.ts';
+import {
+  type Generator,
+  type GeneratorContext,
+  type PlannedOperation,
+  type Step,
+  type Thread,
+  Wrapper,
+} from '../../../harness/generator/index.ts';
+import type { Operation } from '../../../harness/history/operation.ts';
+import { RETRY_MS } from './common.ts';
+
+/** The number of times that an empty queue is asked again before it counts as drained. */
+const POLLS = 4;
+
+class Acking extends Wrapper {
+  readonly #droppedShare: number;
+  readonly #owed: readonly PlannedOperation[];
+
+  constructor(inner: Generator, droppedShare: number, owed: readonly PlannedOperation[]) {
+    super(inner);
+    this.#droppedShare = droppedShare;
+    this.#owed = owed;
+  }
+
+  next(context: GeneratorContext): Step {
+    const operation = this.#owed.at(0);
+    if (operation === undefined) return this.rewrap(this.inner.next(context));
+    return { operation, next: new Acking(this.inner, this.#droppedShare, this.#owed.slice(1)) };
+  }
+
+  override update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
+    const inner = this.inner.update(context, event, thread);
+    const { type, f, key = null, value, time } = event;
+    if (
+      type !== 'ok' ||
+      f !== 'dequeue' ||
+      resultOf(event) === null ||
+      context.random.chance(this.#droppedShare)
+    )
+      return this.replaceInner(inner);
+    return new Acking(inner, this.#droppedShare, [...this.#owed, { f: 'ack', key, value, time, thread }]);
+  }
+
+  protected around(inner: Generator): Generator {
+    return new Acking(inner, this.#droppedShare, this.#owed);
+  }
+}
+
+/**
+ * Follows each delivery with its `ack`, except for a share of them. The ack is the next operation of the same client,
+ * because a receipt may be valid only on its connection.
+ */
+export function acking(droppedShare: number, generator: Generator): Generator {
+  return new Acking(generator, droppedShare, []);
+}
+
+/** A queue that is not drained yet. Times are in nanoseconds. */
+interface Undrained {
+  readonly key: Json;
+  readonly due: number;
+  /** Since when each dequeue has returned nil. */
+  readonly emptySince?: number;
+  /** The client that is asking it, and whether nil would end the drain. */
+  readonly thread?: Thread;
+  readonly isLast?: boolean;
+}
+
+class Drain implements Generator {
+  readonly #quietNs: number;
+  readonly #queues: readonly Undrained[];
+
+  constructor(quietNs: number, queues: readonly Undrained[]) {
+    this.#quietNs = quietNs;
+    this.#queues = queues;
+  }
+
+  next({ time: now, free, random }: GeneratorContext): Step {
+    if (this.#queues.length === 0) return undefined;
+    const idle = this.#queues.filter(({ thread }) => thread === undefined);
+    if (idle.length === 0 || free.length === 0) return 'pending';
+    const queue = idle.reduce((first, other) => (other.due < first.due ? other : first));
+    const { key, due, emptySince = Infinity } = queue;
+    const [time, thread] = [Math.max(now, due), random.pick(free)];
+    const isLast = time - emptySince >= this.#quietNs;
+    const next = this.#replacing(queue, { ...queue, thread, isLast });
+    return { operation: { f: 'dequeue', key, value: isLast ? FINAL : null, time, thread }, next };
+  }
+
+  update(_: GeneratorContext, event: Operation, thread: Thread): Generator {
+    const queue = this.#queues.find((one) => one.thread === thread);
+    if (queue === undefined || event.type === 'invoke') return this;
+    const { type, time } = event;
+    const { key, emptySince = time } = queue;
+    if (type !== 'ok') return this.#replacing(queue, { key, due: time + RETRY_MS * NANOS_PER_MS });
+    if (resultOf(event) !== null) return this.#replacing(queue, { key, due: time });
+    if (queue.isLast === true) return this.#replacing(queue);
+    return this.#replacing(queue, { key, due: time + Math.ceil(this.#quietNs / POLLS), emptySince });
+  }
+
+  #replacing(old: Undrained, ...queues: readonly Undrained[]): Generator {
+    return new Drain(this.#quietNs, [...this.#queues.filter((queue) => queue !== old), ...queues]);
+  }
+}
+
+/**
+ * Dequeues until each queue has answered nothing but nil for `quietMs`, and marks the last dequeue as final. Any other
+ * outcome starts that time again, because the call may have hidden a message. All queues wait at the same time.
+ */
+export function drain(keys: readonly Json[], quietMs: number): Generator {
+  return new Drain(
+    quietMs * NANOS_PER_MS,
+    keys.map((key) => ({ key, due: 0 })),
+  );
+}

@@ -1,0 +1,44 @@
+/**
+ * Streams under many keys: clients publish messages, and read a stream from its beginning. A stream is used for a short
+ * time only, so reads stay cheap. All streams are read again in the end, so old ones must survive later faults.
+ */
+import { streamOrder } from '../../../checkers/index.ts';
+import { fromFunction } from '../../../harness/generator/index.ts';
+import type { Workload } from '../../../harness/run/target.ts';
+import { numbered, updateAndRead } from '../keys.ts';
+import { RATE, type SettleOptions, finalReads, onTwoKeys, requireOptions } from './common.ts';
+
+export interface StreamWorkload extends Workload {
+  /**
+   * The same workload with other options. Throws a UsageError for a wrong one.
+   *
+   * @example stream.with({ settleMs: 5000 })
+   */
+  with(options: SettleOptions): Workload;
+}
+
+const READ_SHARE = 0.1;
+
+const operations = fromFunction((index, { random }) =>
+  random.chance(READ_SHARE) ? { f: 'read', value: null } : { f: 'publish', value: index },
+);
+
+function workloadOf(options: SettleOptions): Workload {
+  requireOptions('stream', options, { settleMs: 'ms' });
+  return {
+    name: 'stream',
+    summary: 'publish to and read streams; acknowledged messages must be kept, in order',
+    operations: {
+      publish: '{ key, value } appends the value to the stream',
+      read: '{ key } returns all messages of the stream, in order',
+    },
+    rate: RATE,
+    generator: (clients) => onTwoKeys(clients, operations),
+    progressGenerator: () => updateAndRead(numbered('publish')),
+    ...finalReads(options),
+    checkers: [streamOrder],
+  };
+}
+
+/** Streams that keep acknowledged messages in order. The client has `publish` and `read`. */
+export const stream: StreamWorkload = { ...workloadOf({}), with: workloadOf };
