@@ -1,6 +1,6 @@
 /**
  * Streams: acknowledged messages are kept, in order. `publish` appends a message to the stream of its key, and no
- * message is published twice. `read` returns the whole stream.
+ * message is published twice. `scan` reads the whole stream.
  *
  * A read may be stale, as that of a replica is, but it must be a beginning of the stream. That is weaker than a
  * linearizable list, and unlike `kafka` it needs no offsets. Each read is passed over a fixed number of times.
@@ -100,7 +100,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
   const messages = new Elements(Message);
   for (const call of callsOf(calls, 'publish')) messages.of(call.invoke.value).attempt(call);
   const shownBy = (read: Answered): Message[] => messagesIn(read).map((value) => messages.of(value));
-  const reads = succeeded(calls, 'read');
+  const reads = succeeded(calls, 'scan');
   const flaws = new Map<string, Found>();
   for (const read of reads) {
     const shown = shownBy(read);
@@ -129,7 +129,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
  */
 export const streamOrder: WorkloadChecker = checkerOf({
   name: 'stream-order',
-  functions: ['publish', 'read'],
+  functions: ['publish', 'scan'],
   prefixClosed: true,
   rules: RULES,
   what: 'acknowledged messages',

@@ -1,15 +1,27 @@
 /**
- * PostgreSQL with synchronous replication, through pg: bank transfers. The first node is the primary, and a commit
- * waits until one standby has applied it. There is no failover. Clients transfer at the primary and read at their own
- * node, so a standby that shows half of a transfer is caught too.
+ * PostgreSQL with synchronous replication, through pg: bank transfers, and transactions on lists. The first node is
+ * the primary, and a commit waits until one standby has applied it. There is no failover. Transactions run at the
+ * primary. Clients read balances at their own node, so a standby that shows half of a transfer is caught too.
  */
 import pg from 'pg';
 import { type Call, type NodeAccess, Refusal, defineTarget, hostAndPort, service } from 'splitbrain';
-import { bank } from 'splitbrain/workloads';
+import { bank, listAppend } from 'splitbrain/workloads';
 
-type Transfer = Call<{ from: string; to: string; amount: number }, { own: pg.Client; primary: pg.Client }>;
+type Connection = { own: pg.Client; primary: pg.Client };
+type Transfer = Call<{ from: string; to: string; amount: number }, Connection>;
+type Step = ['r', number, number[] | null] | ['append', number, number];
+type Txn = Call<Step[], Connection>;
+type Level = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
 
-const SERIALIZATION_FAILURE = '40001';
+/** The codes of a serialization failure and of a deadlock. */
+const ROLLED_BACK = ['40001', '40P01'];
+
+const TABLES = `
+  CREATE TABLE accounts AS SELECT unnest('{a,b,c,d,e,f,g,h}'::text[]) AS name, 100 AS balance;
+  CREATE TABLE lists (name text PRIMARY KEY, elements int[])`;
+const READ = 'SELECT elements FROM lists WHERE name = $1';
+const APPEND =
+  'INSERT INTO lists VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET elements = lists.elements || $2';
 
 const START = `
   PATH=$(echo /usr/lib/postgresql/*/bin):$PATH
@@ -42,11 +54,23 @@ async function balancesAt(client: pg.Client): Promise<Record<string, number>> {
   return Object.fromEntries(rows.map(({ name, balance }) => [name, balance]));
 }
 
-/** The client computes the new balances, so only the isolation level protects them. */
-async function transfer({ connection: { primary }, value }: Transfer, begin: string): Promise<void> {
-  const { from, to, amount } = value;
+async function transaction<T>(primary: pg.Client, level: Level, work: () => Promise<T>): Promise<T> {
   try {
-    await primary.query(begin);
+    await primary.query(`BEGIN ISOLATION LEVEL ${level}`);
+    const result = await work();
+    await primary.query('COMMIT');
+    return result;
+  } catch (error) {
+    await primary.query('ROLLBACK');
+    const isRolledBack = error instanceof pg.DatabaseError && ROLLED_BACK.includes(error.code ?? '');
+    throw isRolledBack ? new Refusal(error.message) : error;
+  }
+}
+
+/** The client computes the new balances, so only the isolation level protects them. */
+function transfer({ connection: { primary }, value }: Transfer, level: Level): Promise<void> {
+  const { from, to, amount } = value;
+  return transaction(primary, level, async () => {
     const balances = await balancesAt(primary);
     if (balances[from] < amount) throw new Refusal('too little money');
     // A fixed order avoids deadlocks.
@@ -54,12 +78,25 @@ async function transfer({ connection: { primary }, value }: Transfer, begin: str
       const balance = balances[name] + (name === to ? amount : -amount);
       await primary.query('UPDATE accounts SET balance = $1 WHERE name = $2', [balance, name]);
     }
-    await primary.query('COMMIT');
-  } catch (error) {
-    await primary.query('ROLLBACK');
-    const isRolledBack = error instanceof pg.DatabaseError && error.code === SERIALIZATION_FAILURE;
-    throw isRolledBack ? new Refusal(error.message) : error;
-  }
+  });
+}
+
+/** A list's name begins with the operation's key, which keeps it apart from the lists of other runs. */
+function txn({ connection: { primary }, key, value }: Txn, level: Level): Promise<Step[]> {
+  return transaction(primary, level, async () => {
+    const done: Step[] = [];
+    for (const step of value) {
+      const name = `${key}/${step[1]}`;
+      if (step[0] === 'append') {
+        await primary.query(APPEND, [name, [step[2]]]);
+        done.push(step);
+      } else {
+        const { rows } = await primary.query<{ elements: number[] }>(READ, [name]);
+        done.push(['r', step[1], rows.at(0)?.elements ?? null]);
+      }
+    }
+    return done;
+  });
 }
 
 export default defineTarget({
@@ -76,6 +113,7 @@ export default defineTarget({
       `--hba_file=${config}/hba.conf`,
       '--synchronous_standby_names=ANY 1 (*)',
       '--synchronous_commit=remote_apply',
+      '--deadlock_timeout=50ms',
       '--hot_standby_feedback=on',
       '--wal_keep_size=1GB',
       '--wal_retrieve_retry_interval=200ms',
@@ -91,31 +129,35 @@ export default defineTarget({
         "SELECT WHERE NOT pg_is_in_recovery() OR (SELECT status FROM pg_stat_wal_receiver) = 'streaming'",
       ),
     leads: (node) => ask(node, 'SELECT WHERE NOT pg_is_in_recovery()'),
-    setup: (node) =>
-      ask(
-        node,
-        "CREATE TABLE accounts AS SELECT unnest('{a,b,c,d,e,f,g,h}'::text[]) AS name, 100 AS balance",
-      ),
+    setup: (node) => ask(node, TABLES),
   }),
   connect: async (node) => ({ own: await open(node), primary: await open(node.nodes[0]) }),
   disconnect: ({ own, primary }) => Promise.all([own.end(), primary.end()]),
   client: {
     read: ({ connection }) => balancesAt(connection.own),
-    transfer: (call: Transfer) => transfer(call, 'BEGIN ISOLATION LEVEL REPEATABLE READ'),
+    transfer: (call: Transfer) => transfer(call, 'REPEATABLE READ'),
+    txn: (call: Txn) => txn(call, 'SERIALIZABLE'),
   },
-  workloads: [bank],
+  workloads: [bank, listAppend.with({ consistency: 'serializable' })],
   claims: [
-    {
-      property: 'every node shows the same total',
-      checker: 'bank',
-      under: { except: ['files', 'bit-flip'] },
-    },
-  ],
+    { property: 'every node shows the same total', checker: 'bank' },
+    { property: 'serializable', checker: 'isolation' },
+    { property: 'committed transactions are kept', checker: 'durability' },
+  ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip'] } })),
   variants: {
     'read-committed': {
-      mistake: 'transfers use the default isolation level, at which one overwrites the balance of another',
+      mistake: 'transactions use the default isolation level, at which one overwrites the balance of another',
       caughtBy: 'bank',
-      client: { transfer: (call: Transfer) => transfer(call, 'BEGIN ISOLATION LEVEL READ COMMITTED') },
+      client: {
+        transfer: (call: Transfer) => transfer(call, 'READ COMMITTED'),
+        txn: (call: Txn) => txn(call, 'READ COMMITTED'),
+      },
+    },
+    'repeatable-read': {
+      mistake:
+        'transactions on lists use snapshot isolation, at which each of two can miss what the other appends',
+      caughtBy: 'isolation',
+      client: { txn: (call: Txn) => txn(call, 'REPEATABLE READ') },
     },
   },
 });

@@ -69,9 +69,12 @@ export function onTwoKeys({ concurrency }: WorkloadOptions, operations: Generato
 }
 
 /** Lets the system catch up, and then reads each key once. */
-export function finalReads(options: SettleOptions): Pick<Workload, 'finalGenerator' | 'finalLimitMs'> {
+export function finalReads(
+  f: string,
+  options: SettleOptions,
+): Pick<Workload, 'finalGenerator' | 'finalLimitMs'> {
   const settleMs = settleMsOf(options);
-  const reads = (): Generator => delay(RETRY_MS, repeat(op('read', FINAL)));
+  const reads = (): Generator => delay(RETRY_MS, repeat(op(f, FINAL)));
   return {
     finalGenerator: ({ keys }) => sequence(sleep(settleMs), readEveryKey(keys, reads)),
     finalLimitMs: settleMs + FINAL_MS,

@@ -85,7 +85,7 @@ function workloadOf(options: IdempotentOptions): Workload {
         () => onAccount,
       ),
     progressGenerator: () => updateAndRead(repeat(op('request', 1))),
-    ...finalReads(options),
+    ...finalReads('read', options),
     checkers: [idempotence],
   };
 }

@@ -1,9 +1,11 @@
 /**
  * Streams under many keys: clients publish messages, and read a stream from its beginning. A stream is used for a short
  * time only, so reads stay cheap. All streams are read again in the end, so old ones must survive later faults.
+ *
+ * The read is called `scan`, so that one client can also serve a workload whose `read` returns something else.
  */
 import { streamOrder } from '../../../checkers/index.ts';
-import { fromFunction } from '../../../harness/generator/index.ts';
+import { fromFunction, op, repeat } from '../../../harness/generator/index.ts';
 import type { Workload } from '../../../harness/run/target.ts';
 import { numbered, updateAndRead } from '../keys.ts';
 import { RATE, type SettleOptions, finalReads, onTwoKeys, requireOptions } from './common.ts';
@@ -20,7 +22,7 @@ export interface StreamWorkload extends Workload {
 const READ_SHARE = 0.1;
 
 const operations = fromFunction((index, { random }) =>
-  random.chance(READ_SHARE) ? { f: 'read', value: null } : { f: 'publish', value: index },
+  random.chance(READ_SHARE) ? { f: 'scan', value: null } : { f: 'publish', value: index },
 );
 
 function workloadOf(options: SettleOptions): Workload {
@@ -30,15 +32,15 @@ function workloadOf(options: SettleOptions): Workload {
     summary: 'publish to and read streams; acknowledged messages must be kept, in order',
     operations: {
       publish: '{ key, value } appends the value to the stream',
-      read: '{ key } returns all messages of the stream, in order',
+      scan: '{ key } returns all messages of the stream, in order',
     },
     rate: RATE,
     generator: (clients) => onTwoKeys(clients, operations),
-    progressGenerator: () => updateAndRead(numbered('publish')),
-    ...finalReads(options),
+    progressGenerator: () => updateAndRead(numbered('publish'), repeat(op('scan'))),
+    ...finalReads('scan', options),
     checkers: [streamOrder],
   };
 }
 
-/** Streams that keep acknowledged messages in order. The client has `publish` and `read`. */
+/** Streams that keep acknowledged messages in order. The client has `publish` and `scan`. */
 export const stream: StreamWorkload = { ...workloadOf({}), with: workloadOf };

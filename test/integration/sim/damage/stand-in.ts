@@ -81,6 +81,7 @@ function newSystem(): Handlers {
       return isNew ? put(key, Number(get(key)) + Number(value)) : {};
     },
     publish: ({ key, value }) => push(key, value),
+    scan: ({ key }) => ({ value: list(key) }),
     topology: () => ({}),
     broadcast: ({ key, message }) => push(key, message),
     add: ({ key, element, delta }) =>
