@@ -12,6 +12,8 @@ type Status = { account_details?: { stream_detail?: { name: string; cluster?: { 
 const ACK_WAIT_MS = 1000;
 const WRONG_REVISION = 10_071;
 const NO_MESSAGES = 404;
+/** NATS acknowledges a message before it is synced. */
+const INTACT_FILES = { except: ['files', 'bit-flip', 'power'] };
 
 /** The driver would otherwise move to other nodes by itself. */
 const open = ({ reach, timeoutMs }: Access): Promise<NatsConnection> =>
@@ -129,7 +131,9 @@ export default defineTarget({
   },
   workloads: [stream, queue.with({ delivery: 'at-least-once', redeliveryMs: ACK_WAIT_MS }), register],
   claims: [
-    { property: 'acknowledged messages are kept, in order', checker: 'stream-order' },
-    { property: 'each message is delivered at least once', checker: 'delivery' },
-  ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip', 'power'] } })),
+    { property: 'acknowledged messages are kept, in order', checker: 'stream-order', under: INTACT_FILES },
+    { property: 'each message is delivered at least once', checker: 'delivery', under: INTACT_FILES },
+    // NATS 2.9 breaks this claim without any fault.
+    { property: 'the key-value store is linearizable', checker: 'linearizable', under: [] },
+  ],
 });

@@ -9,7 +9,6 @@ import {
   type Generator,
   concurrentKeys,
   defer,
-  delay,
   op,
   phases,
   repeat,
@@ -21,7 +20,7 @@ import {
 import { pairCalls } from '../../../harness/history/operation.ts';
 import type { Need, Workload } from '../../../harness/run/target.ts';
 import { updateAndRead } from '../keys.ts';
-import { RETRY_MS, type SettleOptions, finalReads, requireOptions } from './common.ts';
+import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 
 export interface IdempotentOptions extends SettleOptions {
   /**
@@ -40,7 +39,8 @@ export interface IdempotentWorkload extends Workload {
   with(options: IdempotentOptions): Workload;
 }
 
-const ATTEMPTS = 4;
+/** The pauses before the retries of a request. They grow, so that a few retries outlast a node's restart. */
+const BACKOFF_MS = [100, 400, 1500, 4000];
 /** The pause before each key sets the pace. A rate would also pull apart the requests that are meant to race. */
 const PAUSE_MS = 300;
 
@@ -52,7 +52,8 @@ const ROUNDS = {
 };
 
 function send(amount: number): Generator {
-  return untilOk(delay(RETRY_MS, repeat(op('request', amount), ATTEMPTS)));
+  const request = op('request', amount);
+  return untilOk(phases(request, ...BACKOFF_MS.flatMap((ms) => [sleep(ms), request])));
 }
 
 function round(amounts: readonly number[]): Generator {
