@@ -25,10 +25,10 @@ const START = `
   mariadb-install-db --no-defaults --datadir="$DATA" --innodb-log-file-size=16M --skip-test-db
   exec mariadbd "$@" $FIRST`;
 
-const open = ({ reach }: NodeAccess): Promise<mysql.Connection> =>
+const open = ({ reach }: NodeAccess<'sql'>): Promise<mysql.Connection> =>
   mysql.createConnection({ ...hostAndPort(reach.sql), user: 'root' });
 
-async function ask(node: NodeAccess, ...statements: string[]): Promise<void> {
+async function ask(node: NodeAccess<'sql'>, ...statements: string[]): Promise<void> {
   const connection = await open(node);
   try {
     for (const sql of statements) await connection.query(sql);

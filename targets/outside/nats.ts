@@ -110,8 +110,9 @@ export default defineTarget({
     scan,
     enqueue: publish,
     dequeue,
-    async ack({ connection, value, timeoutMs }: Call<{ receipt: string }, NatsConnection>) {
-      await connection.request(value.receipt, '+ACK', { timeout: timeoutMs });
+    async ack({ connection, value, timeoutMs }) {
+      const { receipt } = value as { receipt: string };
+      await connection.request(receipt, '+ACK', { timeout: timeoutMs });
     },
     read: async (call) => (await (await bucket(call)).get(call.key))?.json<number>() ?? null,
     async write(call) {
@@ -129,8 +130,14 @@ export default defineTarget({
       return true;
     },
   },
-  workloads: [stream, queue.with({ delivery: 'at-least-once', redeliveryMs: ACK_WAIT_MS }), register],
+  workloads: [
+    // A replica that was down needs time to catch up.
+    stream.with({ settleMs: 5000 }),
+    queue.with({ delivery: 'at-least-once', redeliveryMs: ACK_WAIT_MS }),
+    register,
+  ],
   claims: [
+    // NATS 2.9 can break these two when its leader is paused or cut off.
     { property: 'acknowledged messages are kept, in order', checker: 'stream-order', under: INTACT_FILES },
     { property: 'each message is delivered at least once', checker: 'delivery', under: INTACT_FILES },
     // NATS 2.9 breaks this claim without any fault.
