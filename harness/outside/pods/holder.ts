@@ -218,7 +218,11 @@ function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreate
       // The holder packs the data after the test (collect.ts).
       Mounts: volume && [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }],
       CapAdd: CAPABILITIES,
-      ExtraHosts: [...(pod.extraHosts ?? []), ...hosts],
+      // The engine adds the pod's own name. A program that listens on each address of a name fails if one comes twice.
+      ExtraHosts: [
+        ...(pod.extraHosts ?? []),
+        ...hosts.filter((host) => host !== `${pod.hostname ?? pod.id}:${ip}`),
+      ],
       PortBindings: byPort((ports) =>
         ports.map(({ outer, loopback }) => ({
           HostIp: loopback ?? published.boundTo,

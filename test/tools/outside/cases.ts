@@ -29,9 +29,10 @@ function promises(
   workloads: string[],
   runtimes: string[],
   interval = '3s',
+  nemesis = 'partition,kill,pause',
 ): Record<string, Case> {
   const all = runtimes.flatMap((runtime) => workloads.map((workload) => ({ workload, runtime })));
-  const faults = { nemesis: 'partition,kill,pause', interval, 'time-limit': '30s' };
+  const faults = { nemesis, interval, 'time-limit': '30s' };
   return Object.fromEntries(
     all.map((one) => [
       `${system}-${one.workload}-${one.runtime}`,
@@ -47,7 +48,9 @@ export const CASES: Readonly<Record<string, Case>> = {
   ...promises('redis', ['register', 'lock'], ['docker', 'process']),
   // A JVM starts slowly. With more faults, the cluster would hardly ever have a quorum.
   ...promises('zookeeper', ['lock'], ['docker'], '6s'),
-  ...promises('postgres', ['bank'], ['docker']),
+  ...promises('postgres', ['bank', 'list-append'], ['docker']),
+  // An election takes several seconds. A leader that is paused or cut off can lose messages, which is a finding below.
+  ...promises('nats', ['stream', 'queue'], ['docker'], '6s', 'kill'),
   // The workload pauses the holders, so this needs no fault. Many clients make many pauses.
   'etcd-finding-paused-holder': {
     system: 'etcd',
@@ -80,6 +83,45 @@ export const CASES: Readonly<Record<string, Case>> = {
     system: 'postgres',
     options: { variant: 'read-committed', nemesis: 'none', rate: '1000', 'time-limit': '5s' },
     finding: { checker: 'bank', kind: /total/ },
+  },
+  'postgres-finding-write-skew': {
+    system: 'postgres',
+    options: {
+      workload: 'list-append',
+      variant: 'repeatable-read',
+      nemesis: 'none',
+      rate: '300',
+      'time-limit': '6s',
+    },
+    finding: { checker: 'isolation', kind: /G2-item/ },
+  },
+  'galera-finding-read-skew': {
+    system: 'galera',
+    options: { nemesis: 'none', rate: '300', 'time-limit': '15s' },
+    finding: { checker: 'isolation', kind: /G-single/ },
+  },
+  // Each pause outlasts an election.
+  'nats-finding-paused-leader': {
+    system: 'nats',
+    options: { schedule: scheduleNamed('paused-leaders'), rate: '60', 'time-limit': '40s' },
+    finding: { checker: 'stream-order', kind: /lost message|diverging read/ },
+  },
+  'nats-finding-truncated-files': {
+    system: 'nats',
+    options: {
+      claims: 'all',
+      nemesis: 'files:truncate@all',
+      interval: '8s',
+      rate: '40',
+      'time-limit': '12s',
+    },
+    finding: { checker: 'stream-order', kind: /lost message/ },
+  },
+  // Stale reads and double updates both occur, and either may come first.
+  'nats-finding-key-value': {
+    system: 'nats',
+    options: { workload: 'register', nemesis: 'none', rate: '300', 'time-limit': '10s' },
+    finding: { checker: 'linearizable', kind: /./ },
   },
 };
 
