@@ -12,6 +12,7 @@
  */
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { show } from '../../harness/history/words.ts';
 import { earlierWords } from '../common/blame.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
@@ -140,7 +141,7 @@ function judgeKey(calls: readonly Call[], options: DeliveryOptions): KeyResult<F
  * `delivery`: false if a message is lost, or taken twice where that is not allowed. `unknown` unless each queue was
  * drained in the end.
  */
-export function delivery(options: DeliveryOptions = {}): WorkloadChecker {
+export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named<'delivery'> {
   return checkerOf({
     name: 'delivery',
     functions: ['enqueue', 'dequeue', ...(options.acks === true ? ['ack'] : [])],

@@ -8,7 +8,6 @@
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
-import type { WorkloadChecker } from '../common/known-functions.ts';
 import {
   type Anomaly,
   type KeyResult,
@@ -124,7 +123,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
  * `idempotence`: false if a request had several effects, or an acknowledged one had none. `unknown` if no request was
  * repeated.
  */
-export const idempotence: WorkloadChecker = checkerOf({
+export const idempotence = checkerOf({
   name: 'idempotence',
   functions: ['request', 'read'],
   prefixClosed: true,

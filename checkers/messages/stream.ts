@@ -10,7 +10,6 @@ import type { Call } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { earlierWords } from '../common/blame.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
-import type { WorkloadChecker } from '../common/known-functions.ts';
 import {
   type Anomaly,
   type KeyResult,
@@ -127,7 +126,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
  * `stream-order`: false if a message is lost, duplicated or out of order, or if reads contradict each other. `unknown`
  * without final reads.
  */
-export const streamOrder: WorkloadChecker = checkerOf({
+export const streamOrder = checkerOf({
   name: 'stream-order',
   functions: ['publish', 'scan'],
   prefixClosed: true,

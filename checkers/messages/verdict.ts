@@ -11,6 +11,7 @@ import { capitalized, plural } from '../../harness/base/words.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
+import type { Named } from '../../harness/history/tag.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
 import { byKey, entriesOf } from '../common/calls.ts';
@@ -41,8 +42,8 @@ export interface KeyResult<Kind extends string> {
   readonly excused?: number;
 }
 
-export interface KeyRules<Kind extends string> {
-  readonly name: string;
+export interface KeyRules<Name, Kind extends string> {
+  readonly name: Name;
   readonly functions: readonly string[];
   /** The rule that each kind of anomaly breaks. Causes come before their usual consequences. */
   readonly rules: Readonly<Record<Kind, string>>;
@@ -53,7 +54,9 @@ export interface KeyRules<Kind extends string> {
   readonly judgeKey: (calls: readonly Call[]) => KeyResult<Kind>;
 }
 
-export function checkerOf<Kind extends string>(keyRules: KeyRules<Kind>): WorkloadChecker {
+export function checkerOf<Name extends string, Kind extends string>(
+  keyRules: KeyRules<Name, Kind>,
+): WorkloadChecker & Named<Name> {
   const { rules, what, remedy, judgeKey, ...rest } = keyRules;
   const judge = (calls: readonly Call[]): Verdict => {
     const keys = byKey(calls).map(judgeKey);
@@ -76,7 +79,7 @@ export function checkerOf<Kind extends string>(keyRules: KeyRules<Kind>): Worklo
     const why = 'Without them, a loss would not show. Look at their errors and latency.';
     return { ...undecided(title, why, verdict.details), examined };
   };
-  return workloadChecker({ ...rest, judge });
+  return workloadChecker({ ...rest, judge }) as WorkloadChecker & Named<Name>;
 }
 
 function explain({ kind, culprit, did, witnesses, mismatch }: Anomaly<string>, rule: string): Problem {

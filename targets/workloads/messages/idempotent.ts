@@ -18,7 +18,8 @@ import {
   untilOk,
 } from '../../../harness/generator/index.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
-import type { Need, Workload } from '../../../harness/run/target.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import type { Need } from '../../../harness/run/target.ts';
 import { updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 
@@ -30,14 +31,24 @@ export interface IdempotentOptions extends SettleOptions {
   readonly repeat?: 'always' | 'after-unknown';
 }
 
-export interface IdempotentWorkload extends Workload {
+const OPERATIONS = {
+  request: {
+    does: '{ key, value } adds the value to the total of the key, once for each key and value',
+    value: is.number,
+  },
+  read: { does: '{ key } returns the total, 0 at first', returns: is.either(is.number, is.null) },
+};
+
+type Requests = TypedWorkload<'idempotent', typeof OPERATIONS, 'idempotence'>;
+
+export type IdempotentWorkload = Requests & {
   /**
    * The same workload with other options. Throws a UsageError for a wrong one.
    *
    * @example idempotent.with({ repeat: 'after-unknown' })
    */
-  with(options: IdempotentOptions): Workload;
-}
+  with(options: IdempotentOptions): Requests;
+};
 
 /** The pauses before the retries of a request. They grow, so that a few retries outlast a node's restart. */
 const BACKOFF_MS = [100, 400, 1500, 4000];
@@ -64,7 +75,7 @@ function round(amounts: readonly number[]): Generator {
   );
 }
 
-function workloadOf(options: IdempotentOptions): Workload {
+function workloadOf(options: IdempotentOptions): Requests {
   requireOptions('idempotent', options, { repeat: Object.keys(ROUNDS), settleMs: 'ms' });
   const rounds = ROUNDS[options.repeat ?? 'always'];
   const onAccount = phases(
@@ -72,13 +83,10 @@ function workloadOf(options: IdempotentOptions): Workload {
     ...rounds.map(round),
     op('read'),
   );
-  return {
+  return defineWorkload({
     name: 'idempotent',
     summary: 'send requests again with the same request key; each must have one effect',
-    operations: {
-      request: '{ key, value } adds the value to the total of the key, once for each key and value',
-      read: '{ key } returns the total, 0 at first',
-    },
+    operations: OPERATIONS,
     generator: () =>
       concurrentKeys(
         rounds[0].length,
@@ -88,7 +96,7 @@ function workloadOf(options: IdempotentOptions): Workload {
     progressGenerator: () => updateAndRead(repeat(op('request', 1))),
     ...finalReads('read', options),
     checkers: [idempotence],
-  };
+  });
 }
 
 /** Requests that are repeated with the same `requestKey`. The client has `request` and `read`. */

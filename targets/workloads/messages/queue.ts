@@ -4,7 +4,7 @@
  */
 import { delivery } from '../../../checkers/index.ts';
 import { fromFunction, onKey } from '../../../harness/generator/index.ts';
-import type { Workload } from '../../../harness/run/target.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { numbered, retried } from '../keys.ts';
 import { acking, drain } from './consumers.ts';
 import { FINAL_MS, RATE, type SettleOptions, onTwoKeys, requireOptions, settleMsOf } from './common.ts';
@@ -19,14 +19,35 @@ export interface QueueOptions extends SettleOptions {
   readonly redeliveryMs?: number;
 }
 
-export interface QueueWorkload extends Workload {
+const enqueue = { does: '{ key, value } puts the value into the queue', value: is.number };
+const DELIVERED = is.object({ message: is.number, receipt: is.json });
+const PLAIN = {
+  enqueue,
+  dequeue: {
+    does: '{ key } takes a message and returns it, null if none is ready',
+    returns: is.either(is.number, is.null),
+  },
+};
+const ACKED = {
+  enqueue,
+  dequeue: {
+    does: '{ key } returns { message, receipt } without an ack, null if no message is ready',
+    returns: is.either(DELIVERED, is.null),
+  },
+  ack: { does: '{ key, value: { message, receipt } } takes the message for good', value: DELIVERED },
+};
+
+type Queues<Declared> = TypedWorkload<'queue', Declared, 'delivery'>;
+
+export type QueueWorkload = Queues<typeof PLAIN> & {
   /**
    * The same workload with other options. Throws a UsageError for a wrong one.
    *
    * @example queue.with({ delivery: 'at-least-once', redeliveryMs: 2000 })
    */
-  with(options: QueueOptions): Workload;
-}
+  with(options: QueueOptions & { readonly redeliveryMs: number }): Queues<typeof ACKED>;
+  with(options: Omit<QueueOptions, 'redeliveryMs'>): Queues<typeof PLAIN>;
+};
 
 const ENQUEUE_SHARE = 0.55;
 /** Each queue begins with so many enqueues. A shorter queue would mostly be empty. */
@@ -42,15 +63,7 @@ const operations = fromFunction((index, { random }) =>
     : { f: 'dequeue', value: null },
 );
 
-const ENQUEUE = '{ key, value } puts the value into the queue';
-const PLAIN = { enqueue: ENQUEUE, dequeue: '{ key } takes a message and returns it, null if none is ready' };
-const ACKED = {
-  enqueue: ENQUEUE,
-  dequeue: '{ key } returns { message, receipt } without an ack, null if no message is ready',
-  ack: '{ key, value: { message, receipt } } takes the message for good',
-};
-
-function workloadOf(options: QueueOptions): Workload {
+function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> {
   requireOptions('queue', options, {
     delivery: ['exactly-once', 'at-least-once'],
     redeliveryMs: 'ms',
@@ -60,7 +73,7 @@ function workloadOf(options: QueueOptions): Workload {
   const acks = redeliveryMs !== undefined;
   // Twice, because a dequeue that has timed out may still arrive, and hide a message once more.
   const quietMs = settleMsOf(options) + 2 * (redeliveryMs ?? 0);
-  return {
+  return defineWorkload({
     name: 'queue',
     summary: `enqueue and dequeue messages; each must be delivered ${promise.replaceAll('-', ' ')}`,
     operations: acks ? ACKED : PLAIN,
@@ -73,8 +86,8 @@ function workloadOf(options: QueueOptions): Workload {
     finalGenerator: ({ keys }) => (acks ? acking(0, drain(keys, quietMs)) : drain(keys, quietMs)),
     finalLimitMs: FINAL_MS + WAITS_MAX * quietMs,
     checkers: [delivery({ atLeastOnce: promise === 'at-least-once', acks })],
-  };
+  });
 }
 
 /** Queues that deliver each message exactly once, or at least once. The client has `enqueue` and `dequeue`. */
-export const queue: QueueWorkload = { ...workloadOf({}), with: workloadOf };
+export const queue = { ...workloadOf({}), with: workloadOf } as QueueWorkload;

@@ -6,18 +6,28 @@
  */
 import { streamOrder } from '../../../checkers/index.ts';
 import { fromFunction, op, repeat } from '../../../harness/generator/index.ts';
-import type { Workload } from '../../../harness/run/target.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { numbered, updateAndRead } from '../keys.ts';
 import { RATE, type SettleOptions, finalReads, onTwoKeys, requireOptions } from './common.ts';
 
-export interface StreamWorkload extends Workload {
+const OPERATIONS = {
+  publish: { does: '{ key, value } appends the value to the stream', value: is.number },
+  scan: {
+    does: '{ key } returns all messages of the stream, in order',
+    returns: is.either(is.list(is.number), is.null),
+  },
+};
+
+type Streams = TypedWorkload<'stream', typeof OPERATIONS, 'stream-order'>;
+
+export type StreamWorkload = Streams & {
   /**
    * The same workload with other options. Throws a UsageError for a wrong one.
    *
    * @example stream.with({ settleMs: 5000 })
    */
-  with(options: SettleOptions): Workload;
-}
+  with(options: SettleOptions): Streams;
+};
 
 const READ_SHARE = 0.1;
 
@@ -25,21 +35,18 @@ const operations = fromFunction((index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'scan', value: null } : { f: 'publish', value: index },
 );
 
-function workloadOf(options: SettleOptions): Workload {
+function workloadOf(options: SettleOptions): Streams {
   requireOptions('stream', options, { settleMs: 'ms' });
-  return {
+  return defineWorkload({
     name: 'stream',
     summary: 'publish to and read streams; acknowledged messages must be kept, in order',
-    operations: {
-      publish: '{ key, value } appends the value to the stream',
-      scan: '{ key } returns all messages of the stream, in order',
-    },
+    operations: OPERATIONS,
     rate: RATE,
     generator: (clients) => onTwoKeys(clients, operations),
     progressGenerator: () => updateAndRead(numbered('publish'), repeat(op('scan'))),
     ...finalReads('scan', options),
     checkers: [streamOrder],
-  };
+  });
 }
 
 /** Streams that keep acknowledged messages in order. The client has `publish` and `scan`. */
