@@ -40,7 +40,12 @@ const RECORD = z.object({
 
 export class RunMarks {
   readonly #file: string;
-  readonly #record: z.infer<typeof RECORD> = { owner: ownMark(), namespace: ownNamespace(), nodes: {}, tags: {} };
+  readonly #record: z.infer<typeof RECORD> = {
+    owner: ownMark(),
+    namespace: ownNamespace(),
+    nodes: {},
+    tags: {},
+  };
 
   constructor(runId: string) {
     this.#file = join(marksDirectory(), `${runId}.json`);
