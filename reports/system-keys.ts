@@ -6,12 +6,14 @@ import { type Json, isJsonObject } from '../harness/base/json.ts';
 import { keyText, show } from '../harness/history/words.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 
-/** A key as `show` writes it. */
-const KEY = String.raw`-?\d+|"(?:[^"\\]|\\.)*"|\[[^[\]]*\]`;
-/** Where checkers name keys. The last three are the words of the model `kv`. */
+/** A key as `show` writes it. A number must not be the beginning of a key that has its prefix already. */
+const KEY = String.raw`-?\d+(?![\w-])|"(?:[^"\\]|\\.)*"|\[[^[\]]*\]`;
+/** Where checkers name keys. */
+const AFTER_WORD = String.raw`(?<=\b[Kk]eys? |\bkeys, [\w ]{1,30}: )(?:${KEY})(?:(?:, | and )(?:${KEY}))*`;
+/** The same, and the words of the model `kv`. Those would take the steps of a transaction for keys. */
 const NAMED = new RegExp(
   [
-    String.raw`(?<=\b[Kk]eys? |\bkeys, [\w ]{1,30}: )(?:${KEY})(?:(?:, | and )(?:${KEY}))*`,
+    AFTER_WORD,
     String.raw`(?<=\bread )(?:${KEY})(?= →)`,
     String.raw`(?<=\b(?:write|append|cas) )(?:${KEY})(?= [\d[])`,
     String.raw`(?<=^|\bstate )(?:${KEY})(?= = )`,
@@ -30,10 +32,24 @@ export function withSystemKeys(record: RunRecord): RunRecord {
     texts.set(show(entry.key), key);
     return { ...entry, key };
   });
-  // Findings on transactions name the keys of their steps, which the client gets as they are.
-  if (history.some(({ f }) => f === 'txn')) return { ...record, history, results };
+  const transactions = record.history.filter(({ f }) => f === 'txn');
+  const hasDurability = results.checks.some(({ checker }) => checker === 'durability');
+  const alone = new Map<string, string>();
+  for (const { key, value } of transactions) {
+    if (key === undefined) continue;
+    for (const [, own = null] of stepsIn(value)) {
+      // `isolation` names a step's key together with that of its operation, and `durability` names it alone.
+      // A name that several operations' keys share stays as it is.
+      const text = JSON.stringify([keyPrefix + keyText(key), own]);
+      texts.set(show([key, own]), text);
+      if (hasDurability) alone.set(show(own), (alone.get(show(own)) ?? text) === text ? text : show(own));
+    }
+  }
+  const named = transactions.length > 0 ? new RegExp(AFTER_WORD, 'g') : NAMED;
   const inText = (text: string): string =>
-    text.replace(NAMED, (keys) => keys.replace(new RegExp(KEY, 'g'), (key) => texts.get(key) ?? key));
+    text.replace(named, (keys) =>
+      keys.replace(new RegExp(KEY, 'g'), (key) => alone.get(key) ?? texts.get(key) ?? key),
+    );
   const renamed = (value: Json, field = ''): Json => {
     if (field === 'key') return texts.get(show(value)) ?? value;
     if (typeof value === 'string') return inText(value);
@@ -42,4 +58,8 @@ export function withSystemKeys(record: RunRecord): RunRecord {
     return Array.isArray(value) ? (value as readonly Json[]).map((item) => renamed(item)) : value;
   };
   return { ...record, history, results: renamed(results as unknown as Json) as unknown as typeof results };
+}
+
+function stepsIn(value: Json): (readonly Json[])[] {
+  return Array.isArray(value) ? value.filter((step) => Array.isArray(step)) : [];
 }

@@ -5,6 +5,9 @@
  * The history keeps every result as it is. A function is blamed only if it has returned the wrong type while no fault
  * was in force, and has never shown that it can return the right one. So a system that begins to return garbage in the
  * middle of a run still fails its checks.
+ *
+ * A correct read may return nothing for an empty key, and a correct `cas` anything when it matches. A system that has
+ * lost all data or matches always then looks like a slip. So such results get a note, and the checkers judge them.
  */
 import { inspect } from 'node:util';
 import { UsageError } from '../base/errors.ts';
@@ -15,7 +18,7 @@ import type { Invocation } from './client.ts';
 import { LEAST_MS, LEAST_TIMES, type MistakeWatch } from './mistakes.ts';
 import type { Shape, Signatures } from './signature.ts';
 
-/** A correct read may return nothing for an empty key, and a correct `cas` may match. But not this often in a row. */
+/** Fewer doubtful results get no note, unless a violation has ended the run. */
 const DOUBTFUL_TIMES = 10;
 
 /** The wrong results of a function that has not yet returned a telling one. */
@@ -24,13 +27,15 @@ interface Suspicion {
   times: number;
   /** Whether a correct function may have returned all of them. */
   isDoubtful: boolean;
-  mistake: () => UsageError;
+  words: () => string;
 }
 
 export class Results {
   readonly #signatures: Signatures;
   readonly #watch: MistakeWatch;
   readonly #proven = new Set<string>();
+  /** Each function with the truth of a result: `cas false`. */
+  readonly #truths = new Set<string>();
   readonly #suspicions = new Map<string, Suspicion>();
 
   constructor(signatures: Signatures, watch: MistakeWatch) {
@@ -43,20 +48,25 @@ export class Results {
     const wanted = this.#wanted(f);
     if (wanted === undefined) return;
     const { time, isCalm, found } = this.#watch;
-    const fits: boolean = wanted.fits(result);
-    if (result !== undefined && fits) {
+    this.#truths.add(`${f} ${Boolean(result)}`);
+    if (result !== undefined && wanted.fits(result)) {
       if (isTelling(result, value)) this.#prove(f);
       return;
     }
+    // A driver's class for numbers becomes a number in the history.
+    const stored = storedOf(result);
+    if (wanted.fits(stored) && isTelling(stored, value)) return this.#prove(f);
     if (!isCalm()) return;
-    const mistake = (): UsageError => mistakeOf(f, result, wanted, code);
-    const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0, isDoubtful: true, mistake };
+    const words = (): string => wordsOn(f, result, wanted, code);
+    const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0, isDoubtful: true, words };
     this.#suspicions.set(f, suspicion);
     suspicion.times++;
-    if (result === undefined || wanted.fits(undefined)) return;
-    if (suspicion.isDoubtful) Object.assign(suspicion, { isDoubtful: false, mistake });
+    // A `cas` that returns both 1 and 0, or 'OK' and null, means no by one of them. Only `false` says that.
+    const isTwofold = this.#truths.has(`${f} ${!result}`);
+    if (wanted.fits(undefined) ? !isTwofold : result === undefined) return;
+    if (suspicion.isDoubtful) Object.assign(suspicion, { isDoubtful: false, words });
     if (suspicion.times >= LEAST_TIMES && time.now() - suspicion.since >= LEAST_MS * NANOS_PER_MS)
-      found(suspicion.mistake());
+      found(mistakeOf(suspicion));
   }
 
   /** Records a `Refusal`. A function that says no in this way need not return false. */
@@ -65,13 +75,17 @@ export class Results {
   }
 
   /**
-   * Throws a UsageError if a function is still suspected when the run ends.
+   * Throws a UsageError if a function is still suspected when the run ends. Returns notes on the doubtful ones.
    *
    * @param isCutShort whether a violation has ended the run, which a single slip may have caused
    */
-  conclude(isCutShort: boolean): void {
-    for (const { isDoubtful, times, mistake } of this.#suspicions.values())
-      if (!isDoubtful || isCutShort || times >= DOUBTFUL_TIMES) throw mistake();
+  conclude(isCutShort: boolean): string[] {
+    const all = [...this.#suspicions.values()];
+    const certain = all.find(({ isDoubtful }) => !isDoubtful);
+    if (certain !== undefined) throw mistakeOf(certain);
+    return all
+      .filter(({ times }) => isCutShort || times >= DOUBTFUL_TIMES)
+      .map(({ words }) => `Check the client first: ${words()}.`);
   }
 
   #wanted(f: string): Shape | undefined {
@@ -97,18 +111,34 @@ function isTelling(result: unknown, given: Json | undefined): boolean {
   return Object.entries(result).some(([name, part]) => isTelling(part, parts[name]));
 }
 
-function mistakeOf(f: string, result: unknown, wanted: Shape, code: unknown): UsageError {
+/** The result as the history would have it. Undefined if JSON cannot hold it. */
+function storedOf(result: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(result));
+  } catch {
+    return undefined;
+  }
+}
+
+function mistakeOf({ words }: Suspicion): UsageError {
+  return new UsageError(
+    `the client's ${words()}. If the system itself answers so, it is broken even without faults`,
+  );
+}
+
+function wordsOn(f: string, result: unknown, wanted: Shape, code: unknown): string {
   const limits = { depth: 2, breakLength: Infinity, compact: true, maxArrayLength: 4, maxStringLength: 50 };
   const given = result === undefined ? 'nothing' : inspect(result, limits);
-  return new UsageError(
-    `the client's function "${f}"${atFunction(code)} returned ${given}, and the workload expects ` +
-      `${wanted.words.replace(' | undefined', '')}; ${remedyFor(result, wanted)}`,
+  return (
+    `function "${f}"${atFunction(code)} returned ${given}, and the workload expects ` +
+    `${wanted.words.replace(' | undefined', '')}; ${remedyFor(result, wanted)}`
   );
 }
 
 function remedyFor(result: unknown, wanted: Shape): string {
   if (wanted.fits(false)) return 'return true or false, as in `return count === 1`';
   if (result === undefined) return 'return what the system has answered, also for an empty key';
+  if (result === null) return 'return a value also for an empty key';
   if (result instanceof Uint8Array) return 'decode the bytes, as in JSON.parse(String(…))';
   if (typeof result === 'object' && wanted.fits(0))
     return 'return the value itself, as in rows[0]?.value ?? null';

@@ -38,6 +38,19 @@ type ValueOf<Declared, F> = F extends (undefined extends Declared ? never : Name
     ? readonly [expected: Json, next: Json]
     : Json;
 
+/** The value with another type for its numbers. */
+type With<Value, Numbers> = Value extends number
+  ? Numbers
+  : Value extends unknown[]
+    ? { [At in keyof Value]: With<Value[At], Numbers> }
+    : Value;
+
+/**
+ * A number that allows `value as string`, as the `Json` of untyped workloads does. No value has the second type.
+ * `NoInfer` keeps the compiler from dropping it.
+ */
+type NumberValue = number | (number & NoInfer<string & { readonly 'is text': never }>);
+
 /**
  * Gives each function the type of its value. A function with a type of its own passes here, and `Fits` checks it. The
  * compiler resolves a conditional type before it has read `connect`, so the functions stand outside of one. The last
@@ -45,7 +58,7 @@ type ValueOf<Declared, F> = F extends (undefined extends Declared ? never : Name
  */
 export type Takes<Declared, Connection, Port extends string> = {
   readonly [F in string & (NamesIn<Declared> | 'cas')]?:
-    | Perform<ValueOf<Declared, F>, Connection, Port>
+    | Perform<With<ValueOf<Declared, F>, NumberValue>, Connection, Port>
     | (F extends NamesIn<Declared> ? CallableFunction : never);
 } & Others<Connection, Port> &
   ([Declared] extends [unknown] ? Partial<Record<NamesIn<Declared> | 'cas', unknown>> : never);
@@ -91,9 +104,13 @@ type WrongIn<Declared, Client> = undefined extends Declared
         }[keyof Client & NamesIn<Declared>]
     : never;
 
-/** Includes false if the function cannot take the value, or cannot return the result. */
+/**
+ * Includes false if the function cannot take the value, or cannot return the result. It may declare a number as text,
+ * because drivers convert it. If it may say no by a `Refusal`, it may say yes by anything but a count.
+ */
 type IsRight<Code, Value, Wanted> = Code extends (call: infer Call) => infer Result
-  ? (Call extends { value: infer Taken } ? MayBe<Taken, Value> : true) | MayReturn<Awaited<Result>, Wanted>
+  ? | (Call extends { value: infer Taken } ? MayBe<Taken, Value | With<Value, number | string>> : true)
+    | MayReturn<Awaited<Result>, undefined extends Wanted ? Wanted | string | object : Wanted>
   : true;
 
 /** A function that only throws passes. One that never returns anything passes only if nothing is wanted. */
@@ -125,15 +142,21 @@ type Overlap<Given, Wanted> = Given extends Wanted
     ? true
     : JsonObject extends Given
       ? true
-      : Wanted extends readonly (infer Item)[]
-        ? Given extends readonly (infer GivenItem)[]
-          ? MayBe<GivenItem, Item>
-          : false
-        : [Given, Wanted] extends [object, object]
-          ? Given extends Iterable<unknown>
-            ? false
-            : MayBe<Given[keyof Given & keyof Wanted], Wanted[keyof Wanted]>
-          : false;
+      : Given extends { toJSON(): infer Stored }
+        ? MayBe<Stored, Wanted>
+        : PartsOverlap<Given, Wanted>;
+
+type PartsOverlap<Given, Wanted> = Wanted extends readonly (infer Item)[]
+  ? Given extends readonly (infer GivenItem)[]
+    ? MayBe<GivenItem, Item>
+    : false
+  : [Given, Wanted] extends [object, object]
+    ? Given extends Iterable<unknown>
+      ? false
+      : (string extends keyof Wanted ? never : keyof Wanted) extends keyof Given
+        ? MayBe<Given[keyof Given & keyof Wanted], Wanted[keyof Wanted]>
+        : false
+    : false;
 
 /** Requires a function for each operation, unless the client's type does not name its functions. */
 export type Complete<Declared, Client> =

@@ -153,8 +153,8 @@ class Drive {
   #watched: readonly string[] | undefined;
   /** The mistake in the target that keeps it from being tested. */
   #mistake: UsageError | undefined;
-  /** Every key that was used, by its canonical form. */
   readonly #results: Results;
+  /** Every key that was used, by its canonical form. */
   readonly #keys = new Map<string, Json>();
   /** Whether the cluster was whole, with settled members, when the faults were last healed. */
   #isWhole = true;
@@ -239,10 +239,11 @@ class Drive {
   async run(): Promise<DriveOutcome> {
     const { signal, follower, note } = this.#request;
     note?.({ startedMs: this.#startedMs });
+    const keyPrefix = this.#cluster.system?.keyPrefix ?? '';
     const stopEarly = (): void => {
       if (follower?.found === undefined) return;
       const { index, ...found } = follower.found;
-      this.#stopEarly({ ...found, operation: index, why: foundWords(follower.found) });
+      this.#stopEarly({ ...found, operation: index, why: foundWords(follower.found, keyPrefix) });
     };
     follower?.signal.addEventListener('abort', stopEarly);
     const lookLast = watchInvariants({
@@ -262,6 +263,7 @@ class Drive {
       this.#problem(title, messageOf(error));
       this.#stop.abort();
     });
+    const doubts: string[] = [];
     try {
       await this.#main();
       await this.#heal();
@@ -269,7 +271,7 @@ class Drive {
       if (!this.#over.aborted && this.#request.final !== false) await this.#final();
       await lookLast();
       if (this.#mistake !== undefined) throw this.#mistake;
-      if (!signal.aborted) this.#results.conclude(this.#early !== undefined);
+      if (!signal.aborted) doubts.push(...this.#results.conclude(this.#early !== undefined));
     } catch (error) {
       // Some faults strike repeatedly until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
@@ -288,8 +290,8 @@ class Drive {
       faults: this.#nemesis.records,
       happened: this.#nemesis.happened,
       problems: this.#problems,
-      notes: this.#cluster.notes ?? [],
-      keyPrefix: this.#cluster.system?.keyPrefix ?? '',
+      notes: [...doubts, ...(this.#cluster.notes ?? [])],
+      keyPrefix,
       ...(this.#early === undefined ? {} : { stopped: this.#early }),
     };
   }
@@ -409,7 +411,8 @@ class Drive {
     observer.phase('final operations on the healed cluster');
     const usualMs = this.#cluster.system && Math.max(FINAL_TIMEOUT_MS, plan.operationTimeoutMs);
     const timeoutMs = plan.finalTimeoutMs ?? usualMs;
-    const limitMs = workload.finalLimitMs ?? Math.max(FINAL_LIMIT_MS, FINAL_TRIES * (timeoutMs ?? 0));
+    const usualLimitMs = workload.finalLimitMs ?? Math.max(FINAL_LIMIT_MS, FINAL_TRIES * (timeoutMs ?? 0));
+    const limitMs = Math.max(usualLimitMs, FINAL_TRIES * (plan.finalTimeoutMs ?? 0));
     await this.#interpret(timeLimit(limitMs, clients(final)), timeoutMs);
   }
 

@@ -59,7 +59,9 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
   const taker = drawTaker(takers, random);
   const mayMiss = target.mayMiss ?? largestMinority;
   const minority = taker === undefined ? 0 : mayMiss(nodes.length);
-  const taken = new Set(random.shuffle(nodes).slice(0, minority));
+  const taken = new Set(
+    (schedule.some(keepsToLast) ? nodes.toReversed() : random.shuffle(nodes)).slice(0, minority),
+  );
   const away = nodes.filter((node) => taken.has(node));
   const alone = nodes.filter((node) => !taken.has(node));
   return {
@@ -71,6 +73,12 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
     },
     generator,
   };
+}
+
+/** Whether the fault has the node spec `same-one` or `same-minority`. The phase must then spare the other nodes too. */
+function keepsToLast({ plan: { kind, parameters } }: ScheduledFault): boolean {
+  const aim = (isJsonObject(parameters) ? parameters['aim'] : undefined) ?? kind;
+  return aim === 'same-one' || aim === 'same-minority';
 }
 
 function largestMinority(nodes: number): number {

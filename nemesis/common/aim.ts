@@ -49,7 +49,7 @@ const SIZE: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
   follower: (nodes) => nodes,
 };
 
-const SAME = 'same-';
+export const SAME = 'same-';
 
 const isLeader = (aim: string): boolean => aim === 'leader' || aim === 'primary';
 

@@ -4,11 +4,12 @@
  * another name.
  */
 import { z } from 'zod';
+import { UsageError } from '../../harness/base/errors.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { Ability } from '../../harness/cluster/cluster.ts';
 import { needsOf, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMED, drawAim, strikeable } from '../common/aim.ts';
+import { AIMED, SAME, drawAim, strikeable } from '../common/aim.ts';
 import { defineFamily, namedPlan, type Range } from '../common/family.ts';
 import { CrashChain, EVERY_MOMENT, type Wish } from './crash-chain.ts';
 
@@ -62,6 +63,8 @@ async function relay(chain: CrashChain, first: NodeId | undefined, wish: () => W
 interface Kind {
   /** Continues "a node dies at a moment, …". */
   readonly words: string;
+  /** True if the chain kills other nodes than those at which it is aimed. */
+  readonly spreads?: boolean;
   readonly steps: (chain: CrashChain) => Promise<void>;
 }
 
@@ -74,6 +77,7 @@ const KINDS = {
   },
   'then-others': {
     words: 'and a majority or all others die in the same instant',
+    spreads: true,
     async steps(chain) {
       const { random } = chain;
       const victim = await firstVictim(chain);
@@ -95,6 +99,7 @@ const KINDS = {
   },
   'then-successor': {
     words: 'the leader if there is one, and its successors die while they take over',
+    spreads: true,
     async steps(chain) {
       const { random } = chain;
       const leader = await chain.ambush(await chain.candidates(true), drawWish(random));
@@ -104,6 +109,7 @@ const KINDS = {
   },
   'then-next': {
     words: 'and comes back when the next node has died',
+    spreads: true,
     async steps(chain) {
       await relay(chain, await firstVictim(chain), () => drawWish(chain.random));
     },
@@ -123,6 +129,7 @@ const KINDS = {
   // Only the last survivor knows how things ended (Skeen, "Determining the Last Process to Fail", TOCS 1985).
   'then-all-in-turn': {
     words: 'the others follow, and the last survivor dies seconds later and returns last',
+    spreads: true,
     async steps(chain) {
       const { random } = chain;
       const gap = (): Promise<void> => chain.pause(random.pick([BRIEFLY_MS, BRIEFLY_MS, SOON_MS]));
@@ -198,7 +205,13 @@ function chainsOf(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean)
     needs: [],
     /** The seed decides the moments and the pauses. */
     parameters: z.strictObject({ ...AIMED, seed: z.number() }),
-    draw: (_, nodes, random, aim = 'all') => ({ ...drawAim(nodes, random, aim), seed: random.int(2 ** 30) }),
+    draw(kind, nodes, random, aim = 'all') {
+      if (aim.startsWith(SAME) && kinds.get(kind)?.spreads === true)
+        throw new UsageError(
+          `${name}:${kind} kills other nodes too, so it cannot keep to ${aim}; choose a kind such as then-restart`,
+        );
+      return { ...drawAim(nodes, random, aim), seed: random.int(2 ** 30) };
+    },
 
     async aim(plan, ledger): Promise<Fault | string> {
       const { aim, nodes: drawn, seed } = plan.parameters;

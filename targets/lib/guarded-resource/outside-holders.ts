@@ -21,8 +21,8 @@ export interface LockProtocol<Grant, Connection = unknown> {
 }
 
 /** The client's functions for a lock. */
-export type Holders<Connection> = Readonly<
-  Record<'acquire' | 'update' | 'release', Perform<Json, Connection, string>>
+export type Holders<Connection, Code = Perform<Json, Connection, string>> = Readonly<
+  Record<'acquire' | 'update' | 'release', Code> & Partial<Record<string, Code>>
 >;
 
 /** One lock in one run. */

@@ -3,6 +3,9 @@ import { allLinks, linkName, type Link } from '../../../harness/cluster/cluster.
 import type { Fault, FaultFamily } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { createRandom } from '../../../harness/base/random.ts';
+import { parseNemesis } from '../../../harness/run/faults/nemesis-spec.ts';
+import { drawSchedule } from '../../../harness/run/faults/schedule.ts';
+import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
 
@@ -250,6 +253,36 @@ describe('fault families', () => {
     assert.match(problem('n1-n1') ?? '', /node n1 is named twice/);
   });
 
+  for (const [aim, last] of [
+    ['same-one', ['n5']],
+    ['same-minority', ['n4', 'n5']],
+  ] as const) {
+    it(`should keep all faults of a schedule to ${aim}, in every family that takes nodes`, () => {
+      const spreads = /^then-(others|successor|next|all-in-turn)$/;
+      const text = faults
+        .filter(({ name }) => !['hunt', 'scenario', 'membership'].includes(name))
+        .map(({ name, kinds, aimed }) => {
+          const actions = Object.keys(kinds).filter(
+            (kind) => !spreads.test(kind) && !Object.hasOwn(AIMS, kind),
+          );
+          const own = [
+            ...('one' in kinds ? [aim] : []),
+            ...(aimed === undefined ? [] : actions.map((kind) => `${kind}@${aim}`)),
+          ];
+          return `${name}:${own.join('+')}`;
+        });
+      const runtime = { name: 'any', abilities: { has: () => true } };
+      const parts = parseNemesis(text.join(), { families: faults, nodes: NODES, runtime });
+      const schedule = drawSchedule(parts, NODES, createRandom(1), { limitMs: 20_000, intervalMs: 1000 });
+      assert.equal(new Set(schedule.map(({ plan }) => plan.family)).size, text.length);
+      for (const { plan } of schedule)
+        assert.deepEqual(plan.parameters.nodes ?? plan.parameters, last, `${plan.family}:${plan.kind}`);
+      const others = (given) => familyOf('crash-point').plan('then-others', NODES, createRandom(1), given);
+      assert.throws(() => others(aim), /kills other nodes too, so it cannot keep to same-/);
+      assert.equal(others('one').parameters.nodes.length, 1);
+    });
+  }
+
   it('should cut what a partition spells out: one way, or nodes by spec', async () => {
     const cutBy = async (kind: string): Promise<string[]> => {
       const cluster = clusterWithLeader();
@@ -257,6 +290,7 @@ describe('fault families', () => {
       await inject(cluster, 'partition', kind);
       return [...cluster.cutNow].sort();
     };
+    assert.deepEqual(await cutBy('same-minority'), await cutBy('n4-n5'));
     assert.deepEqual(await cutBy('n1>n2-n3/n3>n1'), ['n1>n2', 'n1>n3', 'n3>n1']);
     assert.equal((await cutBy('minority')).length, 12);
     assert.equal((await cutBy('minority-third')).length, 8);

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { withSystemKeys } from '../../../reports/system-keys.ts';
 
-function recordOf(explanation: string, { keyPrefix = 'run-', f = 'read' } = {}) {
-  const history = [1, 2, ['set', 1], 'progress'].map((key) => ({ f, key, value: 1 }));
+function recordOf(explanation: string, keyPrefix = 'run-') {
+  const history = [1, 2, ['set', 1], 'progress'].map((key) => ({ f: 'read', key, value: 1 }));
   const checks = [{ problems: [{ key: 1, culprit: 1, explanation }] }];
   return { history, results: { checks, ...(keyPrefix !== '' && { keyPrefix }) } };
 }
@@ -26,6 +26,7 @@ describe('keys in reports', () => {
       'read 1 → 2 in the state 1 = 1 after write 1 2',
       'read run-1 → 2 in the state run-1 = 1 after write run-1 2',
     ],
+    ['key 1st-run-2 fails'],
     ['read → 1 in the state 2 after write 1 (index 2) and cas 1 → 2'],
   ]) {
     it(`should say: ${shown}`, () => {
@@ -33,8 +34,21 @@ describe('keys in reports', () => {
     });
   }
 
-  it('should stay as they are without a prefix, and in findings on transactions', () => {
-    for (const record of [recordOf('Key 1', { keyPrefix: '' }), recordOf('Key 1', { f: 'txn' })])
-      assert.deepEqual(withSystemKeys(record).results.checks, record.results.checks);
+  it('should stay as they are without a prefix', () => {
+    const record = recordOf('Key 1', '');
+    assert.deepEqual(withSystemKeys(record), record);
   });
+
+  for (const [checker, stored, shown] of [
+    ['isolation', 'T1 appended 2 to key [1,2]', 'T1 appended 2 to key ["run-1",2]'],
+    ['durability', 'append 1 to key 2, and to key 7', 'append 1 to key ["run-1",2], and to key 7'],
+    ['linearizable', 'Key 2: read 2 → nil', 'Key run-2: read 2 → nil'],
+  ]) {
+    it(`should name the steps of transactions in a finding of ${checker}`, () => {
+      const txn = (key, ...own) => ({ f: 'txn', key, value: own.map((name) => ['r', name, null]) });
+      const results = { keyPrefix: 'run-', checks: [{ checker, summary: stored }] };
+      const renamed = withSystemKeys({ history: [txn(1, 2, 7), txn(2, 7)], results });
+      assert.equal(renamed.results.checks[0].summary, shown);
+    });
+  }
 });

@@ -27,9 +27,10 @@ describe("results of an outside system's client", () => {
     [register, 'read', null, [5n], 5, /returned 5n, .*Number\(/],
     [register, 'read', null, [Buffer.from('5')], 5, /returned <Buffer 35>, .*decode the bytes/],
     [register, 'read', null, [[{ v: 5 }]], 5, /returned \[ { v: 5 } \], .*the value itself/],
-    [register, 'read', null, often(undefined), 5, /returned nothing, .*return what the system has answered/],
-    [register, 'cas', [1, 2], often(1), false, /"cas" returned 1, .* expects boolean; return true or false/],
-    [register, 'cas', [1, 2], [true, ...often(undefined)], false, /"cas" returned nothing/],
+    [register, 'read', null, ['5'], { toJSON: () => 5 }, /If the system itself answers so/],
+    [register, 'cas', [1, 2], [1, 0], false, /"cas" returned 0, .* expects boolean; return true or false/],
+    [register, 'cas', [1, 2], ['OK', null], false, /"cas" returned null/],
+    [register, 'cas', [1, 2], [true, undefined], false, /"cas" returned nothing/],
     [counter, 'read', null, [0, '1'], 1, /returned '1', .* expects number;/],
     [append, 'read', null, [[], ['1']], [1], /returned \[ '1' \], .* expects number\[\] \| null/],
     [append, 'read', null, ['[1]'], [1], /JSON.parse/],
@@ -46,7 +47,7 @@ describe("results of an outside system's client", () => {
       ]) {
         const corrupt = watching(workload, f, value);
         corrupt.give(...all);
-        corrupt.results.conclude(true);
+        assert.deepEqual(corrupt.results.conclude(true), []);
       }
     });
   }
@@ -64,15 +65,24 @@ describe("results of an outside system's client", () => {
     const { state, results, give } = watching(register, 'read');
     state.isCalm = false;
     give(...often('garbage'));
-    results.conclude(true);
+    assert.deepEqual(results.conclude(true), []);
   });
 
-  it('should let a few reads return nothing, unless a violation has ended the run', () => {
-    const { results, give } = watching(register, 'read');
-    give(undefined, undefined);
-    results.conclude(false);
-    assert.throws(() => results.conclude(true), /returned nothing/);
-  });
+  for (const [f, result, note] of [
+    ['read', undefined, /^Check the client first: function "read" returned nothing/],
+    ['cas', 'OK', /^Check the client first: function "cas" returned 'OK'/],
+  ]) {
+    it(`should only note a ${f} that a broken system explains too, if it is frequent or may have ended the run`, () => {
+      const { state, results, give } = watching(register, f);
+      give(result, result);
+      assert.deepEqual(results.conclude(false), []);
+      assert.match(results.conclude(true)[0], note);
+      state.ms = 5000;
+      give(...often(result));
+      assert.match(results.conclude(false)[0], note);
+      assert.deepEqual(state.found, []);
+    });
+  }
 
   it('should take a refusal as the no of a cas, but not as the value of a read', () => {
     const [cas, read] = ['cas', 'read'].map((f) => {
@@ -81,7 +91,7 @@ describe("results of an outside system's client", () => {
       results.refused(f);
       return results;
     });
-    cas.conclude(true);
+    assert.deepEqual(cas.conclude(true), []);
     assert.throws(() => read.conclude(false), /returned 'OK'/);
   });
 

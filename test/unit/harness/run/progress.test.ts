@@ -114,6 +114,18 @@ describe('progress phase', () => {
     });
   }
 
+  it('should take the last nodes away if a fault keeps to them, and drawn ones otherwise', () => {
+    const awayAfter = (kind, parameters) =>
+      ['1', '2', '3'].map((seed) => {
+        const schedule = [{ id: 0, start: 0, end: 1, plan: { family: 'any', kind, parameters } }];
+        const request = { plan: planFor(5, { seed }), target, workload, schedule, families: faults };
+        return planProgress(request).start.away.join();
+      });
+    assert.deepEqual(new Set(awayAfter('same-one', ['n5'])), new Set(['n4,n5']));
+    assert.deepEqual(new Set(awayAfter('truncate', { aim: 'same-minority' })), new Set(['n4,n5']));
+    assert.ok(new Set(awayAfter('truncate', { aim: 'minority' })).size > 1);
+  });
+
   it('should ask until the limit is over if there is no progress, and then bring the others back', async () => {
     const cluster = clusterOf(3);
     cluster.answer = () => Promise.resolve({ kind: 'refused', error: 'no leader', details: {} });
