@@ -8,8 +8,9 @@ import type { RunRecord } from '../harness/store/reporter.ts';
 
 /** A key as `show` writes it. A number must not be the beginning of a key that has its prefix already. */
 const KEY = String.raw`-?\d+(?![\w-])|"(?:[^"\\]|\\.)*"|\[[^[\]]*\]`;
+const KEYS = `(?:${KEY})(?:(?:, | and )(?:${KEY})(?! other| more))*`;
 /** Where checkers name keys. */
-const AFTER_WORD = String.raw`(?<=\b[Kk]eys? |\bkeys, [\w ]{1,30}: )(?:${KEY})(?:(?:, | and )(?:${KEY}))*`;
+const AFTER_WORD = String.raw`(?<=\b[Kk]eys? |\bkeys, [\w ]{1,30}: )${KEYS}`;
 /** The same, and the words of the model `kv`. Those would take the steps of a transaction for keys. */
 const NAMED = new RegExp(
   [

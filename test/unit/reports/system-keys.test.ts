@@ -27,6 +27,7 @@ describe('keys in reports', () => {
       'read run-1 → 2 in the state run-1 = 1 after write run-1 2',
     ],
     ['key 1st-run-2 fails'],
+    ['on key 1 and 2 other keys', 'on key run-1 and 2 other keys'],
     ['read → 1 in the state 2 after write 1 (index 2) and cas 1 → 2'],
   ]) {
     it(`should say: ${shown}`, () => {

@@ -89,14 +89,15 @@ describe('runTest', () => {
       assert.ok(existsSync(join(directory, file)), file);
   });
 
-  for (const [finalLimitMs, count] of [
+  for (const [finalLimitMs, count, finalTimeoutMs] of [
     [undefined, 1],
     [20, 0],
+    [20, 1, 5000],
   ] as const) {
     it(`should begin ${count} late final reads with the limit ${finalLimitMs ?? 'the default'}`, async () => {
       const finalGenerator = () => sequence(sleep(100), op('read', 'late'));
       const workload = { ...target.workloads[0], finalGenerator, finalLimitMs };
-      const { history } = await run({ workload });
+      const { history } = await run({ workload, plan: { ...plan, finalTimeoutMs } });
       assert.equal(history.filter(({ type, value }) => type === 'invoke' && value === 'late').length, count);
     });
   }
