@@ -49,13 +49,17 @@ export class Results {
     if (wanted === undefined) return;
     const { time, isCalm, found } = this.#watch;
     this.#truths.add(`${f} ${Boolean(result)}`);
-    if (result !== undefined && wanted.fits(result)) {
+    const fits: boolean = wanted.fits(result);
+    if (result !== undefined && fits) {
       if (isTelling(result, value)) this.#prove(f);
       return;
     }
     // A driver's class for numbers becomes a number in the history.
     const stored = storedOf(result);
-    if (wanted.fits(stored) && isTelling(stored, value)) return this.#prove(f);
+    if (wanted.fits(stored) && isTelling(stored, value)) {
+      this.#prove(f);
+      return;
+    }
     if (!isCalm()) return;
     const words = (): string => wordsOn(f, result, wanted, code);
     const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0, isDoubtful: true, words };

@@ -27,20 +27,17 @@ export type Among<Given extends string, Known extends string> = string extends G
 
 /**
  * A text as after `--nemesis`, or else what the compiler should say is expected. With `MayBeOwn`, a name may be that of
- * the user's own family, so only a misspelt stock name is wrong. Without the first case, TypeScript 7 infers no names
- * from the list in a claim.
+ * the user's own family, so only a misspelt stock name is wrong.
  */
-export type Faults<Given extends string, MayBeOwn = false> = string extends Given
-  ? Given
-  : Given extends unknown
-    ? [Wrong<FamiliesIn<Given>, MayBeOwn>] extends [never]
-      ? Given
-      : NoInfer<
-          Given extends FamiliesIn<Given>
-            ? FaultName
-            : `there is no fault ${Wrong<FamiliesIn<Given>, MayBeOwn>}`
-        >
-    : never;
+export type Faults<Given extends string, MayBeOwn = false> = Given extends unknown
+  ? [Wrong<FamiliesIn<Given>, MayBeOwn>] extends [never]
+    ? Given
+    : NoInfer<
+        Given extends FamiliesIn<Given>
+          ? FaultName
+          : `there is no fault ${Wrong<FamiliesIn<Given>, MayBeOwn>}`
+      >
+  : never;
 
 /** Such a text, or a list of them. */
 export type EachFaults<Given> = Given extends string

@@ -295,7 +295,8 @@ export function defineTarget<
     Workloads,
     Checkers,
     CheckerOf<CheckerName, Workloads, Checkers, Module>,
-    Faults<Family, [Module] extends [never] ? false : true>,
+    // Without this condition, TypeScript 7 infers no names from the list in a claim.
+    string extends Family ? Family : Faults<Family, [Module] extends [never] ? false : true>,
     Faults<Nemesis>
   > &
     Parts<
