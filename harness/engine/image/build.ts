@@ -13,6 +13,7 @@ import { formatDuration } from '../../base/time.ts';
 import { tarOf } from '../docker/archive.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { withLock } from './lock.ts';
+import { openSession } from './session.ts';
 
 export const BUILD_TIMEOUT_MS = 10 * 60_000;
 /** The number of this builder in the engine's API. */
@@ -82,8 +83,19 @@ export function buildImage(
   signal: AbortSignal,
 ): Promise<void> {
   return engine.within(BUILD_TIMEOUT_MS, signal).ask(`build image ${options.t}`, async (docker) => {
-    const all = { ...options, forcerm: true, abortSignal: signal };
-    await finish(docker, await docker.buildImage(context, all), options.version === BUILDKIT);
+    const isBuildKit = options.version === BUILDKIT;
+    const session = isBuildKit ? await openSession(docker, signal) : undefined;
+    // BuildKit answers while it reads. A proxy in Go, as in Docker Desktop, then drops the rest of the context, unless
+    // the connection is to be closed anyway.
+    Object.assign(docker.modem, { headers: { Connection: 'close' } });
+    // dockerode would open a session of its own if the version were a string.
+    const own: object = { ...(session && { session: session.id, version: Number(BUILDKIT) }) };
+    const all = { ...options, ...own, forcerm: true, abortSignal: signal };
+    try {
+      await finish(docker, await docker.buildImage(context, all), isBuildKit);
+    } finally {
+      session?.close();
+    }
   });
 }
 

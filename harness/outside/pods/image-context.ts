@@ -31,7 +31,13 @@ export async function readContext(directory: string, dockerfile: string): Promis
   return {
     dockerfile: inside,
     pack() {
-      const archive = new Pack({ cwd: directory, noDirRecurse: true, strict: true });
+      const archive = new Pack({
+        cwd: directory,
+        noDirRecurse: true,
+        strict: true,
+        // `docker build` gives all files to root. BuildKit keeps the owners that an archive has.
+        onWriteEntry: ({ stat }) => Object.assign(stat ?? {}, { uid: 0, gid: 0 }),
+      });
       for (const entry of entries) archive.add(entry);
       return Readable.from(archive.end());
     },

@@ -1,6 +1,6 @@
 /** The images of outside systems: by name, from Debian's packages, and from a Dockerfile. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -99,14 +99,18 @@ describe('the image of an outside system', () => {
       b: '',
     });
     write({ '.dockerignore': 'a' });
-    assert.equal(await useUp(await ensure({ build }), 'stat -c %a /a; cat /seen'), '751\nDockerfile\na\n');
+    // An id this large takes an extra header, and BuildKit would not see that the context is an archive.
+    if (process.geteuid() === 0)
+      for (const name of ['Dockerfile', 'a']) chownSync(join(build, name), 2 ** 22, 7);
+    const seen = await useUp(await ensure({ build }), 'stat -c %a,%u,%g /a; cat /seen');
+    assert.equal(seen, '751,0,0\nDockerfile\na\n');
   });
 
   it('should be built by the classic builder if the engine has no BuildKit', async () => {
     const absent = Object.assign(new Error('page not found'), { statusCode: 404 });
     const classic = new ChangedEngine(engine.address, (docker) => ({
       buildImage: (file: Readable, options: Docker.ImageBuildOptions) =>
-        options.version === '2' ? Promise.reject(absent) : docker.buildImage(file, options),
+        options.version !== undefined ? Promise.reject(absent) : docker.buildImage(file, options),
     }));
     const watch = () => ({ progress: () => undefined, signal: new AbortController().signal });
     write({ Dockerfile: `FROM ${base}\n${BUILDKIT_ONLY}`, a: 'plain' });

@@ -1,0 +1,47 @@
+/**
+ * The session of a build with BuildKit: a connection on which the engine calls us by gRPC. Before it pulls a base image
+ * or the frontend of `# syntax=`, it asks there for a login, and fails if the session is gone.
+ *
+ * dockerode's own session does not answer health checks, so engines close it after 1 to 10 s.
+ */
+import { randomUUID } from 'node:crypto';
+import { performServerHandshake } from 'node:http2';
+import type { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type Docker from 'dockerode';
+
+/** An empty answer to these calls means "alive", and "no login". */
+const ANSWERED = ['/grpc.health.v1.Health/Check', '/moby.filesync.v1.Auth/Credentials'];
+/** A gRPC frame with a message of no bytes. */
+const EMPTY = Buffer.alloc(5);
+const [OK, UNIMPLEMENTED] = ['0', '12'];
+
+interface Session {
+  readonly id: string;
+  close(): void;
+}
+
+export async function openSession(docker: Docker, abortSignal: AbortSignal): Promise<Session> {
+  const id = randomUUID();
+  const socket = (await promisify(docker.modem.dial.bind(docker.modem))({
+    method: 'POST',
+    path: '/session',
+    hijack: true,
+    headers: { Upgrade: 'h2c', 'X-Docker-Expose-Session-Uuid': id },
+    statusCodes: {},
+    abortSignal,
+  })) as Duplex;
+  // If the connection breaks, the build reports it.
+  const session = performServerHandshake(socket).on('error', () => undefined);
+  session.on('stream', (call, { ':path': path = '' }) => {
+    const isAnswered = ANSWERED.includes(path);
+    call.on('error', () => undefined).resume();
+    call.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+    call.once('wantTrailers', () => call.sendTrailers({ 'grpc-status': isAnswered ? OK : UNIMPLEMENTED }));
+    call.end(isAnswered ? EMPTY : undefined);
+  });
+  // Node.js reads the first bytes in the next tick, and throws if the session is gone by then.
+  await setImmediate();
+  return { id, close: () => session.destroy() };
+}
