@@ -37,8 +37,8 @@ export async function diagnose(): Promise<Finding[]> {
 
 async function diagnoseLoopDevices(): Promise<Finding> {
   const name = 'Loop devices';
-  const { loopDiskObstacle } = await import('../engine/process/loop-disk.ts');
-  const obstacle = loopDiskObstacle();
+  const { tryLoopDisk } = await import('../engine/process/loop-disk.ts');
+  const obstacle = tryLoopDisk();
   if (obstacle === undefined) return { name, status: 'ok', detail: 'ext4 can be mounted' };
   return { name, status: 'limited', detail: obstacle, cost: 'outside systems cannot suffer the fault power' };
 }

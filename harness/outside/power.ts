@@ -6,7 +6,7 @@ import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { oneAtATime, settleAll } from '../base/settle.ts';
 import { emulated, type DiskTrouble, type Parts, type Runtime } from '../cluster/cluster.ts';
-import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle } from '../engine/process/loop-disk.ts';
+import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle, whyUnmade } from '../engine/process/loop-disk.ts';
 import type { RunMarks } from '../engine/process/marks.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Site } from './deployment.ts';
@@ -58,9 +58,13 @@ export class Power {
   mount(node: NodeId, marks: RunMarks, sizeMiB = DISK_MIB): string {
     if (sizeMiB < LOOP_MIB_MIN)
       throw new UsageError(`system.diskMiB: the fault power needs at least ${LOOP_MIB_MIN}, not ${sizeMiB}`);
-    const disk = new LoopDisk(marks.privateDirectory(node, 'disk'), sizeMiB);
-    this.#supplies.set(node, { disk, serially: oneAtATime() });
-    return disk.data;
+    try {
+      const disk = new LoopDisk(marks.privateDirectory(node, 'disk'), sizeMiB);
+      this.#supplies.set(node, { disk, serially: oneAtATime() });
+      return disk.data;
+    } catch (error) {
+      throw new UsageError(`the fault power is impossible, because ${whyUnmade(error)}`, { cause: error });
+    }
   }
 
   /** Call when the test begins. A real machine would have written the files of its installation long ago. */

@@ -28,8 +28,8 @@ export function resolveCommand(command: string, base: string, field = 'system.co
   return file;
 }
 
-export function findOnPath(name: string): string | undefined {
-  const directories = (process.env['PATH'] ?? '').split(delimiter).filter((directory) => directory !== '');
+export function findOnPath(name: string, path = process.env['PATH'] ?? ''): string | undefined {
+  const directories = path.split(delimiter).filter((directory) => directory !== '');
   return directories
     .map((directory) => resolve(directory, name))
     .find((file) => allows(file, constants.X_OK));

@@ -8,12 +8,13 @@
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
+import { findOnPath } from './command.ts';
 import { RunMarks } from './marks.ts';
 
 /** A smaller file system has no room for a journal. */
@@ -145,27 +146,41 @@ function removeOthers(live: string, after: string): void {
   }
 }
 
-let tried: { readonly obstacle: string | undefined } | undefined;
+/** The bit of the capability that mounting needs. */
+const CAP_SYS_ADMIN = 1n << 21n;
+const MAY_MOUNT = 'run `modprobe loop`, or use a machine that may mount';
 
-/** Why this machine cannot make such a disk, and the remedy. The first call finds out by making one. */
+/** Why this machine cannot make such a disk, and the remedy. Mounts nothing, so it misses rare obstacles. */
 export function loopDiskObstacle(): string | undefined {
   if (process.platform !== 'linux') return 'it needs loop devices: run splitbrain on Linux, as root';
-  if (process.geteuid?.() !== 0) return 'only root may mount a loop device: run splitbrain with sudo';
-  return (tried ??= { obstacle: tryDisk() }).obstacle;
+  // sudo has a PATH of its own, which often lacks the user's Node.js.
+  if (process.geteuid?.() !== 0)
+    return 'only root may mount a loop device: run sudo env "PATH=$PATH" npx splitbrain …';
+  const capabilities = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
+  if ((BigInt(`0x${capabilities}`) & CAP_SYS_ADMIN) === 0n)
+    return 'this process may not mount: run splitbrain outside a container, or in a privileged one';
+  if (!existsSync('/dev/loop-control')) return `there is no /dev/loop-control: ${MAY_MOUNT}`;
+  const missing = ['mkfs.ext4', 'mount', 'mountpoint'].find((name) => !findOnPath(name, COMMAND.env.PATH));
+  return missing && `there is no ${missing}: install e2fsprogs and util-linux`;
 }
 
-function tryDisk(): string | undefined {
+/** The reason and the remedy, for an error of the constructor of `LoopDisk`. */
+export function whyUnmade(error: unknown): string {
+  const [reason] = ((error as { stderr?: string | null }).stderr ?? messageOf(error)).split('\n');
+  return `a loop device could not be mounted (${reason}): ${MAY_MOUNT}`;
+}
+
+/** As `loopDiskObstacle`, but finds out for certain, by making a disk. */
+export function tryLoopDisk(): string | undefined {
+  const obstacle = loopDiskObstacle();
+  if (obstacle !== undefined) return obstacle;
   let marks: RunMarks | undefined;
   try {
     marks = new RunMarks(`trial-${randomUUID()}`);
     new LoopDisk(marks.privateDirectory(), LOOP_MIB_MIN);
     return undefined;
   } catch (error) {
-    const { code, path, stderr } = error as NodeJS.ErrnoException & { stderr?: string | null };
-    if (code === 'ENOENT' && path?.includes('/') === false)
-      return `there is no ${path}: install e2fsprogs and util-linux`;
-    const [reason] = (stderr ?? messageOf(error)).split('\n');
-    return `a trial with a loop device failed (${reason}): run \`modprobe loop\`, or use a machine that may mount`;
+    return whyUnmade(error);
   } finally {
     marks?.remove();
   }

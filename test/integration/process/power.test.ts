@@ -79,6 +79,24 @@ describe('power loss of local processes', () => {
     await until(() => loopImages(`/${idler.plan.runId}.`).length === 0);
   });
 
+  it('should restore links, owners and special files, and write through no link', async () => {
+    await using idler = new Idler();
+    const { at, cluster, plan } = idler;
+    await cluster.start();
+    const outside = join(plan.directory, 'outside');
+    fs.mkdirSync(outside);
+    const run = (script: string): string =>
+      execFileSync('sh', ['-ec', script, 'sh', outside], { cwd: at(), encoding: 'utf8' });
+    const list = 'find . ! -type d -printf "%p %y %m %U %n %s %l\\n" | sort; cat one two file dir/file';
+    const synced =
+      run(`echo a > one; ln one two; ln one three; chown 5 one; chmod 4750 one; truncate -s 1G sparse
+      mkdir dir; echo b > dir/file; echo c > file; ln -s nowhere dangling; mkfifo pipe; sync -f .; ${list}`);
+    run(`echo x >> two; rm three; chown 6 one; rm -r dir file dangling pipe
+      ln -s "$1" dir; ln -s "$1/file" file; ln -s nowhere new; mkdir dangling`);
+    assert.equal((await idler.cut()).confirmed, true);
+    assert.deepEqual([run(list), fs.readdirSync(outside)], [synced, []]);
+  });
+
   it('should not count a cut of a node that keeps nothing in its data directory', async () => {
     await using idler = new Idler();
     await idler.cluster.start();

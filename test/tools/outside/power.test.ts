@@ -56,6 +56,18 @@ describe('power loss of outside systems', function () {
       expect(true, ETCD, 'power', [where, '--time-limit=25s']));
   }
 
+  it('should mount only for power, and refuse it by name if that fails', async () => {
+    const mount = join(store.path, 'mount');
+    writeFileSync(mount, '#!/bin/sh\ntouch "$0.ran"; echo denied >&2; exit 32\n', { mode: 0o755 });
+    const env = { PATH: `${store.path}:${process.env.PATH}` };
+    await expect(true, JOURNAL, 'kill', ['--runtime=process'], env);
+    assert.equal(existsSync(`${mount}.ran`), false);
+    const args = ['test', JOURNAL, '--runtime=process', '--nemesis=power', '--out', store.path];
+    const { code, stderr } = await splitbrain(args, { env });
+    assert.deepEqual([code, existsSync(`${mount}.ran`)], [254, true], stderr);
+    assert.match(stderr, /the fault power is impossible, .*\(denied\)/);
+  });
+
   it('should pass Redis with appendfsync always, and fail it with appendfsync no', async () => {
     await expect(true, join(FIXTURES, 'redis.ts'), 'power', []);
     await expect(false, join(FIXTURES, 'redis.ts'), 'power', [NO_SYNC]);
