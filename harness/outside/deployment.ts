@@ -9,6 +9,11 @@ import type { NodeId } from '../node/program.ts';
 import type { Access, NodeAddresses } from '../cluster/access.ts';
 import type { OutputLog } from './output-log.ts';
 
+export interface AllAddresses extends NodeAddresses {
+  /** Further addresses that lead to the node: the ports of the host that a compose file advertises. */
+  readonly published?: readonly string[];
+}
+
 export interface Site {
   /** The log of a node, or of a bystander (see `Deployment.bystanders`). */
   readonly log: (node: NodeId) => OutputLog;
@@ -37,7 +42,7 @@ export interface Deployment
   /** Starts the program of a node that is down, on its old data. Does not wait until it serves. */
   restart(node: NodeId): Promise<void>;
   /** Available once `start` has resolved. The addresses never change. */
-  addresses(node: NodeId): NodeAddresses;
+  addresses(node: NodeId): AllAddresses;
   /** Whether the program itself, and not a proxy, listens on its first port. True if it runs and has no port. */
   isListening(node: NodeId): Promise<boolean>;
   /** An observation that may explain why the node is not ready. */

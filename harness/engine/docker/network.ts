@@ -58,7 +58,7 @@ export async function createNetwork(
     throw new UsageError(
       `${demanded.place}: the fixed addresses need the subnet ${demanded.cidr}, but it overlaps with ` +
         `${neighbour ?? 'a network that exists (docker network ls)'}. Remove the network of your own stack ` +
-        '(docker compose down), wait for the other test, or choose another subnet.',
+        '(docker compose down), or choose another subnet.',
     );
   }
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {

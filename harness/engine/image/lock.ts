@@ -1,6 +1,6 @@
 /**
  * A lock between processes: a file that holds its owner's mark (../owner.ts). When several runs start on a new machine,
- * only one builds the image. A lock whose owner has died is taken over.
+ * only one builds the image, and runs that need the same port take turns. A lock whose owner has died is taken over.
  *
  * The lock saves work and is not needed for correctness (image.ts): when two processes take over the same dead lock at
  * the same moment, both may go on.
@@ -21,6 +21,16 @@ export interface LockOptions {
 
 /** Runs the work while holding the lock file at this path. Rejects with a HarnessError on a timeout. */
 export async function withLock<T>(path: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
+  const release = await takeLock(path, options);
+  try {
+    return await work();
+  } finally {
+    release();
+  }
+}
+
+/** As `withLock`, but holds the lock until the returned function is called. */
+export async function takeLock(path: string, options: LockOptions): Promise<() => void> {
   const deadline = performance.now() + options.timeoutMs;
   let waiting = false;
   for (let owner = take(path); owner !== undefined; owner = take(path)) {
@@ -34,11 +44,7 @@ export async function withLock<T>(path: string, options: LockOptions, work: () =
     waiting = true;
     await sleep(POLL_MS);
   }
-  try {
-    return await work();
-  } finally {
-    rmSync(path, { force: true });
-  }
+  return () => rmSync(path, { force: true });
 }
 
 /** Takes the lock, or returns the mark of its living owner. */

@@ -3,8 +3,9 @@
  * dial the addresses that a server advertises, such as localhost:9092. Such a port must lead to the test. The other
  * ports stay free, so that a test can run beside the user's own stack.
  *
- * The rule looks for any sign that a program knows its port on the host. A false sign only makes the test need that
- * port. A missed one is caught when a driver dials the port (pods/host-ports.ts).
+ * The rule looks for any sign that a program knows its port on the host. Most signs are weak: a web service has its own
+ * URL in a variable, and no driver dials it. So a test insists on a port only if the file announces it. If it does
+ * without a port that is taken, a driver that dials the port is caught (pods/host-ports.ts).
  */
 import { readFileSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,9 +19,13 @@ import type { Service } from './project.ts';
 /** Words of settings that tell clients or peers an address. */
 const ANNOUNCES = /advert|announc|broadcast|initiate|rs\.add|\bhost["']?\s*:\s*["']|cluster (create|meet)/i;
 const THIS_MACHINE = String.raw`(?:localhost|127(?:\.\d+){3}|::1|host\.docker\.internal)`;
-const ANNOUNCED_HOST = String.raw`(?:advert|announc|broadcast)\S*?[\s=:"']+(?:${THIS_MACHINE}|\d+(?:\.\d+){3})`;
-/** A value that is only a name of this machine, or an announced address without a port. */
-const BARE_HOST = new RegExp(String.raw`(?:^|=)${THIS_MACHINE}$|${ANNOUNCED_HOST}(?![\w.:])`, 'i');
+/** An announced address without a port. */
+const ANNOUNCED_HOST = new RegExp(
+  String.raw`(?:advert|announc|broadcast)\S*?[\s=:"']+(?:${THIS_MACHINE}|\d+(?:\.\d+){3})(?![\w.:])`,
+  'i',
+);
+/** A value that is only a name of this machine. */
+const BARE_HOST = new RegExp(`(?:^|=)${THIS_MACHINE}$`, 'i');
 const ADDRESS = /((?<![\w.-])[\w.-]+|\[::1\]):(\d+)\b/g;
 /** Kafka's images advertise this port on localhost, unless the file says otherwise. */
 const KAFKA_PORT = 9092;
@@ -50,13 +55,13 @@ function hostPortsOf(
   settings: ReadonlyMap<string, string[]>,
 ): HostPort[] {
   const inside = new Set(pods.flatMap(namesOf));
-  const outside = [...settings.values()]
-    .flat()
-    .flatMap((text) =>
-      [...text.matchAll(ADDRESS)].flatMap(([, host, port]) =>
-        inside.has(host) || (host === '0.0.0.0' && !ANNOUNCES.test(text)) ? [] : Number(port),
-      ),
-    );
+  const all = [...settings.values()].flat();
+  const outside = all.flatMap((text) =>
+    [...text.matchAll(ADDRESS)].flatMap(([, host, port]) =>
+      inside.has(host) || (host === '0.0.0.0' && !ANNOUNCES.test(text)) ? [] : Number(port),
+    ),
+  );
+  const announcements = all.filter((text) => ANNOUNCES.test(text));
   // People map the names of services to this machine, so that their drivers can follow them.
   const local = new Set(['localhost', ...textOf('/etc/hosts').replaceAll(/#.*/g, '').split(/\s+/)]);
   return services.flatMap((service) => {
@@ -67,18 +72,29 @@ function hostPortsOf(
         item.refuse('expected a port of the host that this service publishes under ports');
     const names = pods.filter(({ id }) => service.ids.includes(id)).flatMap(namesOf);
     const own = settings.get(service.ids[0]) ?? [];
-    const knowsHost = own.some((text) => BARE_HOST.test(text)) || names.some((name) => local.has(name));
+    const announcesHost = own.some((text) => ANNOUNCED_HOST.test(text));
+    const knowsHost =
+      announcesHost || own.some((text) => BARE_HOST.test(text)) || names.some((name) => local.has(name));
     const isLikely = ({ outer, inner }: (typeof ports)[number]): boolean =>
       knowsHost ||
       outside.includes(outer) ||
-      (outer !== inner && own.some((text) => new RegExp(`(?<![\\w.])${outer}(?![\\w.])`).test(text))) ||
+      (outer !== inner && hasNumber(own, outer)) ||
       (outer === KAFKA_PORT && !own.some((text) => ANNOUNCES.test(text)));
     return ports.map((port) => {
       const isAdvertised = given?.some((item) => item.integer() === port.outer) ?? isLikely(port);
       if (!isAdvertised) service.fields.need('ports').ignore('host ports that nothing advertises');
-      return { ...port, isAdvertised };
+      const isPlain =
+        given !== undefined ||
+        announcesHost ||
+        port.outer === KAFKA_PORT ||
+        hasNumber(announcements, port.outer);
+      return { ...port, isAdvertised, isNeeded: isAdvertised && isPlain };
     });
   });
+}
+
+function hasNumber(texts: readonly string[], number: number): boolean {
+  return texts.some((text) => new RegExp(`(?<![\\w.])${number}(?![\\w.])`).test(text));
 }
 
 /**

@@ -36,7 +36,7 @@ export function listedPorts({ fields }: Service): Map<string, number> {
 }
 
 /** The TCP ports that the file publishes at a given port of the host. */
-export function publishedPorts({ ids, fields }: Service): Omit<HostPort, 'isAdvertised'>[] {
+export function publishedPorts({ ids, fields }: Service): Omit<HostPort, 'isAdvertised' | 'isNeeded'>[] {
   const ports = fields.items('ports').flatMap((item) => {
     const port = new Section([item], PORT);
     const short = /^(?:(.*):)?([^:]*):[^:]*$/.exec(port.need('target').text());

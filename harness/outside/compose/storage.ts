@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ContainerSpec, Mount, Permissions } from '../pods/spec.ts';
 import { bytesOf } from './container.ts';
@@ -131,7 +132,7 @@ export class Volumes {
       if (text !== undefined)
         return [
           target,
-          { text, mode: mode?.mode() ?? 0o444, uid: uid?.integer() ?? 0, gid: gid?.integer() ?? 0 },
+          { text, ...defined({ mode: mode?.mode(), uid: uid?.integer(), gid: gid?.integer() }) },
         ];
       if ((mode ?? uid ?? gid) !== undefined)
         item.warn('as in Compose, a file keeps its own mode, uid and gid');

@@ -22,11 +22,11 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NodeAddresses } from '../../cluster/access.ts';
-import type { Deployment, Site } from '../deployment.ts';
+import type { AllAddresses, Deployment, Site } from '../deployment.ts';
 import { Power } from '../power.ts';
 import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { Holder, namesOf } from './holder.ts';
+import { awaitTurn } from './host-ports.ts';
 import { ensureUserImage } from './image.ts';
 import { launchInOrder, settle, type LaunchOptions } from './launch-order.ts';
 import { dataVolumeOf } from './mounts.ts';
@@ -65,6 +65,9 @@ export class Pods implements Deployment {
   readonly #pods = new Map<NodeId, Pod>();
   /** Present if the test has mounted disks on this machine. */
   #marks: RunMarks | undefined;
+  /** The ports of the host and the subnet that this test cannot share. */
+  readonly #exclusive: readonly string[];
+  #endTurn: (() => void) | undefined;
 
   readonly links: Parts['links'] = {
     cut: (links) => {
@@ -103,6 +106,10 @@ export class Pods implements Deployment {
     this.#site = site;
     this.#run = new EngineRun(plan, options);
     this.#launchMs = options.readyTimeoutMs ?? LAUNCH_MS;
+    this.#exclusive = [
+      ...(pods.at(0)?.hostPorts ?? []).flatMap(({ isNeeded, outer }) => (isNeeded ? `port ${outer}` : [])),
+      ...(options.subnet === undefined ? [] : [`subnet ${options.subnet.cidr}`]),
+    ];
     this.bystanders = pods.map(({ id }) => id).filter((id) => !plan.nodes.includes(id));
     this.entries = entries ?? plan.nodes;
     const { engine, id: runId } = this.#run;
@@ -128,6 +135,7 @@ export class Pods implements Deployment {
     await allOrAbort(this.#specs, stopped, async ({ id, image }, signal) => {
       images.set(id, await ensureUserImage(this.#run.engine, image, { progress, signal }));
     });
+    this.#endTurn = await awaitTurn(this.#exclusive, { progress, signal: stopped });
     const infra = await this.#run.prepare(stopped);
     progress(`a pod for each node on network ${infra.network.cidr}`);
     if (this.#plan.abilities?.has('power') === true) await this.#startOnLoopDisks(infra);
@@ -141,7 +149,7 @@ export class Pods implements Deployment {
     await this.power.flush();
   }
 
-  addresses(node: NodeId): NodeAddresses {
+  addresses(node: NodeId): AllAddresses {
     return of(this.#holders, node).addresses;
   }
 
@@ -203,7 +211,10 @@ export class Pods implements Deployment {
   async stop(): Promise<void> {
     for (const holder of this.#holders.values()) holder.close();
     await this.power.idle();
-    await this.#run.remove().finally(() => this.#marks?.remove());
+    await this.#run.remove().finally(() => {
+      this.#endTurn?.();
+      this.#marks?.remove();
+    });
   }
 
   get #launchOptions(): LaunchOptions {

@@ -14,8 +14,8 @@ interface Owner {
 }
 
 /**
- * Writes the files. The container's user becomes the owner of those without `permissions`, of any new parent
- * directories, and of the data directory. Other directories of the image stay as they are.
+ * Writes the files. The container's user becomes their owner unless `permissions` name one, and the owner of any new
+ * parent directories and of the data directory. Other directories of the image stay as they are.
  */
 export async function furnish(
   container: Container,

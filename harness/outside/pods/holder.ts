@@ -20,6 +20,7 @@ import { oneAtATime } from '../../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
+import type { AllAddresses } from '../deployment.ts';
 import type { AgentConfig, AgentOrder } from './agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH } from './detour.ts';
 import { closeToDrivers, portIsTaken, redirections, takenAmong } from './host-ports.ts';
@@ -63,7 +64,7 @@ export function addressesAt(
 export class Holder {
   readonly container: Container;
   readonly ip: string;
-  readonly addresses: NodeAddresses;
+  readonly addresses: AllAddresses;
   readonly #plan: HolderPlan;
   readonly #serially = oneAtATime();
   /** The addresses whose packets are dropped. */
@@ -76,15 +77,16 @@ export class Holder {
   static async start(plan: HolderPlan): Promise<Holder> {
     const { pod, infra, hosts } = plan;
     const { hostPorts = [], extraHosts = [] } = pod;
-    const taken = await takenAmong(hostPortsOf(pod));
-    const holder = await Holder.#publish(plan);
+    const taken = new Set(await takenAmong(hostPortsOf(pod)));
+    const holder = await Holder.#publish(plan, taken);
     const script = redirections(hostPorts, infra.network.gateway, [...extraHosts, ...hosts]);
     if (script !== undefined) await holder.#run(script);
-    holder.#reopenPorts = closeToDrivers(taken);
+    holder.#reopenPorts = closeToDrivers([...taken]);
     return holder;
   }
 
-  static #publish(plan: HolderPlan): Promise<Holder> {
+  /** @param taken the ports of the host that others have. Grows if the engine finds more. */
+  static #publish(plan: HolderPlan, taken: Set<HostPort>): Promise<Holder> {
     const { pod, infra } = plan;
     const ports = [...new Set(pod.ports.values())];
     const pickPort = async (): Promise<number> => {
@@ -93,13 +95,19 @@ export class Holder {
     };
     return onFreePorts(pod.id, { ...infra.published, pickPort }, ports.length, async (free) => {
       const bindings = new Map(ports.map((port, index) => [port, free[index]]));
-      const container = await Container.make(infra.engine, `the pod of ${pod.id}`, optionsOf(plan, bindings));
+      const fixed = hostPortsOf(pod).filter((port) => port.isAdvertised && !taken.has(port));
+      const options = optionsOf(plan, bindings, fixed);
+      const container = await Container.make(infra.engine, `the pod of ${pod.id}`, options);
       try {
         await container.askPatiently('start', (made) => made.start());
       } catch (error) {
         await container.remove();
-        const named = hostPortsOf(pod).find(({ outer }) => new RegExp(`:${outer}\\b`).test(messageOf(error)));
-        if (named !== undefined && isPortConflict(error)) throw portIsTaken(named);
+        const named = fixed.find(({ outer }) => new RegExp(`:${outer}\\b`).test(messageOf(error)));
+        if (named !== undefined && isPortConflict(error)) {
+          if (named.isNeeded) throw portIsTaken(named);
+          // A test of the same file was quicker. The next attempt does without all that it may have taken.
+          for (const port of fixed) if (!port.isNeeded) taken.add(port);
+        }
         if (!messageOf(error).includes(TUN_PATH)) throw error;
         throw new UsageError(
           `the faults slow-link and packets need ${TUN_PATH} on the machine of the Docker engine; ` +
@@ -107,11 +115,16 @@ export class Holder {
           { cause: error },
         );
       }
-      return new Holder(plan, container, bindings);
+      return new Holder(plan, container, bindings, fixed);
     });
   }
 
-  private constructor(plan: HolderPlan, container: Container, bindings: Bindings) {
+  private constructor(
+    plan: HolderPlan,
+    container: Container,
+    bindings: Bindings,
+    fixed: readonly HostPort[],
+  ) {
     const { pod, ip, infra } = plan;
     this.#plan = plan;
     this.container = container;
@@ -119,6 +132,7 @@ export class Holder {
     this.addresses = {
       reach: addressesAt(infra.published.reachedAt, pod.ports, bindings),
       advertised: addressesAt(ip, pod.ports),
+      published: fixed.map(({ outer, loopback = infra.published.reachedAt }) => `${loopback}:${outer}`),
     };
   }
 
@@ -190,14 +204,15 @@ export class Holder {
   }
 }
 
-function optionsOf(plan: HolderPlan, bindings: Bindings): Docker.ContainerCreateOptions {
+function optionsOf(
+  plan: HolderPlan,
+  bindings: Bindings,
+  fixed: readonly HostPort[],
+): Docker.ContainerCreateOptions {
   const { pod, ip, hosts, hasDetour } = plan;
   const { runId, image, network, published } = plan.infra;
   const volume = dataVolumeOf(pod, runId);
-  const all = [
-    ...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })),
-    ...hostPortsOf(pod).filter(({ isAdvertised }) => isAdvertised),
-  ];
+  const all = [...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })), ...fixed];
   const byPort = <T>(value: (ports: typeof all) => T): Record<string, T> =>
     Object.fromEntries(
       [...Map.groupBy(all, ({ inner }) => inner)].map(([inner, ports]) => [`${inner}/tcp`, value(ports)]),

@@ -1,33 +1,63 @@
 /**
  * Keeps a test away from the user's own stack, which may run from the same compose file, on the same ports of the host.
- * An advertised port must be free, because the test publishes it. A port that is taken is closed to this process's
- * drivers. Inside the pods, all these ports lead to the pods of the test.
+ * A port that the test needs must be free, so tests take turns with it. Another port that is taken is closed to this
+ * process's drivers. Inside the pods, all these ports lead to the pods of the test.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { type Socket, createServer } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import type { BuildWatch } from '../../engine/image/build.ts';
+import { takeLock } from '../../engine/image/lock.ts';
 import type { HostPort } from './spec.ts';
 
 export const HOST_NAME = 'host.docker.internal';
+const TURN_MS_MAX = 30 * 60_000;
 
 const ownAddresses = (): string[] =>
   Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
 
+/**
+ * Waits until no other test of this user has any of these things, such as `port 9092`. The runs of a suite share a
+ * file, and run at the same time. The returned function lets go of the things.
+ */
+export async function awaitTurn(
+  things: readonly string[],
+  { progress, signal }: BuildWatch,
+): Promise<() => void> {
+  const held: (() => void)[] = [];
+  const release = (): void => held.splice(0).forEach((unlock) => unlock());
+  try {
+    // In one order for all, so that two tests never wait for each other.
+    for (const thing of [...new Set(things)].sort()) {
+      const name = `splitbrain-${process.geteuid?.() ?? ''}-${thing.replaceAll(/\W/g, '-')}.lock`;
+      const onWait = (owner: string): void =>
+        progress(`waiting for process ${owner}, whose test has ${thing}`);
+      held.push(await takeLock(join(tmpdir(), name), { timeoutMs: TURN_MS_MAX, onWait, signal }));
+    }
+    signal.throwIfAborted();
+    return release;
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
 export function portIsTaken({ place, outer, pod }: HostPort): UsageError {
   return new UsageError(
     `${place}: ${pod} seems to advertise port ${outer} of the host, so the test needs that port, but it is taken. ` +
-      'Stop your own stack (docker compose stop) or the other test. If no driver dials that port, ' +
+      'Stop your own stack (docker compose stop). If no driver dials that port, ' +
       'write x-splitbrain-advertised: [] in the service.',
   );
 }
 
-/** The ports on which another program listens. Throws a UsageError if one of them is advertised. */
+/** The ports on which another program listens. Throws a UsageError if the test needs one of them. */
 export async function takenAmong(ports: readonly HostPort[]): Promise<HostPort[]> {
   const taken: HostPort[] = [];
   for (const port of ports) {
     if (!(await isTaken(port))) continue;
-    if (port.isAdvertised) throw portIsTaken(port);
+    if (port.isNeeded) throw portIsTaken(port);
     taken.push(port);
   }
   return taken;

@@ -11,9 +11,9 @@ export type Mount =
   | { readonly type: 'copy'; readonly name: string; readonly source: string; readonly target: string };
 
 export interface Permissions {
-  readonly mode: number;
-  readonly uid: number;
-  readonly gid: number;
+  readonly mode?: number;
+  readonly uid?: number;
+  readonly gid?: number;
 }
 
 /** An undefined field keeps the setting of the image, or else the engine's default. */
@@ -36,6 +36,8 @@ export interface HostPort {
   readonly inner: number;
   /** Whether drivers may be sent to this port. Only then does the test publish it. */
   readonly isAdvertised: boolean;
+  /** Whether the file says so plainly. Then the test does not run without this port. */
+  readonly isNeeded: boolean;
   /** The file, the line and the field, for messages. */
   readonly place: string;
 }
@@ -47,7 +49,7 @@ export interface ContainerSpec {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Contents by absolute path. They are written once. */
   readonly files?: Readonly<Record<string, string | Uint8Array>> | undefined;
-  /** Permissions of `files`, by path. Other files belong to the container's user. */
+  /** Permissions of `files`, by path. By default, they belong to the container's user. */
   readonly permissions?: Readonly<Record<string, Permissions>> | undefined;
   readonly user?: string | undefined;
   readonly workingDirectory?: string | undefined;

@@ -11,6 +11,7 @@ import { requireDocker } from '../../integration/docker/engine.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const CASES = join(ROOT, '../shared/cases/compose');
+const SHORT = ['--nemesis=none', '--time-limit=3s'];
 const ADVERTISING = join(ROOT, 'test/fixtures/outside/advertising/target.ts');
 
 describe('compose files as people write them', function () {
@@ -22,7 +23,7 @@ describe('compose files as people write them', function () {
   const stored = (target: string, file: string): string =>
     readFileSync(join(store.path, target, 'latest', file), 'utf8');
 
-  async function run(target: string, variables: object, options = ['--nemesis=none', '--time-limit=3s']) {
+  async function run(target: string, variables: object, options = SHORT) {
     const image = await imageName(findEngine());
     const env = { ...variables, IMAGE: image, NODE_IMAGE: image };
     const { code, stdout, stderr } = await splitbrain(
@@ -73,6 +74,23 @@ describe('compose files as people write them', function () {
       assert.equal(code, 0, output);
       assert.equal(JSON.parse(stored('advertising', 'results.json')).faults[0].confirmed, true);
       assert.equal(greetings().length, 1);
+    });
+
+    it('should let two tests of the file take turns', async () => {
+      const runs = await Promise.all([1, 2].map((n) => run(ADVERTISING, env, [...SHORT, `--seed=${n}`])));
+      const output = runs.map((one) => one.output).join('');
+      assert.deepEqual(
+        runs.map(({ code }) => code),
+        [0, 0],
+        output,
+      );
+      assert.match(output, /waiting for process .* whose test has port/);
+    });
+
+    it('should not count lost answers while a driver goes round the proxies', async () => {
+      const { code, output } = await runUnder({ family: 'clients', kind: 'drop', lastsMs: 2000 });
+      assert.equal(code, 2, output);
+      assert.match(stored('advertising', 'results.json'), new RegExp(`:${env.PORT_A}, past the proxy`));
     });
 
     it('should refuse an advertised port that is taken, and leave its owner alone', async () => {

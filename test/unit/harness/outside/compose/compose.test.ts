@@ -162,6 +162,22 @@ volumes: { v: }`;
       );
     });
 
+  it('should need only the ports that are announced or listed', () => {
+    const isNeeded = (fields) => serviceWith(`ports: [7000:7000]\n${fields}`).hostPorts[0].isNeeded;
+    for (const fields of [
+      'environment: { ADVERTISED: "localhost:7000" }',
+      'command: redis --cluster-announce-ip 192.0.2.5',
+      'x-splitbrain-advertised: [7000]',
+    ])
+      assert.equal(isNeeded(fields), true, fields);
+    for (const fields of [
+      'environment: { APP_URL: "http://localhost:7000", BROADCAST_DRIVER: log }',
+      'environment: { DB_HOST: localhost }',
+      'environment: { ADVERTISED: "a:7000" }',
+    ])
+      assert.equal(isNeeded(fields), false, fields);
+  });
+
   it("should publish Kafka's port unless the file advertises another", () => {
     const isKept = (fields) => serviceWith(`ports: [9092:9092]\n${fields}`).hostPorts[0].isAdvertised;
     assert.deepEqual([isKept(''), isKept('environment: [ADVERTISED=a:9092]')], [true, false]);
@@ -426,10 +442,7 @@ services:
     const text = fileWith('secrets: [s, { source: t, target: u, mode: 288, gid: 5 }]\nconfigs: [c]', rest);
     const { a } = read(text, { env: { SB_T: 't' } }, { s: '' });
     assert.deepEqual(a.files, { '/run/secrets/u': 't', '/c': 'xt' });
-    assert.deepEqual(Object.values(a.permissions), [
-      { mode: 0o440, uid: 0, gid: 5 },
-      { mode: 0o444, uid: 0, gid: 0 },
-    ]);
+    assert.deepEqual(Object.values(a.permissions), [{ mode: 0o440, gid: 5 }, {}]);
     assert.deepEqual(a.mounts, [{ type: 'bind', source: at('s'), target: '/run/secrets/s' }]);
   });
 
