@@ -8,7 +8,6 @@ import {
   type Addresses,
   type ClientTrouble,
   type ClientTroubles,
-  type NodeAddresses,
   type TroubleTally,
   hostAndPort,
 } from '../cluster/access.ts';
@@ -20,6 +19,7 @@ import { createRandom, type Random } from '../base/random.ts';
 import { Bell } from '../base/time.ts';
 import type { NodeId } from '../node/program.ts';
 import { ClientConnection } from './client-connection.ts';
+import type { AllAddresses } from './deployment.ts';
 import type { ClientWatch } from './sockets.ts';
 
 /** Other protocols keep state in a connection: a copy on a new one could miss its login, database or transaction. */
@@ -35,7 +35,7 @@ export function withClientProxies(runtime: Runtime): Runtime {
 
 /** The proxies of one node. */
 interface Front {
-  readonly own: NodeAddresses;
+  readonly own: AllAddresses;
   readonly reach: Record<string, string>;
   /** Cut while clients are cut off. */
   readonly gate: Gate;
@@ -68,7 +68,7 @@ export class ClientProxies implements ClientTroubles {
     this.#random = createRandom(seed).fork('client proxies');
   }
 
-  async open(node: NodeId, own: NodeAddresses): Promise<void> {
+  async open(node: NodeId, own: AllAddresses): Promise<void> {
     const front: Front = { own, reach: {}, gate: new Gate(this.#random), connections: new Set() };
     this.#fronts.set(node, front);
     for (const [name, address] of Object.entries(own.reach)) {
@@ -168,9 +168,11 @@ export class ClientProxies implements ClientTroubles {
 
   #obstacle({ nodes }: ClientTrouble, { requests, unfit }: Course): string | undefined {
     for (const [node, { own }] of this.#fronts) {
-      const direct = [...Object.values(own.reach), ...Object.values(own.advertised)].find((address) =>
-        this.#watch.dialled.has(address.replace(/[[\]]/g, '')),
-      );
+      const direct = [
+        ...Object.values(own.reach),
+        ...Object.values(own.advertised),
+        ...(own.published ?? []),
+      ].find((address) => this.#watch.dialled.has(address.replace(/[[\]]/g, '')));
       if (direct !== undefined && nodes.includes(node))
         return `a client dialled ${node} at ${direct}, past the proxy: ${DIAL_REACH}`;
     }
