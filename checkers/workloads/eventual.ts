@@ -69,11 +69,24 @@ const SET = {
   harmless: ['topology'],
 };
 
+/** Only frequent reads can time an element. A workload whose reads become rare says from when on, and why. */
+interface Timing {
+  readonly operationsMax: number;
+  readonly whyNot: string;
+}
+
+/** `eventual-set`, which gives no stable latency for a history of more than `operationsMax` operations. */
+export function eventualSetTimed(timing?: Timing): WorkloadChecker {
+  return onEveryNode(SET, (calls, finals) => judgeElements(calls, finals, timing));
+}
+
 /**
  * `eventual-set`: `add` or `broadcast` puts an element into the set. False if a final read lacks an element that was
  * acknowledged or read before, or if any read shows one that was not added. A read may show an element twice.
  */
-export const eventualSet: WorkloadChecker = onEveryNode(SET, (calls, finals) => {
+export const eventualSet: WorkloadChecker = eventualSetTimed();
+
+function judgeElements(calls: readonly Call[], finals: readonly Answered[], timing?: Timing): Verdict {
   const adds = addsIn(calls);
   const latestFirst = calls.filter(isRead).filter(hasAnswer).reverse();
   const elements = membersOf(adds, latestFirst);
@@ -94,13 +107,19 @@ export const eventualSet: WorkloadChecker = onEveryNode(SET, (calls, finals) => 
     },
   );
   if (verdict.valid === false || proved.length === 0) return verdict;
+  if (timing !== undefined && calls.length > timing.operationsMax)
+    return {
+      ...verdict,
+      summary: `${verdict.summary} Stable latency: ${timing.whyNot}.`,
+      details: { ...verdict.details, noStableLatency: timing.whyNot },
+    };
   const latency = stableLatency(proved, latestFirst);
   return {
     ...verdict,
     summary: `${verdict.summary} Stable latency: median ${latency.medianMs} ms, maximum ${latency.maxMs} ms.`,
     details: { ...verdict.details, stableLatency: latency },
   };
-});
+}
 
 /** The sums that a final read may show: all acknowledged additions, plus any of those with an unknown outcome. */
 function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum: number): boolean } {

@@ -3,7 +3,8 @@
  * the nodes get time to converge, and then every node is read, including those that had no client.
  */
 import { z } from 'zod';
-import { FINAL_READ, eventualCounter, eventualSet } from '../../checkers/workloads/eventual.ts';
+import { FINAL_READ, eventualCounter, eventualSetTimed } from '../../checkers/workloads/eventual.ts';
+import { formatCount } from '../../harness/base/words.ts';
 import {
   type Generator,
   fromFunction,
@@ -36,6 +37,17 @@ export const SETTLING = z.strictObject({ settleMs: z.number().min(0).max(12_000)
 /** A read returns the whole set. After this many operations reads become rarer, so the history grows linearly. */
 const THINNED_AFTER = 3000;
 const DELTA_MAX = 5;
+
+/**
+ * Rare reads miss the last moments in which a node lacks an element, and leave more room for additions. People compare
+ * both figures with limits. A tenth more operations lose less than 0.5% of the reads, so a test of 30 s is still timed.
+ */
+const eventualSet = eventualSetTimed({
+  operationsMax: 1.1 * THINNED_AFTER,
+  whyNot:
+    'not measured, and messages per operation are too high: ' +
+    `reads become rare after ${formatCount(THINNED_AFTER)} operations, so run a shorter test`,
+});
 
 function readEveryNode(settleMs: number): NonNullable<Workload['finalGenerator']> {
   return ({ concurrency, nodes = [] }) => {

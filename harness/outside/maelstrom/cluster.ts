@@ -51,6 +51,8 @@ export class MaelstromCluster implements Cluster {
   /** The last `topology` request to each node, which a restarted node needs again. */
   readonly #topologies = new Map<NodeId, JsonObject>();
   readonly #counts = { lines: 0, operations: 0, messages: 0 };
+  /** Only `kafka` polls. Maelstrom's clients send another mix of requests, and count a commit as part of its poll. */
+  #hasPolls = false;
   #isStopped = false;
 
   constructor(plan: ClusterPlan, settings: Settings) {
@@ -82,8 +84,9 @@ export class MaelstromCluster implements Cluster {
     if (operations === 0) return [];
     const dropped = [this.#network, ...this.#members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
     const lost = dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`;
+    const caveat = this.#hasPolls ? " (not comparable with Maelstrom's)" : '';
     return [
-      `${(messages / operations).toFixed(2)} messages per operation: ${formatCount(messages)} ` +
+      `${(messages / operations).toFixed(2)} messages per operation${caveat}: ${formatCount(messages)} ` +
         `among nodes and services, for ${plural(operations, 'operation')}.${lost}`,
     ];
   }
@@ -112,6 +115,7 @@ export class MaelstromCluster implements Cluster {
     const request = { type, ...body };
     if (type === 'topology') this.#topologies.set(id, request);
     else this.#counts.operations++;
+    this.#hasPolls ||= type === 'poll';
     return this.#clients.request(id, request, timeoutMs, name);
   }
 

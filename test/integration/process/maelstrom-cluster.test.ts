@@ -67,6 +67,8 @@ describe("a cluster of Maelstrom's nodes", () => {
     const lines = [...(await heard('n0')), ...(await heard('n1'))];
     assert.equal(lines.filter((line) => line.includes(value)).length, 3);
     assert.match(cluster.notes?.[0] ?? '', /messages per operation: 6 among nodes and services/);
+    await call('n0', 'poll');
+    assert.match(cluster.notes?.[0] ?? '', /per operation \(not comparable with Maelstrom's\): 6 /);
   });
 
   it('should give each session a client with message ids from 1', async () => {

@@ -160,6 +160,19 @@ describe("Maelstrom's workloads", () => {
     assert.equal(reads[0].time, 10e9);
   });
 
+  it('should give no stable latency once reads have become rare', () => {
+    const figures = (reads: number): string[] => {
+      const { details } = judged(
+        broadcast.checkers[1],
+        ...Array.from({ length: reads }, () => alone(0, 'read', null, [])).flat(),
+        ...alone(0, 'broadcast', 1),
+        ...alone(0, 'final-read', 'n0', [1]),
+      );
+      return Object.keys(details).filter((name) => name.endsWith('Latency'));
+    };
+    assert.deepEqual([figures(3100), figures(3400)], [['stableLatency'], ['noStableLatency']]);
+  });
+
   it('should lay out the topologies', () => {
     const layout = (name: Topology): string =>
       Object.values(neighbours(name, NODES))
