@@ -70,6 +70,7 @@ const SHORTENED_FIRST = [
   'Stopped',
   'Latency',
   'Note',
+  'Crash',
   'Cause',
   '',
   'NOT CLAIMED',
@@ -124,6 +125,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   const parts: Part[] = [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
     text('Cause', failure?.cause.join(' ') ?? '', 6, 1),
+    text('Crash', hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(record) : '', 3, 1),
     { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [6, 1] },
     text('Run', failure === undefined ? '' : run, 2, 0),
     {
@@ -137,7 +139,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     text('Served', hasFailed ? '' : servedWords(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
     text('Stopped', stopped === undefined ? '' : stoppedWords(stopped), 2, 1),
-    text('Latency', latencyWords(results), 1, 1),
+    text('Latency', latencyWords(results), 2, 1),
     text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
     text('Faults', faultWords(results), 2, 1),
   ];
@@ -210,10 +212,27 @@ function operationLines(results: RunResults, room: number, linesMax: number): st
   return capped([cut(total, room), ...(rows.length > 1 && linesMax > 2 ? rows : [])], linesMax);
 }
 
-/** The stable latency, if a checker has measured it. */
+/** The nodes whose programs exited on their own. That often explains why a claim broke. */
+function crashWords({ logs }: RunRecord): string {
+  const crashes = Object.entries(logs).flatMap(([node, log]) => {
+    const ended = log.find(({ event, level }) => event === 'ended' && level === 'error');
+    return typeof ended?.['message'] === 'string'
+      ? [{ node, time: ended.time, message: ended['message'] }]
+      : [];
+  });
+  const first = crashes.sort((a, b) => a.time - b.time).at(0);
+  if (first === undefined) return '';
+  const others = crashes.length === 1 ? '' : ` (the first of ${crashes.length} nodes)`;
+  return `${first.node}${others} ended with ${first.message}`;
+}
+
+/** The stable latency, or why a checker has not measured it. */
 function latencyWords({ checks }: RunResults): string {
   const latency = checks.map(({ details }) => details?.['stableLatency']).find(isJsonObject);
-  if (latency === undefined) return '';
+  const whyNot = checks
+    .map(({ details }) => details?.['noStableLatency'])
+    .find((why) => typeof why === 'string');
+  if (latency === undefined) return whyNot ?? '';
   return `stable after ${Number(latency['medianMs'])} ms (median), ${Number(latency['maxMs'])} ms (maximum)`;
 }
 
@@ -242,10 +261,13 @@ function problemLines(record: RunRecord, room: number, linesMax: number): string
   return [...head, ...wrap(problem.explanation, room, linesMax - head.length)];
 }
 
+/** The words of a command up to its next option. Quoted text may look like an option, and stays whole. */
+const UP_TO_OPTION = /(?:'[^']*'|\\.|(?! --).)+/gs;
+
 /** Breaks a command only before its options, and with a backslash, so that it can still be pasted into a shell. */
 export function wrapCommand(command: string, room: number): string[] {
   const lines: string[] = [];
-  for (const part of command.split(/ (?=--)/)) {
+  for (const part of command.match(UP_TO_OPTION) ?? []) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + part.length + 3 <= room)
       lines[lines.length - 1] = `${last} ${part}`;

@@ -53,8 +53,11 @@ function gist({ event, message, error, text, at }: Partial<LogEntry>): string {
   return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})${place}`;
 }
 
-/** The entry as JSON. A stack comes first and as text, because a summary shows only the beginning. */
+/** The entry as JSON. A stack or an exit comes first and as text, because a summary shows only the beginning. */
 function entryWords({ line, entry }: Match): string {
+  const { output, message, ...ending } = entry;
+  if (entry.event === 'ended' && typeof message === 'string' && Array.isArray(output) && output.length > 0)
+    return `line ${line}: ${[message, 'Its last output:', ...output.map(String), canonical(ending)].join('\n')}`;
   const { stack, ...rest } = entry;
   const hasStack = typeof stack === 'string' && stack !== '';
   return `line ${line}: ${hasStack ? `${stack}\n${canonical(rest)}` : canonical(entry)}`;

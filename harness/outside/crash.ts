@@ -15,8 +15,12 @@ const TRACE = [
   /^(?:Node\.js v|\(Use `node|\^)/,
 ];
 const TELLING = /error|exception|panic|fatal/i;
-/** Maelstrom's programs log each message, and many of those are harmless errors. */
-const LOGGED_MESSAGE = /"in_reply_to"/;
+/** Maelstrom's programs log each message, and many of those are harmless errors. A long one is cut before its end. */
+const LOGGED_MESSAGE = /"in_reply_to"|"type": ?"error"/;
+/** These lines end a program in Go, even if they quote a message. The last is from Maelstrom's library. */
+const GO_FATAL = /^(?:panic|fatal error): |No handler for /;
+/** A frame of a trace in Go, unless it is the runtime's own. The first is the place of the panic. */
+const GO_FRAME = /^\t(?!(?:.*\/)?runtime\/)(?:.*\/)?(.+\.go:\d+)/;
 /** The error follows the trace, and its name can be any word. */
 const PYTHON_TRACE = /^Traceback \(most recent call last\):/;
 /** The message of the panic is on the next line. */
@@ -47,11 +51,14 @@ export class CrashReader {
     const isAnnounced = PYTHON_TRACE.test(before) || RUST_PANIC.test(before);
     if (isAnnounced ? /^\s/.test(line) : TRACE.some((pattern) => pattern.test(line))) {
       this.#lastOfTrace = line;
+      const place = this.#error === before && GO_FATAL.test(before) ? GO_FRAME.exec(line)?.[1] : undefined;
+      if (place !== undefined) this.#error = `${before} (${place})`;
       return;
     }
     this.#last = line;
     this.#linesSinceError++;
-    if (!isAnnounced && (!TELLING.test(line) || LOGGED_MESSAGE.test(line))) return;
+    const isTelling = GO_FATAL.test(line) || (TELLING.test(line) && !LOGGED_MESSAGE.test(line));
+    if (!isAnnounced && !isTelling) return;
     const outer = line.startsWith(JAVA_CAUSE) ? this.error?.split(`; ${JAVA_CAUSE}`)[0] : undefined;
     // Summaries cut long lines, so the message comes before the place.
     if (RUST_PANIC.test(before)) this.#error = `${line} (${before.slice(0, -1)})`;

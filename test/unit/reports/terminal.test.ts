@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import type { Validity } from '../../../harness/history/checker.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
 import type { ClaimResult } from '../../../harness/store/results.ts';
-import { liveLine, terminalSummary, type LiveState } from '../../../reports/terminal.ts';
+import { liveLine, terminalSummary, wrapCommand, type LiveState } from '../../../reports/terminal.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 
 const VALIDITIES: readonly Validity[] = [true, false, 'unknown'];
@@ -43,6 +43,29 @@ describe('terminal summary', () => {
     const summary = terminalSummary({ ...record, results: { ...record.results, checks } }, plain);
     assert.match(summary, /^Latency +stable after 3 ms \(median\), 8 ms \(maximum\)$/m);
     assert.doesNotMatch(terminalSummary(record, plain), /Latency/);
+    const untimed = [{ ...checks[0], details: { noStableLatency: 'too long' } }];
+    const without = terminalSummary({ ...record, results: { ...record.results, checks: untimed } }, plain);
+    assert.match(without, /^Latency +too long$/m);
+  });
+
+  it('should name the first crash beside a broken claim', () => {
+    const record = sampleRecord({ valid: false });
+    const ended = (time: number, level: string) => [{ time, level, event: 'ended', message: `code ${time}` }];
+    const logs = { n1: ended(3, 'error'), n2: ended(2, 'error'), n3: ended(1, 'warn') };
+    assert.match(
+      terminalSummary({ ...record, logs }, plain),
+      /^Crash +n2 \(the first of 2 nodes\) ended with code 2$/m,
+    );
+    assert.doesNotMatch(terminalSummary(record, plain), /Crash/);
+  });
+
+  it('should break a command before its options, but not inside quotes', () => {
+    const parts = ['run', "--bin 'a --b'", String.raw`--c 'it'\''s --d'`, '-- e'];
+    assert.deepEqual(wrapCommand(parts.join(' '), 1), [
+      ...parts.slice(0, 3).map((part) => `${part} \\`),
+      '-- e',
+    ]);
+    assert.deepEqual(wrapCommand(parts.join(' '), 100), [parts.join(' ')]);
   });
 
   for (const valid of VALIDITIES) {

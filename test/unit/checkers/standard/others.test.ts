@@ -114,6 +114,12 @@ describe('log-patterns', () => {
     assert.equal((await run(logPatterns(), [], { n1: [entry('started')] })).valid, true);
   });
 
+  it('should show the exit of a program as text', async () => {
+    const ended = entry('ended', { level: 'error', message: 'exit code 2: "a"', output: ['b', 'c'] });
+    const { problems } = await run(logPatterns(), [], { n1: [ended] });
+    assert.match(problems[0]?.explanation ?? '', /line 1: exit code 2: "a"\nIts last output:\nb\nc/);
+  });
+
   it('should look for the given patterns', async () => {
     const checker = logPatterns([{ what: 'an overwritten entry', event: 'overwrote', text: /"index":7/ }]);
     const logged = (index: number): CheckContext['logs'] => ({ n1: [entry('overwrote', { index })] });

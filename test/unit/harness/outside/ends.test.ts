@@ -38,13 +38,18 @@ describe('the end of a program', () => {
     'a panic in Go': [
       'panic: runtime error: invalid memory address\n[signal SIGSEGV: segmentation violation]\n\n' +
         frames(
-          'goroutine 7 [running]:\npanic({0x4a, 0x5b})\n\t/go/panic.go:770 +0x132\n' +
+          'goroutine 7 [running]:\npanic({0x4a, 0x5b})\n\t/go/src/runtime/panic.go:770 +0x132\n' +
             'main.(*Node).onError(0x0)\n\t/a/main.go:9 +0x1\ncreated by main.handleError in goroutine 1',
         ) +
         'exit status 2',
-      'panic: runtime error: invalid memory address',
+      'panic: runtime error: invalid memory address (main.go:9)',
     ],
     'log.Fatal in Go': ['2026/01/01 No handler for read', '2026/01/01 No handler for read'],
+    'an answer that has no handler in Go': [
+      'callback error: late\nNo handler for {"in_reply_to":0}\nSent {}',
+      'No handler for {"in_reply_to":0}',
+    ],
+    'a long error from a service': [`Received {"type":"error","text":"${'1 '.repeat(200)}"}\nbye`, 'bye'],
     'a traceback in Python': [
       `Traceback (most recent call last):\n${frames('  File "a.py", line 1\n    raise error')}Stop: first\nsecond`,
       'Stop: first',
