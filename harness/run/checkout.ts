@@ -3,8 +3,9 @@
  * checkout, so commands and repros name a user's target relative to that directory.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { relative, resolve, sep } from 'node:path';
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { UsageError } from '../base/errors.ts';
 import { isPath } from './load-target.ts';
 import type { TestPlan } from '../store/results.ts';
 
@@ -38,8 +39,18 @@ export function targetInCommand(target: string): string {
   return path.startsWith('../') ? target : path;
 }
 
-/** Finds the target of a stored run, also from another directory or in another checkout. */
-export function locateTarget({ target, cwd }: TestPlan): string {
-  if (cwd === undefined || !isPath(target)) return target;
-  return [target, targetFrom(cwd, target), resolve(cwd, target)].find((path) => existsSync(path)) ?? target;
+/**
+ * Finds the target of a stored run, also from another directory or in another checkout. Throws a UsageError if its file
+ * is gone. `maelstrom test` writes its targets beside its runs, so they move with the store.
+ */
+export function locateTarget({ target, cwd }: TestPlan, directory: string): string {
+  if (!isPath(target)) return target;
+  const beside = dirname(realpathSync(directory));
+  const elsewhere = cwd === undefined ? [] : [targetFrom(cwd, target), resolve(cwd, target)];
+  const found = [target, ...elsewhere, join(beside, basename(target))].find((path) => existsSync(path));
+  if (found !== undefined) return found;
+  throw new UsageError(
+    `there is no file ${resolve(cwd ?? '', target)}, which is the target of this run; ` +
+      `put it back, or copy it into ${beside}`,
+  );
 }

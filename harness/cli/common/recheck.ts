@@ -84,7 +84,7 @@ function withNote({ results, notes, ...run }: LoadedRun, note: string): LoadedRu
 async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
   const { plan, history, logs } = run;
   const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
-  const targetModule = targetModuleOf(locateTarget(plan), targets);
+  const targetModule = targetModuleOf(locateTarget(plan, run.directory), targets);
   const target = await loadTarget(targetModule);
   const checks = await checkRun({
     targetModule,

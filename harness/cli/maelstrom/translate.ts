@@ -57,7 +57,8 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
     latencyDistribution: flags.latencyDist,
     print: Object.entries(logs).flatMap(([what, isOn]) => (isOn === true ? [what] : [])),
   };
-  const name = basename(flags.bin).replaceAll(/^\W|[^\w.-]/g, '_');
+  // The name is that of a directory in the store, where `latest` is taken.
+  const name = basename(flags.bin).replaceAll(/^\W|^(?=latest$)|[^\w.-]/g, '_');
   const { concurrency, testCount, seed, out, json = false } = flags;
   return {
     name,

@@ -78,7 +78,9 @@ export function judgeRun(evidence: Evidence): Judgement {
   const doubts = [
     ...doubtsOf(faults),
     ...(asksForFaults(plan) && !hasStruck(faults) ? [noneStruck(faults)] : []),
-    ...[noneTested(evidence, claims, own), thin, notRecovered(checks)].filter((doubt) => doubt !== undefined),
+    ...[noneTested(evidence, claims, own), thin, notRecovered(checks, claims)].filter(
+      (doubt) => doubt !== undefined,
+    ),
   ];
   const deciding = checks.filter((check) => decides(check.checker, claims)).map((check) => check.valid);
   const isCertain = problems.length === 0 && doubts.length === 0;
@@ -143,7 +145,8 @@ function noneTested(
 }
 
 /** A target that does not promise to recover breaks no promise by staying down, but it does not pass either. */
-function notRecovered(checks: readonly CheckResult[]): string | undefined {
+function notRecovered(checks: readonly CheckResult[], claims: readonly ClaimResult[]): string | undefined {
+  if (decides(RECOVERY, claims)) return undefined;
   const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
   return hasFailed ? 'the system did not recover, which it does not promise under these faults' : undefined;
 }

@@ -1,7 +1,7 @@
 /** The commit of a run, and the path of its target in other checkouts. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateTarget, originOf, targetFrom } from '../../../../harness/run/checkout.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -27,11 +27,22 @@ describe('the origin of a run', () => {
   });
 
   it('should find the target from another directory, and in another checkout', () => {
-    assert.equal(locateTarget({ target: './mine.ts', cwd }), join(cwd, 'mine.ts'));
+    assert.equal(locateTarget({ target: './mine.ts', cwd }, cwd), join(cwd, 'mine.ts'));
     assert.equal(
-      locateTarget({ target: '/ci/targets/raft/target.ts', cwd: '/ci' }),
+      locateTarget({ target: '/ci/targets/raft/target.ts', cwd: '/ci' }, cwd),
       './targets/raft/target.ts',
     );
     assert.equal(targetFrom('/ci', 'raft'), 'raft');
+  });
+
+  it('should find a target that has moved with its store, and name one that is gone', () => {
+    const runs = join(realpathSync(cwd), 'moved/node');
+    mkdirSync(join(runs, 'run'), { recursive: true });
+    symlinkSync('node/run', join(cwd, 'moved/latest'));
+    const locate = (): string =>
+      locateTarget({ target: '/ci/store/node/target.mjs', cwd: '/ci' }, join(cwd, 'moved/latest'));
+    assert.throws(locate, /no file \/ci\/store\/node\/target.mjs, .* copy it into .*moved\/node$/);
+    writeFileSync(join(runs, 'target.mjs'), '');
+    assert.equal(locate(), join(runs, 'target.mjs'));
   });
 });

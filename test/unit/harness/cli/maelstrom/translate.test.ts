@@ -1,6 +1,6 @@
 /** Each of Maelstrom's flags has its meaning and its default, or is refused by name. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
@@ -69,6 +69,14 @@ describe("Maelstrom's flags", () => {
       latencyDistribution: 'uniform',
       print: ['stderr', 'receive'],
     });
+  });
+
+  it('should name the target after the program, with a name that the store can take', () => {
+    const nameOf = (file: string): string => {
+      symlinkSync(process.execPath, join(directory.path, file));
+      return parse('--bin', join(directory.path, file)).name;
+    };
+    assert.deepEqual(['my.node', '.a b', 'latest'].map(nameOf), ['my.node', '_a_b', '_latest']);
   });
 
   it('should give workloads their options, and claim each check', async () => {
