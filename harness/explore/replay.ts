@@ -78,7 +78,7 @@ async function ofRun(directory: string): Promise<Earlier> {
   return {
     path: directory,
     file,
-    scenario: { ...scenarioOf(plan, file, run.history), target: locateTarget(plan) },
+    scenario: { ...scenarioOf(plan, file, run.history), target: locateTarget(plan, directory) },
     versions: plan.versions,
     runtime: plan.runtime,
     ...(failure === undefined ? {} : { failure }),

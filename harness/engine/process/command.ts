@@ -3,7 +3,7 @@
  * bare ENOENT for each node.
  */
 import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs';
-import { delimiter, resolve } from 'node:path';
+import { delimiter, isAbsolute, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 
 /** The longest `#!` line that Linux reads. */
@@ -36,7 +36,10 @@ export function findOnPath(name: string, path = process.env['PATH'] ?? ''): stri
 }
 
 function remedyFor(command: string, base: string): string {
-  if (/\s/.test(command)) return 'give only the program here, and its arguments in `args`';
+  // A path may have spaces too.
+  const [first] = command.split(/\s/);
+  if (first !== command && (!isAbsolute(first) || allows(first, constants.X_OK)))
+    return 'give only the program here, and its arguments in `args`';
   if (command.includes('/')) return `build it, or correct the path (a relative one starts at ${base})`;
   if (existsSync(resolve(base, command))) return `write ./${command} for the file in ${base}`;
   return 'install it, or give its path';
