@@ -108,7 +108,7 @@ export function wayOf(
 /** The kinds that are drawn on a runtime with these abilities, unless the user names some. */
 export function ableKinds(family: FaultFamily, abilities: Abilities): string[] {
   return Object.keys(family.kinds)
-    .filter((kind) => family.onRequest?.includes(kind) !== true)
+    .filter((kind) => family.onRequest?.(abilities).includes(kind) !== true)
     .filter((kind) => needsOf(family, kind).every((ability) => abilities.has(ability)));
 }
 
@@ -164,8 +164,8 @@ export interface FaultFamily {
   readonly intervalMsMin?: number;
   /** Kinds that are drawn twice as often as the others. */
   readonly favourites?: readonly string[];
-  /** Kinds that are drawn only if the user names them, because many correct systems fail under them. */
-  readonly onRequest?: readonly string[];
+  /** The kinds that a runtime with these abilities draws only if the user names them. */
+  readonly onRequest?: (abilities: Abilities) => readonly string[];
   /**
    * Says where parameters of this kind are wrong, as in `.nodes.0: expected a string`. Undefined if they are right.
    * Without this function, parameters that users write need only have the form of drawn ones.

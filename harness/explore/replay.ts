@@ -38,7 +38,7 @@ export interface Earlier {
   readonly repro?: Repro;
   /** The `test` or `explore` command that made the run, if it was simulated. */
   readonly command?: string;
-  /** The faults as the plan described them; absent when they were given one by one. */
+  /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
   readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>;
   /** The history file of a simulated run: a repetition must give the same text. */
   readonly history?: string;
@@ -65,7 +65,11 @@ export async function readEarlier(path: string): Promise<Earlier> {
   if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
   const repro = readRepro(real);
   const { shrunk: _shrunk, fails: _fails, ...same } = repro;
-  return { ...same, path: real, file: real, repro, complete: true, notes: [] };
+  // On real nodes a fault can miss, and a run without one does not show that the bug is mended.
+  const nemesis = [...new Set(repro.scenario.faults.map(({ plan }) => plan.family))].join(',');
+  const isStruck = nemesis !== '' && (repro.runtime ?? simRuntime.name) !== simRuntime.name;
+  const asked = isStruck && { asked: { nemesis, intervalMs: 0, scheduleFile: path } };
+  return { ...same, ...asked, path: real, file: real, repro, complete: true, notes: [] };
 }
 
 async function ofRun(directory: string): Promise<Earlier> {

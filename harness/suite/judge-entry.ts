@@ -130,9 +130,11 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
   }
   // A regression is a shrunk run, too short to earn a pass. One verdict of the check that had failed is enough.
   if (entry.kind === 'regression') {
-    const [{ unproven: words }] = runs;
-    const isProven = words === undefined || runs.some(({ unproven }) => unproven === undefined);
-    return isProven ? undefined : { state, words, command: entry.command };
+    const struck = runs.filter(({ families }) => !entry.needsFault || families.length > 0);
+    if (struck.some(({ unproven }) => unproven === undefined)) return undefined;
+    const words =
+      struck.at(0)?.unproven ?? 'No run had a confirmed fault, so none shows that the bug is mended.';
+    return { state, words, command: entry.command };
   }
   const tally = new UnjudgedRuns();
   for (const { seed, workload, valid, families, planned = families, sentence = '' } of runs)

@@ -95,9 +95,9 @@ export const clients: FaultFamily = {
   aimed: AIMING,
   needs: Object.fromEntries(Object.keys(lostAnswers.kinds).map((kind) => [kind, ['client-proxy']])),
   uses: ['client-proxy'],
-  favourites: [...AIMED_KINDS.favourites, 'drop', 'delay', 'cut'],
-  // A repeated increment or write fails a correct system that never promised to recognize it.
-  onRequest: ['twice'],
+  // `twice` fails a correct system that never promised to recognize a repeated request. A cut-off loses no answer, so
+  // it must not earn the pass of a test that asks for lost answers.
+  onRequest: (abilities) => (abilities.has('client-proxy') ? ['twice', ...Object.keys(cutOff.kinds)] : []),
   parametersProblem: (kind, parameters) => familyOf(kind).parametersProblem?.(kind, parameters),
   plan: (kind, ...rest) => familyOf(kind).plan(kind, ...rest),
   aim: (plan, ledger) => familyOf(plan.kind).aim(plan, ledger),

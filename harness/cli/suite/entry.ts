@@ -244,8 +244,9 @@ export async function planRegression(file: string, name: string): Promise<Planne
   const words = ['replay', relative('', file), ...(runtime === 'sim' ? [] : ['--runtime', runtime])];
   const command = `npx splitbrain ${words.map(quoted).join(' ')}`;
   const about = aboutOf(scenario.target, testbed, scenario.variant);
+  const needsFault = runtime !== 'sim' && scenario.faults.length > 0;
   return {
-    about: { ...about, name, kind: 'regression', runtime, needsFault: false, command },
+    about: { ...about, name, kind: 'regression', runtime, needsFault, command },
     testbed,
     failedCheck: earlier.failure?.kind,
     seedOf: () => scenario.seed,

@@ -8,7 +8,9 @@
  *
  * Only failures on fresh clusters count. So the smallest scenario so far is a true result whenever the user stops.
  */
+import { UsageError } from '../../base/errors.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
+import { UNMADE } from '../explore.ts';
 import type { Share } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { digestOf, type Shrunk, type ShrinkProgress } from './shrink.ts';
@@ -24,12 +26,14 @@ export interface Try {
   readonly outcome: Outcome;
   /** Smaller scenarios that the failure suggests, the boldest first. */
   readonly leads: readonly Scenario[];
+  /** Whether the check that failed had something to judge, and so could also have passed. */
+  readonly hasJudged?: boolean;
   /** Whether no earlier try has left data on its cluster. */
   readonly isFresh: boolean;
 }
 
 export interface Trier {
-  /** A run that the harness could not make has `harnessFailed`. */
+  /** A run that the harness could not make has `harnessFailed`. Rejects with a UsageError if the target looks wrong. */
   attempt(scenario: Scenario, needsFresh: boolean): Promise<Try>;
 }
 
@@ -197,6 +201,8 @@ class Shrinker {
 
   async #accepts(scenario: Scenario): Promise<boolean> {
     const digest = digestOf(scenario);
+    // A repro that leaves its check nothing to judge cannot show that the bug is mended. A lead saves too much to refuse.
+    const mustJudge = this.#best.hasJudged === true && !this.#best.leads.includes(scenario);
     let needsFresh = false;
     while ((this.#misses.get(digest) ?? 0) < this.#tries) {
       const reserveMs = Math.min(
@@ -207,7 +213,8 @@ class Shrinker {
       const tried = await this.#try(scenario, needsFresh, this.#deadline - reserveMs - lengthOf(scenario));
       this.#isCutShort ||= tried === undefined;
       if (tried === undefined) return false;
-      if (!this.#fails(tried)) this.#misses.set(digest, (this.#misses.get(digest) ?? 0) + 1);
+      if (!this.#fails(tried) || (mustJudge && tried.hasJudged !== true))
+        this.#misses.set(digest, (this.#misses.get(digest) ?? 0) + 1);
       else if (!tried.isFresh) needsFresh = true;
       else {
         this.#path.push({ ...tried, scenario, ms: this.#now() - begun, fails: UNMEASURED });
@@ -234,7 +241,7 @@ class Shrinker {
     const { signal, progress } = this.#options;
     const isStopped = (): boolean => signal.aborted;
     while (!isStopped() && !this.#isBroken && this.#now() <= latest) {
-      const tried = await this.#trier.attempt(scenario, needsFresh);
+      const tried = await this.#attempt(scenario, needsFresh);
       if (isStopped()) break;
       this.#tried++;
       progress?.(this.#state);
@@ -244,6 +251,20 @@ class Shrinker {
       if (!isSpoilt) return tried;
     }
     return undefined;
+  }
+
+  /**
+   * In a small run, a wrong answer of the system can look like a mistake in the target, because no right answer comes
+   * before it. That rules out a candidate, and must not cost the result.
+   */
+  async #attempt(scenario: Scenario, needsFresh: boolean): Promise<Try> {
+    try {
+      return await this.#trier.attempt(scenario, needsFresh);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      const harnessFailed = scenario === this.#best.scenario;
+      return { outcome: { ...UNMADE, unknown: error.message, harnessFailed }, leads: [], isFresh: true };
+    }
   }
 }
 

@@ -24,11 +24,13 @@ const plansShape = z.array(z.object({ family: z.string(), kind: z.string(), para
 export function tryOf(given: Scenario, { directory, record }: WrittenRun): Try {
   const { history, results } = record;
   const outcome = outcomeOfRun(record);
-  const problem = results.checks.find(({ checker }) => checker === outcome.failure?.kind)?.problems.at(0);
+  const check = results.checks.find(({ checker }) => checker === outcome.failure?.kind);
+  const problem = check?.problems.at(0);
   const scenario = asItRan(given, history);
   const leads =
     problem === undefined ? [] : leadsOf({ scenario, history, problem, struck: struckIn(directory) });
-  return { outcome: { ...outcome, recorded: scenario }, leads, isFresh: true };
+  const hasJudged = (check?.examined?.judged ?? 0) > 0;
+  return { outcome: { ...outcome, recorded: scenario }, leads, hasJudged, isFresh: true };
 }
 
 function struckIn(directory: string): FaultPlan[] {

@@ -227,7 +227,9 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
   const last = waitsIn(history).at(-1);
   const endNs =
     last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);
-  const operations = operationsOf(history, scenario.concurrency, endNs);
+  // Listed operations may end before the time limit. The final ones that follow must not join the list: shrinking would
+  // move them into a fault, or ahead of the time that the system gets to settle.
+  const operations = operationsOf(history, scenario.concurrency, endNs).slice(0, scenario.operations?.length);
   if (last === undefined) return { ...rest, operations };
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
   const spans = new Map(faultSpans(history).map((span) => [span.id, span]));

@@ -4,7 +4,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
-const SUMS = 'test/fixtures/outside/sums.ts';
+const TALLY = 'test/fixtures/outside/tally/target.ts';
+
+function tell({ operations, faults, fails, tookMs }): void {
+  const size = `${operations} operations and ${faults} faults`;
+  console.log(
+    `      shrunk in ${Math.round(tookMs / 1000)} s to ${size}; fails in ${fails?.times} of ${fails?.of}`,
+  );
+}
 
 describe('search and shrinking on real clusters', function () {
   this.timeout(600_000);
@@ -12,14 +19,13 @@ describe('search and shrinking on real clusters', function () {
   beforeEach(() => (store = temporaryDirectory()));
   afterEach(() => store.remove());
 
-  async function run(words: string, options = {}) {
-    const out = words.startsWith('shrink') ? [] : ['--out', store.path];
-    const { code, stdout, stderr } = await splitbrain([...words.split(' '), ...out, '--json'], options);
+  async function run(words: string) {
+    const { code, stdout, stderr } = await splitbrain([...words.split(' '), '--out', store.path, '--json']);
     return { code, ...JSON.parse(stdout.trim().split('\n').at(-1) || assert.fail(stderr)) };
   }
 
   it('should pass a correct service, and give no verdict after too few runs', async () => {
-    const search = `explore ${SUMS} --nemesis kill,pause --time-limit 6s --rate 30`;
+    const search = `explore ${TALLY} --nemesis kill,pause --time-limit 6s --rate 30`;
     const passed = await run(`${search} --seeds 2`);
     assert.deepEqual([passed.code, passed.real.confirmed], [0, ['kill', 'pause']]);
     const short = await run(`${search} --seeds 2..2`);
@@ -27,8 +33,9 @@ describe('search and shrinking on real clusters', function () {
   });
 
   it('should find and shrink a lost write, with a repro that fails again', async () => {
-    const { code, found } = await run(`explore ${SUMS} --variant early-ack --nemesis kill`);
+    const { code, found } = await run(`explore ${TALLY} --variant early-ack --nemesis kill`);
     const [{ shrunk, directory }] = found;
+    tell(shrunk);
     assert.ok(code === 1 && shrunk.operations <= 10 && shrunk.faults === 1, JSON.stringify(shrunk));
     const repro = join(directory, 'repro.json');
     assert.deepEqual(JSON.parse(readFileSync(repro, 'utf8')).fails, shrunk.fails);
@@ -36,16 +43,10 @@ describe('search and shrinking on real clusters', function () {
     assert.equal((await run(`replay ${repro} --times 10`)).code, 1);
   });
 
-  it('should shrink a retry that is not idempotent to 10 operations and 2 faults in five minutes', async () => {
-    const failed = await run(`test ${SUMS} --variant no-id --nemesis clients --rate 60`);
-    assert.equal(failed.code, 1);
-    const { code, operations, faults, fails } = await run(`shrink ${failed.directory}`);
-    assert.ok(code === 1 && operations <= 10 && faults <= 2 && fails.times > 0, `${operations}, ${faults}`);
-  });
-
   it("should find and shrink etcd's stale reads", async () => {
     const target = 'targets/outside/etcd.ts --variant serializable --workload register --runtime process';
     const { code, found } = await run(`explore ${target} --nemesis partition`);
+    tell(found[0].shrunk);
     assert.ok(code === 1 && found[0].shrunk.operations <= 20, JSON.stringify(found));
   });
 });

@@ -15,6 +15,8 @@ import {
 import { formatLine } from '../../../../harness/history/formats/jsonl.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
+import { asksForFaults } from '../../../../harness/run/checks/verdicts.ts';
+import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 import { testbedOf } from '../../../support/simulate.ts';
 
@@ -58,6 +60,20 @@ describe('reading an earlier run', () => {
     const { scenario, asked } = await readEarlier(directory);
     assert.deepEqual([scenario.operations, scenario.final, scenario.rate], [operations, false, undefined]);
     assert.equal(asked, undefined);
+  });
+
+  it('should ask for a confirmed fault only if a repro of real nodes has faults', async () => {
+    write({});
+    const { scenario, failure } = await readEarlier(directory);
+    const askedOf = async (runtime, faults = SCHEDULE) => {
+      const file = writeRepro(directory, { scenario: { ...scenario, faults }, failure, runtime });
+      const { asked } = await readEarlier(file);
+      return asked !== undefined && asksForFaults(asked);
+    };
+    assert.deepEqual(
+      [await askedOf('docker'), await askedOf('docker', []), await askedOf()],
+      [true, false, false],
+    );
   });
 
   it('should take the operations of a run in containers from its history, and not promise the same bytes', async () => {

@@ -205,13 +205,13 @@ describe('lost answers', () => {
     assert.deepEqual(hosts, [address, address]);
   });
 
-  it('should draw the new kinds only for outside systems, and twice only by name', async () => {
+  it('should draw lost answers for outside systems, and their other kinds only by name', async () => {
     const system = running({ nodes: { a: { client: 'a.invalid:1' } } });
     const outside = await runtimeOfSystem(system, import.meta.url, undefined);
     const parse = (spec, runtime) => parseNemesis(spec, { families: [clients], runtime, nodes: ['a'] });
     const cutOffs = ['one', 'minority', 'majority', 'all', 'leader'];
     assert.deepEqual(parse('clients', simRuntime)[0].kinds, cutOffs);
-    assert.deepEqual(parse('clients', outside)[0].kinds, ['drop', 'delay', 'cut', ...cutOffs]);
+    assert.deepEqual(parse('clients', outside)[0].kinds, ['drop', 'delay', 'cut']);
     assert.deepEqual(parse('clients:twice@a', outside)[0].kinds, ['twice@a']);
     assert.deepEqual(abilitiesOf(parse('clients:one', outside)), PROXIES);
     assert.throws(() => parse('clients:drop', simRuntime), /lacks: client-proxy/);

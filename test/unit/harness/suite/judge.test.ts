@@ -46,6 +46,13 @@ describe('the verdict of a suite', () => {
     assert.equal(judge(journalWith([unproven, runLine(1, THIN)], 1, 1, { entries })).exitCode, 0);
   });
 
+  it('should pass a regression on real nodes only if its fault was confirmed in some run', () => {
+    const entries = [entryNamed('regression a.json', { kind: 'regression' })];
+    const codeOf = (...runs) => judge(journalWith(runs, 1, 1, { entries })).exitCode;
+    const missed = runLine(0, { families: [] });
+    assert.deepEqual([codeOf(missed), codeOf(missed, runLine(1))], [2, 0]);
+  });
+
   it('should name the claims that no run has tested', () => {
     assert.deepEqual(judge(journalWith([runLine(0, { tested: [0] })])).entries[0].untested, ['live']);
     assert.deepEqual(

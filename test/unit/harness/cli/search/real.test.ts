@@ -8,7 +8,7 @@ import { drawScenario } from '../../../../../harness/explore/swarm.ts';
 import { kill, pause } from '../../../../../nemesis/index.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
-const SUMS = join(ROOT, 'test/fixtures/outside/sums.ts');
+const TALLY = join(ROOT, 'test/fixtures/outside/tally/target.ts');
 
 describe('a search on real clusters', () => {
   const scratch = temporaryDirectory();
@@ -26,7 +26,7 @@ describe('a search on real clusters', () => {
 
   it('should be the default only for an outside system, with shorter runs and more time', async () => {
     const about = ({ runtime, space, budgetMs }) => [runtime?.name, space.timeLimitMs, budgetMs];
-    assert.deepEqual(about(await prepare(SUMS)), ['process', 10_000, 300_000]);
+    assert.deepEqual(about(await prepare(TALLY)), ['process', 10_000, 300_000]);
     assert.deepEqual(about(await prepare('raft', { runtime: 'process', timeLimit: '4s' })), [
       'process',
       4000,
@@ -56,18 +56,18 @@ describe('a search on real clusters', () => {
 
   it('should damage files only on request, and cut no links of a single node', async () => {
     const has = ({ families }) => ['kill', 'files', 'partition'].map((name) => families.has(name));
-    assert.deepEqual(has(await drawn(SUMS)), [true, false, false]);
-    assert.deepEqual(has(await drawn(SUMS, { nodes: '3', claims: 'all' })), [true, true, true]);
+    assert.deepEqual(has(await drawn(TALLY)), [true, false, false]);
+    assert.deepEqual(has(await drawn(TALLY, { nodes: '3', claims: 'all' })), [true, true, true]);
   });
 
   it('should refuse the options of the simulator by name', async () => {
     for (const [name, value] of Object.entries({ sim: 'loss=0.1', coverage: true, shard: '1/2', jobs: '2' }))
       await assert.rejects(
-        prepare(SUMS, { [name]: value }),
+        prepare(TALLY, { [name]: value }),
         new RegExp(`--${name} works only in the simulator`),
       );
-    await assert.rejects(prepare(SUMS, { runtime: 'sim' }), /--runtime sim: only programs/);
-    assert.equal((await prepare(SUMS, { jobs: '1' })).jobs, 1);
+    await assert.rejects(prepare(TALLY, { runtime: 'sim' }), /--runtime sim: only programs/);
+    assert.equal((await prepare(TALLY, { jobs: '1' })).jobs, 1);
   });
 
   it('should need each workload under a confirmed fault, and each family that the user names', () => {

@@ -31,7 +31,13 @@ function failedRun(firstNode = 'n1') {
     end: start + 500,
     plan: kill('leader'),
   }));
-  const planned = { ...madeUp('1'), nodes: ['n1', 'n2', 'n3'], concurrency: 3, faults };
+  const planned = {
+    ...madeUp('1'),
+    operations: undefined,
+    nodes: ['n1', 'n2', 'n3'],
+    concurrency: 3,
+    faults,
+  };
   const problem = { title: 'Lost', explanation: '', operations: [6], culprit: 10 };
   return { scenario: asRecorded(planned, history), history, problem, struck: ['n1', 'n2', 'n3'].map(kill) };
 }
@@ -58,6 +64,13 @@ describe('the leads of a failed run', () => {
 
   it('should keep the threads of clients that do not take the nodes in turn', () => {
     assert.equal(leadsOf(failedRun('n3'))[0].operations[0].thread, 0);
+  });
+
+  it('should not take the final operations that follow a list of operations for a part of it', () => {
+    const { scenario, history } = failedRun();
+    const listed = scenario.operations.slice(0, 4);
+    assert.equal(scenario.operations.length, 5);
+    assert.deepEqual(asRecorded({ ...scenario, operations: listed }, history).operations, listed);
   });
 
   it('should be missing if the problem has no time', () => {

@@ -1,5 +1,6 @@
 /** Shrinking of failures that do not show every time, on invented clusters with a clock of their own. */
 import assert from 'node:assert/strict';
+import { UsageError } from '../../../../../harness/base/errors.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { shrinkReal, triesFor } from '../../../../../harness/explore/shrink/real.ts';
 import { lengthOf } from '../../../../../harness/explore/shrink/simplify/times.ts';
@@ -16,7 +17,15 @@ const hasBug = ({ operations, faults }): boolean =>
 /** @param outcomeFor gets the scenario, whether its cluster is fresh, and a seeded random source */
 async function shrunkBy(
   outcomeFor,
-  { scenario: given = FIRST, seed = '1', budgetMs = 3_600_000, leads = [], keeps = false, signal } = {},
+  {
+    scenario: given = FIRST,
+    seed = '1',
+    budgetMs = 3_600_000,
+    leads = [],
+    keeps = false,
+    signal,
+    judges,
+  } = {},
 ) {
   const random = createRandom(seed);
   const tried = [];
@@ -26,10 +35,11 @@ async function shrunkBy(
       const isFresh = needsFresh || !keeps;
       now += START_MS + lengthOf(scenario);
       tried.push(scenario);
-      return Promise.resolve({ outcome: outcomeFor(scenario, isFresh, random), leads: [], isFresh });
+      const outcome = outcomeFor(scenario, isFresh, random);
+      return Promise.resolve({ outcome, leads: [], isFresh, hasJudged: judges?.(scenario) });
     },
   };
-  const first = { scenario: given, outcome: outcomeOf(given, KIND), leads };
+  const first = { scenario: given, outcome: outcomeOf(given, KIND), leads, hasJudged: judges?.(given) };
   const options = { budgetMs, signal: signal ?? new AbortController().signal, now: () => now };
   return { ...(await shrinkReal(first, trier, options)), tried, now };
 }
@@ -98,6 +108,22 @@ describe('shrinking on real clusters', () => {
       shrunk.scenario.operations.map(({ value }) => value),
       [null, 120],
     );
+  });
+
+  const hasSecond = ({ operations }): boolean => operations.some(({ value }) => value === 110);
+  const valuesOf = ({ scenario }) => scenario.operations.map(({ value }) => value);
+
+  it('should keep what its check needs to pass the mended system', async () => {
+    assert.deepEqual(valuesOf(await shrunkBy(failing(hasBug), { judges: hasSecond })), [110, 120]);
+  });
+
+  it('should pass over a candidate that is so small that the target looks wrong', async () => {
+    const refuse = (): never => {
+      throw new UsageError('read returned nothing');
+    };
+    const shrunk = await shrunkBy(failing((one) => (hasSecond(one) ? hasBug(one) : refuse())));
+    assert.deepEqual([valuesOf(shrunk), shrunk.finished], [[110, 120], true]);
+    assert.equal((await shrunkBy(refuse)).trouble, 'read returned nothing');
   });
 
   it('should step back from a result that failed only once', async () => {
