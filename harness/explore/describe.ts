@@ -68,7 +68,10 @@ function wordsOf(value: Json): string {
   const { from, to, ...others } = value;
   if (typeof from === 'string' && typeof to === 'string' && Object.keys(others).length === 0)
     return `${from}>${to}`;
+  // A fault that is aimed at nodes by name would list them twice.
+  const isNamed = Array.isArray(value['nodes']) && value['aim'] === value['nodes'].join('-');
   return Object.entries(value)
+    .filter(([name]) => !(isNamed && name === 'aim'))
     .map(([name, field]) => `${name} ${wordsOf(field)}`)
     .join(', ');
 }

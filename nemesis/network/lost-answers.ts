@@ -72,14 +72,18 @@ export const lostAnswers = defineNodeFamily({
     twice: 'outside systems, only if named: a plain HTTP request arrives a second time',
   },
   needs: [],
-  parameters: z.strictObject({ ...AIMED, share: z.number().min(0).max(1), delayMs: z.number().min(0) }),
+  parameters: z.strictObject({
+    ...AIMED,
+    share: z.number().min(0).max(1),
+    delayMs: z.number().min(0).exactOptional(),
+  }),
   draw: (kind, nodes, random, aim = 'all') => ({
     ...drawAim(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
-    delayMs: kind === 'delay' ? drawWhole(random, DELAY_MS) : 0,
+    ...(kind === 'delay' && { delayMs: drawWhole(random, DELAY_MS) }),
   }),
   // A node that comes back during the fault suffers it too.
   states: ['running', 'paused', 'down'],
-  strike: (nodes, { kind, parameters: { share, delayMs } }, ledger) =>
+  strike: (nodes, { kind, parameters: { share, delayMs = 0 } }, ledger) =>
     byProxies({ kind: kind as ClientTrouble['kind'], nodes, share, delayMs }, ledger),
 });

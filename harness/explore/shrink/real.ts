@@ -201,7 +201,8 @@ class Shrinker {
 
   async #accepts(scenario: Scenario): Promise<boolean> {
     const digest = digestOf(scenario);
-    // A repro that leaves its check nothing to judge cannot show that the bug is mended. A lead saves too much to refuse.
+    // A repro that leaves its check nothing to judge cannot show that the bug is mended.
+    // A lead is taken all the same, because it saves most of the time.
     const mustJudge = this.#best.hasJudged === true && !this.#best.leads.includes(scenario);
     let needsFresh = false;
     while ((this.#misses.get(digest) ?? 0) < this.#tries) {

@@ -15,7 +15,7 @@ const BROKEN = '--variant=ignores-keys';
 const LOST = ['drop', 'cut'];
 const SHRINK_MS = 5 * 60_000;
 
-const say = (line: string): void => console.log(`      ${line}`);
+const say = (line: string): void => void process.stdout.write(`      ${line}\n`);
 
 const isFound = ({ results }) =>
   results.checks.some(({ checker, valid }) => checker === 'linearizable' && valid === false);
@@ -56,7 +56,7 @@ describe('lost answers on real services', function () {
     return command('replay', file, '--times=1');
   }
 
-  it('should find a retry that is not idempotent in 9 of 10 runs, shrink it, and pass it 10 times when mended', async () => {
+  it('should find a retry that is not idempotent in 9 of 10 runs, shrink it, and pass it when mended', async () => {
     // Only lost answers may find it.
     assertPassed(await run(TALLY, 'none', 1, BROKEN));
 

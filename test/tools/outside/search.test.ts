@@ -8,8 +8,8 @@ const TALLY = 'test/fixtures/outside/tally/target.ts';
 
 function tell({ operations, faults, fails, tookMs }): void {
   const size = `${operations} operations and ${faults} faults`;
-  console.log(
-    `      shrunk in ${Math.round(tookMs / 1000)} s to ${size}; fails in ${fails?.times} of ${fails?.of}`,
+  process.stdout.write(
+    `      shrunk in ${Math.round(tookMs / 1000)} s to ${size}; fails in ${fails?.times} of ${fails?.of}\n`,
   );
 }
 

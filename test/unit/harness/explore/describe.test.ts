@@ -25,7 +25,11 @@ const SMALL: Scenario = {
       id: 2,
       start: 250,
       end: 300,
-      plan: { family: 'slow-link', kind: 'one', parameters: { delayMs: 400, nodes: ['n1', 'n3'] } },
+      plan: {
+        family: 'slow-link',
+        kind: 'one',
+        parameters: { delayMs: 400, aim: 'n1-n3', nodes: ['n1', 'n3'] },
+      },
     },
   ],
 };

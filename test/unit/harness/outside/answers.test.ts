@@ -214,6 +214,7 @@ describe('lost answers', () => {
     assert.deepEqual(parse('clients', outside)[0].kinds, ['drop', 'delay', 'cut']);
     assert.deepEqual(parse('clients:twice@a', outside)[0].kinds, ['twice@a']);
     assert.deepEqual(abilitiesOf(parse('clients:one', outside)), PROXIES);
+    assert.deepEqual(parse('clients:all', outside)[0].kinds, ['all']);
     assert.throws(() => parse('clients:drop', simRuntime), /lacks: client-proxy/);
     assert.throws(() => clients.plan('one', ['a'], createRandom(1), 'leader'), /leave "@leader" out/);
   });
