@@ -8,13 +8,14 @@
  *
  * With acks, a dequeue returns `{ message, receipt }`, and only an `ack` of that answer takes the message. So unknown
  * dequeues excuse nothing, and a message that no client acks must come again. A replay repeats the acks of another run,
- * whose receipts may fit any message. Such an ack excuses one, and proves nothing.
+ * whose receipts may fit any message of any queue. Such a *blind* ack excuses one message, and proves nothing.
  */
-import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { show } from '../../harness/history/words.ts';
 import { earlierWords } from '../common/blame.ts';
+import { byKey } from '../common/calls.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import {
@@ -22,9 +23,9 @@ import {
   type KeyResult,
   checkerOf,
   isFinal,
+  isNumber,
   resultOf,
   succeeded,
-  wrongType,
 } from './verdict.ts';
 
 export interface DeliveryOptions {
@@ -53,38 +54,42 @@ class Message extends Element {
 
 const mayHaveActed = ({ completion }: Call): boolean => completion?.type !== 'fail';
 
-function messageIn(dequeue: Answered, acks: boolean): Json {
-  const { value } = dequeue.completion;
-  const message = acks ? (isJsonObject(value) ? (value['message'] as Json | undefined) : undefined) : value;
-  if (typeof message === 'number') return message;
-  throw wrongType(
-    dequeue,
-    acks ? 'null or { message, receipt } with a number as message' : 'null or a number',
-  );
+const messageIn = (answer: Json): Json => (isJsonObject(answer) ? (answer['message'] ?? null) : answer);
+
+/** The acks that do not directly follow their client's delivery. A receipt may be valid only there. */
+function blindAcks(calls: readonly Call[]): Set<Call> {
+  const previous = new Map<Call['invoke']['process'], Call>();
+  const blind = new Set<Call>();
+  for (const call of calls) {
+    const { f, process, key = null, value } = call.invoke;
+    const before = previous.get(process)?.completion;
+    previous.set(process, call);
+    if (f !== 'ack' || !mayHaveActed(call)) continue;
+    if (before?.f !== 'dequeue' || !equal([before.key ?? null, before.value], [key, value])) blind.add(call);
+  }
+  return blind;
 }
 
 /** Notes who got and who took each message. Returns the number of calls that may have taken an unknown one. */
-function follow(calls: readonly Call[], messages: Elements<Message>, acks: boolean): number {
-  const answers = new Map<string, { readonly message: Message; readonly index: number }>();
+function follow(
+  calls: readonly Call[],
+  messages: Elements<Message>,
+  blind: ReadonlySet<Call> | undefined,
+): number {
   for (const dequeue of succeeded(calls, 'dequeue')) {
-    const { value, index } = dequeue.completion;
-    if (resultOf(dequeue.completion) === null) continue;
-    const message = messages.of(messageIn(dequeue, acks));
+    const answer = resultOf(dequeue.completion);
+    if (answer === null) continue;
+    const message = messages.of(messageIn(answer));
     message.appear(dequeue);
     message.deliveries.push(dequeue);
-    if (!acks) message.takers.push(dequeue);
-    else if (!answers.has(canonical(value))) answers.set(canonical(value), { message, index });
+    if (blind === undefined) message.takers.push(dequeue);
   }
-  if (!acks)
+  if (blind === undefined)
     return callsOf(calls, 'dequeue').filter((call) => mayHaveActed(call) && returnOf(call) === Infinity)
       .length;
-  let blind = 0;
-  for (const ack of callsOf(calls, 'ack').filter(mayHaveActed)) {
-    const answer = answers.get(canonical(ack.invoke.value));
-    if (answer !== undefined && answer.index < ack.invoke.index) answer.message.takers.push(ack);
-    else blind++;
-  }
-  return blind;
+  for (const ack of callsOf(calls, 'ack'))
+    if (mayHaveActed(ack) && !blind.has(ack)) messages.of(messageIn(ack.invoke.value)).takers.push(ack);
+  return blind.size;
 }
 
 function unexpected(message: Message): Found | undefined {
@@ -112,11 +117,15 @@ function lost({ value, confirmed, deliveries }: Message, empty: Answered): Found
   return { kind: 'lost message', value, culprit: empty, did, witnesses: [confirmed, deliveries.at(-1)] };
 }
 
-function judgeKey(calls: readonly Call[], options: DeliveryOptions): KeyResult<Found['kind']> {
-  const { atLeastOnce = false, acks = false } = options;
+/** @param blind undefined for queues without acks */
+function judgeKey(
+  calls: readonly Call[],
+  atLeastOnce: boolean,
+  blind: ReadonlySet<Call> | undefined,
+): KeyResult<Found['kind']> {
   const messages = new Elements(Message);
   for (const call of callsOf(calls, 'enqueue')) messages.of(call.invoke.value).attempt(call);
-  const unseen = follow(calls, messages, acks);
+  const unseen = follow(calls, messages, blind);
   const all = messages.all();
   const empty = succeeded(calls, 'dequeue').findLast(
     (call) => isFinal(call) && resultOf(call.completion) === null,
@@ -133,21 +142,31 @@ function judgeKey(calls: readonly Call[], options: DeliveryOptions): KeyResult<F
     ].filter((anomaly) => anomaly !== undefined),
     judged: due.length - excused,
     excused,
+    excusable: Math.min(unseen, due.length),
     isUnread: due.length < acknowledged.length,
   };
 }
 
 /**
- * `delivery`: false if a message is lost, or taken twice where that is not allowed. `unknown` unless each queue was
- * drained in the end.
+ * `delivery`: false if a message is lost, or taken twice where that is not allowed. `unknown` if a queue was not
+ * drained in the end, or if unknown outcomes could hide the loss of most messages.
  */
 export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named<'delivery'> {
+  const { atLeastOnce = false, acks = false } = options;
   return checkerOf({
     name: 'delivery',
-    functions: ['enqueue', 'dequeue', ...(options.acks === true ? ['ack'] : [])],
+    functions: ['enqueue', 'dequeue', ...(acks ? ['ack'] : [])],
     rules: RULES,
     what: 'enqueued messages',
     remedy: 'Some enqueue and some dequeue must succeed. Look at their errors.',
-    judgeKey: (calls) => judgeKey(calls, options),
+    answer: {
+      f: 'dequeue',
+      words: acks ? '{ message, receipt } with a number as message' : 'a number',
+      fits: (answer) => isJsonObject(answer) === acks && isNumber(messageIn(answer)),
+    },
+    judgeKeys(calls) {
+      const blind = acks ? blindAcks(calls) : undefined;
+      return byKey(calls).map((own) => judgeKey(own, atLeastOnce, blind));
+    },
   });
 }

@@ -7,15 +7,16 @@
  */
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import type { Call } from '../../harness/history/operation.ts';
+import { byKey } from '../common/calls.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
 import {
   type Anomaly,
   type KeyResult,
   checkerOf,
   isFinal,
+  isNumber,
   resultOf,
   succeeded,
-  wrongType,
 } from './verdict.ts';
 
 const RULES = {
@@ -51,11 +52,7 @@ function sumsBy(
   return (before) => sums[firstIndexWhere(0, sorted.length, (place) => momentOf(sorted[place]) >= before)];
 }
 
-function totalIn(read: Answered): number {
-  const total = resultOf(read.completion) ?? 0;
-  if (typeof total !== 'number') throw wrongType(read, 'a number');
-  return total;
-}
+const totalIn = (read: Answered): number => Number(resultOf(read.completion));
 
 /** A total does not say which request it counts twice. The suspect is the largest repeated one that fits. */
 function tooMuch(read: Answered, most: number, requests: readonly Request[]): Anomaly<Kind> {
@@ -126,11 +123,11 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
 export const idempotence = checkerOf({
   name: 'idempotence',
   functions: ['request', 'read'],
-  prefixClosed: true,
+  answer: { f: 'read', words: 'a number', fits: isNumber },
   rules: RULES,
   what: 'repeated requests',
   remedy:
     'Let answers get lost: add --nemesis clients. If the service says that it has a request already, let the ' +
     'client return, and throw no Refusal.',
-  judgeKey,
+  judgeKeys: (calls) => byKey(calls).map(judgeKey),
 });

@@ -5,19 +5,20 @@
  * A read may be stale, as that of a replica is, but it must be a beginning of the stream. That is weaker than a
  * linearizable list, and unlike `kafka` it needs no offsets. Each read is passed over a fixed number of times.
  */
-import { equal, type Json } from '../../harness/base/json.ts';
+import type { Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { earlierWords } from '../common/blame.ts';
+import { byKey } from '../common/calls.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
 import {
   type Anomaly,
   type KeyResult,
   checkerOf,
   isFinal,
+  isNumber,
   resultOf,
   succeeded,
-  wrongType,
 } from './verdict.ts';
 
 const RULES = {
@@ -36,12 +37,7 @@ class Message extends Element {
   seen: Answered | undefined;
 }
 
-function messagesIn(read: Answered): readonly Json[] {
-  const list = resultOf(read.completion) ?? [];
-  if (!Array.isArray(list) || list.some((item) => typeof item === 'string'))
-    throw wrongType(read, 'a list of numbers');
-  return list as readonly Json[];
-}
+const messagesIn = (read: Answered): readonly Json[] => (resultOf(read.completion) ?? []) as readonly Json[];
 
 /** The first thing that is wrong with this read alone. */
 function flawIn(read: Answered, shown: readonly Message[]): Found | undefined {
@@ -85,7 +81,7 @@ function divergence(reads: readonly Answered[]): Found | undefined {
   const lists = reads.map(messagesIn);
   const longest = lists.reduce((best, list, at) => (list.length > lists[best].length ? at : best), 0);
   for (const [at, list] of lists.entries()) {
-    const place = list.findIndex((value, index) => !equal(value, lists[longest][index]));
+    const place = list.findIndex((value, index) => value !== lists[longest][index]);
     if (place < 0) continue;
     const [first, second] = [Math.min(at, longest), Math.max(at, longest)];
     const [old, value] = [lists[first][place], lists[second][place]];
@@ -108,12 +104,13 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
     // Every later read shows the same flaw again.
     if (flaw !== undefined && !flaws.has(flaw.kind)) flaws.set(flaw.kind, flaw);
   }
-  const final = reads.findLast(isFinal);
-  const kept = new Set(final && shownBy(final));
-  const lost = final === undefined ? [] : messages.all().map((message) => lostIn(final, kept, message));
+  const finals = reads.filter(isFinal).map((final) => ({ final, kept: new Set(shownBy(final)) }));
+  const lost = messages
+    .all()
+    .map((message) => finals.map(({ final, kept }) => lostIn(final, kept, message)).find(Boolean));
   const acknowledged = messages.all().filter(({ confirmed }) => confirmed !== undefined);
   const judged = acknowledged.filter(
-    ({ confirmed }) => returnOf(confirmed) < (final?.invoke.index ?? -1),
+    ({ confirmed }) => returnOf(confirmed) < (finals.at(-1)?.final.invoke.index ?? -1),
   ).length;
   return {
     anomalies: [...lost, ...flaws.values(), divergence(reads)].filter((anomaly) => anomaly !== undefined),
@@ -129,9 +126,13 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
 export const streamOrder = checkerOf({
   name: 'stream-order',
   functions: ['publish', 'scan'],
-  prefixClosed: true,
+  answer: {
+    f: 'scan',
+    words: 'a list of numbers',
+    fits: (list) => Array.isArray(list) && list.every(isNumber),
+  },
   rules: RULES,
   what: 'acknowledged messages',
   remedy: 'Some publish must succeed. Look at their errors.',
-  judgeKey,
+  judgeKeys: (calls) => byKey(calls).map(judgeKey),
 });

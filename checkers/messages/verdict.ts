@@ -5,21 +5,21 @@
  * These systems may lag, so only a final call can prove a loss. The workloads mark such a call with the argument
  * `FINAL`. A key that acknowledged something and has no final answer withholds the pass.
  */
-import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { capitalized, plural } from '../../harness/base/words.ts';
+import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
-import { byKey, entriesOf } from '../common/calls.ts';
+import { entriesOf } from '../common/calls.ts';
 import { type Answered, returnOf } from '../common/elements.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import { type WorkloadChecker, workloadChecker } from '../common/known-functions.ts';
 
 export const FINAL = 'final';
+const MALFORMED = 'malformed answer';
 
 export interface Anomaly<Kind extends string> {
   readonly kind: Kind;
@@ -38,8 +38,9 @@ export interface KeyResult<Kind extends string> {
   readonly judged: number;
   /** Whether something was acknowledged that no final call has looked for. */
   readonly isUnread: boolean;
-  /** Missing messages that calls with unknown outcomes may have taken. */
+  /** Missing messages that calls with unknown outcomes may have taken, and how many such calls could excuse. */
   readonly excused?: number;
+  readonly excusable?: number;
 }
 
 export interface KeyRules<Name, Kind extends string> {
@@ -50,36 +51,69 @@ export interface KeyRules<Name, Kind extends string> {
   /** What `judged` counts, in the plural, and what to do if it is 0. */
   readonly what: string;
   readonly remedy: string;
-  readonly prefixClosed?: boolean;
-  readonly judgeKey: (calls: readonly Call[]) => KeyResult<Kind>;
+  /** The function that reads, and the type of its results besides nil. */
+  readonly answer: { readonly f: string; readonly words: string; readonly fits: (result: Json) => boolean };
+  /** Gets only answers of that type. */
+  readonly judgeKeys: (calls: readonly Call[]) => KeyResult<Kind>[];
 }
 
 export function checkerOf<Name extends string, Kind extends string>(
   keyRules: KeyRules<Name, Kind>,
 ): WorkloadChecker & Named<Name> {
-  const { rules, what, remedy, judgeKey, ...rest } = keyRules;
+  const { name, functions, what, remedy, answer, judgeKeys } = keyRules;
+  const rules = { [MALFORMED]: `The answer must be ${answer.words}, or null.`, ...keyRules.rules };
   const judge = (calls: readonly Call[]): Verdict => {
-    const keys = byKey(calls).map(judgeKey);
+    const malformed = malformedIn(calls, answer);
+    // Such an answer tells us nothing else, so the other rules take its outcome as unknown.
+    const unusable = new Set(malformed.map(({ culprit }) => culprit));
+    const keys = judgeKeys(
+      calls.map((call) => (unusable.has(call) ? { ...call, completion: undefined } : call)),
+    );
     const found = Map.groupBy(
-      keys.flatMap(({ anomalies }) => anomalies),
+      [...malformed, ...keys.flatMap(({ anomalies }) => anomalies)],
       ({ kind }): string => kind,
     );
     const findings = Object.entries<string>(rules).map(([kind, rule]) => {
       const all = found.get(kind) ?? [];
       return finding(all.length === 1 ? kind : `${kind}s`, all, (anomaly) => explain(anomaly, rule));
     });
-    const examined = { judged: keys.reduce((sum, { judged }) => sum + judged, 0), what, remedy };
-    const excused = keys.reduce((sum, key) => sum + (key.excused ?? 0), 0);
+    const [judged, excused, excusable] = (['judged', 'excused', 'excusable'] as const).map((field) =>
+      keys.reduce((sum, key) => sum + (key[field] ?? 0), 0),
+    );
+    const examined = { judged, what, remedy };
     const unread = keys.filter(({ isUnread }) => isUnread).length;
-    const note = excused === 0 ? '' : `, and ${excused} that calls with unknown outcomes may have taken`;
+    const note =
+      excused === 0 ? '' : `, and ${formatCount(excused)} that calls with unknown outcomes may have taken`;
     const checked = `${judgedWords(examined)} under ${plural(keys.length, 'key')}${note}`;
-    const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused }, examined);
-    if (verdict.valid === false || unread === 0) return verdict;
-    const title = `The final operations did not finish ${unread} of ${plural(keys.length, 'key')}`;
-    const why = 'Without them, a loss would not show. Look at their errors and latency.';
-    return { ...undecided(title, why, verdict.details), examined };
+    const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused, excusable }, examined);
+    const withheld = (title: string, why: string): Verdict => ({
+      ...undecided(title, why, verdict.details),
+      examined,
+    });
+    if (verdict.valid === false) return verdict;
+    if (unread > 0)
+      return withheld(
+        `The final operations did not finish ${unread} of ${plural(keys.length, 'key')}`,
+        'Without them, a loss would not show. Look at their errors and latency.',
+      );
+    if (2 * excusable <= judged + excused) return verdict;
+    return withheld(
+      `Calls with unknown outcomes could hide the loss of ${formatCount(excusable)} of ` +
+        plural(judged + excused, 'message'),
+      'A pass needs proof for half of the messages. Use fewer faults, or test with acks (`redeliveryMs`).',
+    );
   };
-  return workloadChecker({ ...rest, judge }) as WorkloadChecker & Named<Name>;
+  return workloadChecker({ name, functions, prefixClosed: true, judge }) as WorkloadChecker & Named<Name>;
+}
+
+/** The run itself stops at a client that never returns the right type. So these answers are corrupt data. */
+function malformedIn(calls: readonly Call[], answer: KeyRules<string, string>['answer']): Anomaly<string>[] {
+  return succeeded(calls, answer.f).flatMap((culprit) => {
+    const value = resultOf(culprit.completion);
+    if (value === null || answer.fits(value)) return [];
+    const did = `returned ${show(value)}, which is not ${answer.words}`;
+    return { kind: MALFORMED, value, culprit, did, witnesses: [] };
+  });
 }
 
 function explain({ kind, culprit, did, witnesses, mismatch }: Anomaly<string>, rule: string): Problem {
@@ -109,9 +143,4 @@ export function resultOf({ value }: Operation): Json {
   return value === FINAL ? null : value;
 }
 
-/** An answer of the wrong type is the client's mistake, and must not fail the system. */
-export function wrongType({ completion: { f, index, value } }: Answered, expected: string): UsageError {
-  return new UsageError(
-    `operation ${index}: the client's ${f} must return ${expected}, and not ${show(value)}`,
-  );
-}
+export const isNumber = (value: unknown): boolean => typeof value === 'number';

@@ -6,14 +6,15 @@ import {
   type Generator,
   concurrentKeys,
   delay,
+  eachThread,
   limit,
   op,
   repeat,
   sequence,
   sleep,
+  untilOk,
 } from '../../../harness/generator/index.ts';
 import type { Workload, WorkloadOptions } from '../../../harness/run/target.ts';
-import { readEveryKey } from '../keys.ts';
 
 /** The words that an option allows, or `ms` for a duration. */
 type Allowed = readonly string[] | 'ms';
@@ -68,15 +69,23 @@ export function onTwoKeys({ concurrency }: WorkloadOptions, operations: Generato
   );
 }
 
-/** Lets the system catch up, and then reads each key once. */
+/**
+ * Lets the system catch up, and then reads each key until one read succeeds. Up to `readersMax` clients ask at once,
+ * because each may reach another replica, and a loss may show on only one.
+ */
 export function finalReads(
   f: string,
+  readersMax: number,
   options: SettleOptions,
 ): Pick<Workload, 'finalGenerator' | 'finalLimitMs'> {
   const settleMs = settleMsOf(options);
-  const reads = (): Generator => delay(RETRY_MS, repeat(op(f, FINAL)));
+  const reads = untilOk(eachThread(delay(RETRY_MS, repeat(op(f, FINAL)))));
   return {
-    finalGenerator: ({ keys }) => sequence(sleep(settleMs), readEveryKey(keys, reads)),
+    finalGenerator: ({ keys, nodes }) =>
+      sequence(
+        sleep(settleMs),
+        concurrentKeys(Math.min(nodes.length, readersMax), keys, () => reads),
+      ),
     finalLimitMs: settleMs + FINAL_MS,
   };
 }

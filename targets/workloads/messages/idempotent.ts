@@ -94,7 +94,8 @@ function workloadOf(options: IdempotentOptions): Requests {
         () => onAccount,
       ),
     progressGenerator: () => updateAndRead(repeat(op('request', 1))),
-    ...finalReads('read', options),
+    // There are too many accounts to read each of them several times.
+    ...finalReads('read', 1, options),
     checkers: [idempotence],
   });
 }

@@ -30,6 +30,7 @@ export type StreamWorkload = Streams & {
 };
 
 const READ_SHARE = 0.1;
+const FINAL_READERS_MAX = 5;
 
 const operations = fromFunction((index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'scan', value: null } : { f: 'publish', value: index },
@@ -44,7 +45,7 @@ function workloadOf(options: SettleOptions): Streams {
     rate: RATE,
     generator: (clients) => onTwoKeys(clients, operations),
     progressGenerator: () => updateAndRead(numbered('publish'), repeat(op('scan'))),
-    ...finalReads('scan', options),
+    ...finalReads('scan', FINAL_READERS_MAX, options),
     checkers: [streamOrder],
   });
 }

@@ -62,8 +62,10 @@ describe('idempotence', () => {
     assert.equal(judge(retried, final(10), other(request(1))), 'unknown');
   });
 
-  it('should blame the client for a text', () => {
-    assert.throws(() => judge(retried, final('10')), /the client's read must return a number, and not "10"/);
+  it('should fail an answer that is no number, and say nothing else about it', () => {
+    assert.equal(judge(retried, read(null), final(10)), true);
+    assert.equal(judge(retried, read('10'), final(10)), 'malformed answer');
+    assert.equal(judge(retried, final({})), 'malformed answer');
   });
 });
 
@@ -106,8 +108,15 @@ describe('stream-order', () => {
     assert.equal(judge(publish(1), scan(1)), 'unknown');
   });
 
-  it('should blame the client for texts', () => {
-    assert.throws(() => judge(publish(1), final('1')), /scan must return a list of numbers/);
+  it('should want each message in every final read', () => {
+    assert.equal(judge(publish(1, 2), final(1, 2), final(1, 2)), true);
+    assert.equal(judge(publish(1, 2), final(1), final(1), final(1, 2)), 'lost message');
+  });
+
+  it('should fail an answer that is no list of numbers', () => {
+    const after = (answer) => judge(publish(1), alone(1, 'scan', null, answer), final(1));
+    assert.deepEqual([null, [1]].map(after), [true, true]);
+    assert.deepEqual([1, ['1'], [1, null]].map(after), Array(3).fill('malformed answer'));
   });
 });
 
@@ -137,6 +146,18 @@ describe('delivery', () => {
       assert.equal(judge(enqueue(1), unknown, drained), 'unknown');
     });
 
+    it('should pass nothing if unknown dequeues could hide the loss of most messages', () => {
+      const after = (unknowns) =>
+        verdictOf(delivery(), [
+          enqueue(1, 2, 3, 4),
+          ...[1, 2, 3].map(dequeue),
+          ...Array(unknowns).fill(ended('info', 'dequeue')),
+          drained,
+        ]);
+      assert.deepEqual([after(2).valid, after(3).valid], [true, 'unknown']);
+      assert.match(after(9).summary, /could hide the loss of 4 of 4 messages/);
+    });
+
     it('should allow a second delivery only at least once', () => {
       const twice = [enqueue(1), dequeue(1), dequeue(1), drained];
       assert.equal(outcome(delivery({ atLeastOnce: true }), ...twice), true);
@@ -152,7 +173,10 @@ describe('delivery', () => {
   describe('with acks', () => {
     const judge = (...parts) => outcome(delivery({ acks: true }), ...parts);
     const [first, again] = ['a', 'b'].map((receipt) => ({ message: 1, receipt }));
-    const ack = (answer, type = 'ok') => ended(type, 'ack', answer);
+    const ack = (answer, type = 'ok', process = 1): Entry[] => [
+      [process, 'invoke', 'ack', answer],
+      [process, type, 'ack', answer],
+    ];
 
     it('should want a message again that no client has acked', () => {
       assert.equal(judge(enqueue(1), dequeue(first), dequeue(again), ack(again), drained), true);
@@ -165,16 +189,26 @@ describe('delivery', () => {
       const after = (type) => judge(enqueue(1), dequeue(first), ack(first, type), dequeue(again), drained);
       assert.deepEqual([after('info'), after('ok')], [true, 'duplicated message']);
       const late = (type) =>
-        judge(enqueue(1), dequeue(first), dequeue(again), ack(again), ack(first, type), drained);
+        judge(
+          enqueue(1),
+          alone(2, 'dequeue', null, first),
+          dequeue(again),
+          ack(again),
+          ack(first, type, 2),
+          drained,
+        );
       assert.deepEqual([late('fail'), late('ok')], [true, 'duplicated message']);
     });
 
     it('should not blame the queue for the acks that a replay takes from another run', () => {
       assert.equal(judge(enqueue(1), ack({ message: 5, receipt: 'a' }), drained), 'unknown');
+      const ackedBy = (process) =>
+        judge(enqueue(1), dequeue(first), ack(first, 'ok', process), dequeue(again), ack(again), drained);
+      assert.deepEqual([ackedBy(1), ackedBy(2)], ['duplicated message', 'unknown']);
     });
 
-    it('should blame the client for a message without its receipt', () => {
-      assert.throws(() => judge(enqueue(1), dequeue(1)), /must return null or \{ message, receipt \}/);
+    it('should fail a message without its receipt', () => {
+      assert.equal(judge(enqueue(1), dequeue(1), dequeue(first), ack(first), drained), 'malformed answer');
     });
   });
 });

@@ -1,8 +1,9 @@
 /**
- * The workloads of streams, queues and idempotent requests against small systems whose answers get lost. A correct
- * system must pass, and one with a mistake must fail.
+ * The workloads of streams, queues and idempotent requests against small systems. Requests get lost, come late or are
+ * refused, and answers get lost. A correct system must pass, and one with a mistake must fail.
  */
 import assert from 'node:assert/strict';
+import { createRandom } from '../../../../harness/base/random.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
 import {
   type Outcomes,
@@ -15,6 +16,7 @@ import {
   validate,
 } from '../../../../harness/generator/index.ts';
 import { pairCalls } from '../../../../harness/history/operation.ts';
+import { operationsOf, scriptGenerator } from '../../../../harness/run/operations.ts';
 import {
   idempotent,
   queue,
@@ -26,34 +28,55 @@ import {
 const CLIENTS = 5;
 const WORK_MS = 5000;
 const REDELIVERY_MS = 3000;
+const LATE_MS = 2000;
+const NODES = ['n1', 'n2', 'n3'];
 
-/** Runs a workload with its final operations. Of the unknown outcomes, half had their effect. */
-function run(workload, system, unknownShare = 0.1) {
+/** Runs a workload with its final operations. Of the unknown outcomes, a third have their effect late, and a third never. */
+function run(workload, system, unknownShare = 0.1, { seed = '0', script = undefined } = {}) {
   const keys = new Set<number>();
+  let late = [];
   const outcomes: Outcomes = (invocation, random) => {
-    keys.add(invocation.key);
-    const isUnknown = random.chance(unknownShare);
-    const { f, value } = invocation;
-    const answer = isUnknown && random.chance(0.5) ? undefined : system[f](invocation);
+    const { f, key, value, time } = invocation;
+    keys.add(key);
+    for (const call of late) if (call.time <= time) system[call.f](call);
+    late = late.filter((call) => call.time > time);
     const tookNs = random.int(20 * NANOS_PER_MS);
-    return isUnknown
-      ? { type: 'info', value, tookNs }
-      : { type: 'ok', value: answer === undefined ? value : answer, tookNs };
+    if (random.chance(unknownShare / 2)) return { type: 'fail', value, tookNs };
+    if (random.chance(unknownShare)) {
+      const delayMs = random.pick([0, random.int(LATE_MS), Infinity]);
+      late.push({ ...invocation, time: time + delayMs * NANOS_PER_MS });
+      return { type: 'info', value, tookNs };
+    }
+    const answer = system[f](invocation);
+    return { type: 'ok', value: answer === undefined ? value : answer, tookNs };
   };
-  const options = { concurrency: CLIENTS };
+  const options = { concurrency: CLIENTS, nodes: NODES };
   const work = workload.generator(options);
   const all = phases(
-    timeLimit(WORK_MS, workload.rate === undefined ? work : rate(workload.rate, work)),
+    timeLimit(WORK_MS, script ?? (workload.rate === undefined ? work : rate(workload.rate, work))),
     defer(() => timeLimit(workload.finalLimitMs, workload.finalGenerator({ ...options, keys: [...keys] }))),
   );
-  return simulate(validate(clients(all)), outcomes, { clients: CLIENTS, operationsMax: Infinity });
+  return simulate(validate(clients(all)), outcomes, { clients: CLIENTS, operationsMax: Infinity, seed });
 }
 
 /** `true`, `unknown`, or the kind of the first problem. */
-function outcome(workload, system, unknownShare?) {
-  const history = run(workload, system, unknownShare);
+function judged(workload, history) {
   const { valid, problems } = workload.checkers[0].check(history, { logs: {}, timeoutMs: 10_000 });
   return valid === false ? problems[0].kind : valid;
+}
+
+const outcome = (workload, system, unknownShare?) => judged(workload, run(workload, system, unknownShare));
+
+/** Shrinking repeats a random part of a run's operations. A correct system must not fail them. */
+function assertSurvivesShrinking(workload, newSystem) {
+  const all = operationsOf(run(workload, newSystem(), 0.05), CLIENTS, WORK_MS * NANOS_PER_MS);
+  for (const seed of ['1', '2', '3']) {
+    const random = createRandom(seed);
+    const share = random.next() ** 2;
+    const script = scriptGenerator(all.filter(() => random.chance(share)));
+    const valid = judged(workload, run(workload, newSystem(), 0.05, { seed, script }));
+    assert.ok(valid === true || valid === 'unknown', `seed ${seed}: ${valid}`);
+  }
 }
 
 describe('the workload idempotent', () => {
@@ -76,6 +99,9 @@ describe('the workload idempotent', () => {
     assert.equal(outcome(idempotent, payments(1), 0), 'repeated effect');
   });
 
+  it('should not fail a correct service while shrinking', () =>
+    assertSurvivesShrinking(idempotent, payments));
+
   it('should need unknown outcomes if it repeats only after them', () => {
     assert.equal(outcome(retrying, payments()), true);
     assert.equal(outcome(retrying, payments(0)), 'repeated effect');
@@ -95,24 +121,28 @@ describe('the workload idempotent', () => {
 });
 
 describe('the workload stream', () => {
+  /** The clients of the last node see only the first `kept` messages. */
   function streams(kept = Infinity) {
     const lists = {};
     return {
       publish: ({ key, value }) => void (lists[key] ??= []).push(value),
-      scan: ({ key }) => (lists[key] ?? []).slice(0, kept),
+      scan: ({ key, process }) => (lists[key] ?? []).slice(0, process % CLIENTS === 2 ? kept : Infinity),
     };
   }
 
-  it('should pass a stream that keeps its messages, and fail one that drops its end', () => {
+  it('should pass a stream that keeps its messages, and fail one with a replica that drops its end', () => {
     assert.equal(outcome(stream, streams()), true);
     assert.equal(outcome(stream, streams(50)), 'lost message');
   });
+
+  it('should not fail a correct stream while shrinking', () => assertSurvivesShrinking(stream, streams));
 });
 
 describe('the workload queue', () => {
-  /** Hides a delivered message for `hiddenMs`. Every `forgets`th ack has no effect. */
+  /** Hides a delivered message for `hiddenMs`. Every `forgets`th ack has no effect. All queues share their receipts. */
   function queues({ acks = true, hiddenMs = REDELIVERY_MS, forgets = Infinity } = {}) {
     const all = {};
+    const receipts = [];
     let acked = 0;
     return {
       enqueue: ({ key, value }) => void (all[key] ??= new Map()).set(value, 0),
@@ -120,9 +150,12 @@ describe('the workload queue', () => {
         const [message] = [...(all[key] ?? [])].find(([, until]) => until <= time) ?? [];
         if (message === undefined) return null;
         all[key].set(message, time + hiddenMs * NANOS_PER_MS);
-        return acks ? { message, receipt: time } : message;
+        return acks ? { message, receipt: receipts.push([key, message]) - 1 } : message;
       },
-      ack: ({ key, value }) => void (++acked % forgets === 0 || all[key].delete(value.message)),
+      ack({ value }) {
+        const [key, message] = receipts[value.receipt] ?? [];
+        if (++acked % forgets !== 0) all[key]?.delete(message);
+      },
     };
   }
   const acked = queue.with({ redeliveryMs: REDELIVERY_MS });
@@ -134,6 +167,11 @@ describe('the workload queue', () => {
   it('should wait for hidden messages, and fail a queue that never delivers them again', () => {
     assert.equal(outcome(acked, queues(), 0.05), true);
     assert.equal(outcome(acked, queues({ hiddenMs: Infinity }), 0), 'lost message');
+  });
+
+  it('should not fail a correct queue while shrinking, though old receipts fit other messages', () => {
+    assertSurvivesShrinking(queue, () => queues({ acks: false, hiddenMs: Infinity }));
+    assertSurvivesShrinking(acked, queues);
   });
 
   it('should allow forgotten acks only at least once', () => {
