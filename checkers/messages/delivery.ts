@@ -45,6 +45,8 @@ const RULES = {
 };
 type Found = Anomaly<keyof typeof RULES>;
 
+const NAMED_LOSSES = 3;
+
 class Message extends Element {
   /** The dequeues that returned it, in the order of their answers. */
   readonly deliveries: Answered[] = [];
@@ -106,15 +108,31 @@ function duplicated({ value, begun, deliveries, takers }: Message): Found | unde
   const culprit = deliveries.find(({ invoke }) => invoke.index > returnOf(first)) ?? taken.at(1);
   if (first === undefined || culprit === undefined) return undefined;
   const verb = culprit.invoke.f === 'ack' ? 'succeeded for' : 'returned';
-  const did = `${verb} ${show(value)}, which ${first.invoke.f === 'ack' ? 'an ack' : 'a dequeue'} had taken already`;
+  const did = `${verb} message ${show(value)}, which ${first.invoke.f === 'ack' ? 'an ack' : 'a dequeue'} had taken already`;
   return { kind: 'duplicated message', value, culprit, did, witnesses: [begun, deliveries[0], first] };
 }
 
-function lost({ value, confirmed, deliveries }: Message, empty: Answered): Found {
-  const when = confirmed === undefined ? '' : `, enqueued ${earlierWords(confirmed, empty)},`;
-  const fate = deliveries.length === 0 ? 'never came out' : 'never came again, though no client had acked it';
-  const did = `found the queue empty in the end, but ${show(value)}${when} ${fate}`;
-  return { kind: 'lost message', value, culprit: empty, did, witnesses: [confirmed, deliveries.at(-1)] };
+/**
+ * Each loss also names a few others of the same client. Shrinking tries the named calls alone, and one message would
+ * not do: after a crash, the client's next dequeue has an unknown outcome, which excuses it.
+ */
+function lost(missing: readonly Message[], empty: Answered): Found[] {
+  const enqueues = missing.map(({ confirmed }) => confirmed);
+  const byProcess = Map.groupBy(enqueues, (call) => call?.invoke.process);
+  return missing.map(({ value, confirmed, deliveries }) => {
+    const when = confirmed === undefined ? '' : `, enqueued ${earlierWords(confirmed, empty)},`;
+    const fate =
+      deliveries.length === 0 ? 'never came out' : 'never came again, though no client had acked it';
+    const did = `found the queue empty in the end, but message ${show(value)}${when} ${fate}`;
+    const others = byProcess.get(confirmed?.invoke.process)?.slice(0, NAMED_LOSSES) ?? [];
+    return {
+      kind: 'lost message',
+      value,
+      culprit: empty,
+      did,
+      witnesses: [confirmed, deliveries.at(-1), ...others],
+    };
+  });
 }
 
 /** @param blind undefined for queues without acks */
@@ -137,7 +155,7 @@ function judgeKey(
   const excused = isLost ? 0 : missing.length;
   return {
     anomalies: [
-      ...(isLost ? missing.map((message) => lost(message, empty)) : []),
+      ...(isLost ? lost(missing, empty) : []),
       ...all.map((message) => unexpected(message) ?? (atLeastOnce ? undefined : duplicated(message))),
     ].filter((anomaly) => anomaly !== undefined),
     judged: due.length - excused,

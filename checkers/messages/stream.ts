@@ -72,7 +72,7 @@ function lostIn(final: Answered, kept: ReadonlySet<Message>, message: Message): 
   if (proof === undefined || message.begun === undefined || kept.has(message)) return undefined;
   const known = `${proof === confirmed ? 'acknowledged' : 'read'} ${earlierWords(proof, final)}`;
   const did = `missed message ${show(value)} in the end, which had been ${known}`;
-  const mismatch = { expected: `a stream with ${show(value)}`, got: 'one without it' };
+  const mismatch = { expected: `a list with ${show(value)}`, got: show(messagesIn(final)) };
   return { kind: 'lost message', value, culprit: final, did, witnesses: [proof], mismatch };
 }
 

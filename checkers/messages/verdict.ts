@@ -80,11 +80,11 @@ export function checkerOf<Name extends string, Kind extends string>(
     const [judged, excused, excusable] = (['judged', 'excused', 'excusable'] as const).map((field) =>
       keys.reduce((sum, key) => sum + (key[field] ?? 0), 0),
     );
-    const examined = { judged, what, remedy };
+    // The first screen of a pass shows only `examined`, and must not conceal that messages are missing.
+    const note = excused === 0 ? '' : ` (and ${formatCount(excused)} missing, which unknown outcomes excuse)`;
+    const examined = { judged, what: what + note, remedy };
     const unread = keys.filter(({ isUnread }) => isUnread).length;
-    const note =
-      excused === 0 ? '' : `, and ${formatCount(excused)} that calls with unknown outcomes may have taken`;
-    const checked = `${judgedWords(examined)} under ${plural(keys.length, 'key')}${note}`;
+    const checked = `${judgedWords(examined)} under ${plural(keys.length, 'key')}`;
     const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused, excusable }, examined);
     const withheld = (title: string, why: string): Verdict => ({
       ...undecided(title, why, verdict.details),

@@ -9,8 +9,8 @@ import { listAppend } from 'splitbrain/workloads';
 type Step = ['r', number, number[] | null] | ['append', number, number];
 type Row = mysql.RowDataPacket & { elements: string };
 
-/** A deadlock, which is also Galera's word for a conflict. */
-const ROLLED_BACK = 1213;
+/** A deadlock, which is also Galera's word for a conflict, and a row that has changed since the snapshot. */
+const ROLLED_BACK = [1213, 1020];
 
 const READ = 'SELECT elements FROM test.lists WHERE name = ?';
 const APPEND =
@@ -56,14 +56,13 @@ async function txn({ connection, key, value }: Call<Step[], mysql.Connection>): 
     return done;
   } catch (error) {
     await connection.query('ROLLBACK');
-    const { errno, message } = error as mysql.QueryError;
-    throw errno === ROLLED_BACK ? new Refusal(message) : error;
+    const { errno = 0, message } = error as mysql.QueryError;
+    throw ROLLED_BACK.includes(errno) ? new Refusal(message) : error;
   }
 }
 
-export default defineTarget({
-  name: 'galera',
-  system: service({
+const cluster = (snapshotIsolation: 'ON' | 'OFF') =>
+  service({
     image: { debian: ['mariadb-server', 'galera-4', 'rsync', 'lsof'] },
     user: 'mysql',
     ports: { sql: 3306, group: 4567 },
@@ -76,6 +75,7 @@ export default defineTarget({
       '--innodb-log-file-size=16M',
       '--innodb-buffer-pool-size=32M',
       '--innodb-autoinc-lock-mode=2',
+      `--innodb-snapshot-isolation=${snapshotIsolation}`,
       '--binlog-format=ROW',
       '--wsrep-on=ON',
       '--wsrep-provider=/usr/lib/galera/libgalera_smm.so',
@@ -93,10 +93,21 @@ export default defineTarget({
         'CREATE DATABASE test',
         'CREATE TABLE test.lists (name varchar(100) PRIMARY KEY, elements text)',
       ),
-  }),
+  });
+
+export default defineTarget({
+  name: 'galera',
+  system: cluster('ON'),
   connect: open,
   disconnect: (connection) => connection.destroy(),
   client: { txn },
-  // Galera breaks this level without any fault.
   workloads: [listAppend.with({ consistency: 'snapshot-isolation' })],
+  variants: {
+    'default-settings': {
+      mistake:
+        'innodb_snapshot_isolation is off, as by default in 10.11, so an update sees rows that the snapshot lacks',
+      caughtBy: 'isolation',
+      system: cluster('OFF'),
+    },
+  },
 });

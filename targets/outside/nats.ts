@@ -10,6 +10,8 @@ type Keyed = Pick<Call<Json, NatsConnection>, 'connection' | 'key' | 'timeoutMs'
 type Status = { account_details?: { stream_detail?: { name: string; cluster?: { leader?: string } }[] }[] };
 
 const ACK_WAIT_MS = 1000;
+/** Any replica may serve a consumer, and one that was down needs this time to catch up. */
+const CATCH_UP_MS = 5000;
 const WRONG_REVISION = 10_071;
 const NO_MESSAGES = 404;
 /** NATS acknowledges a message before it is synced. */
@@ -131,16 +133,15 @@ export default defineTarget({
     },
   },
   workloads: [
-    // A replica that was down needs time to catch up.
-    stream.with({ settleMs: 5000 }),
-    queue.with({ delivery: 'at-least-once', redeliveryMs: ACK_WAIT_MS }),
+    stream.with({ settleMs: CATCH_UP_MS }),
+    queue.with({ delivery: 'at-least-once', redeliveryMs: ACK_WAIT_MS, settleMs: CATCH_UP_MS }),
     register,
   ],
   claims: [
     // NATS 2.9 can break these two when its leader is paused or cut off.
     { property: 'acknowledged messages are kept, in order', checker: 'stream-order', under: INTACT_FILES },
     { property: 'each message is delivered at least once', checker: 'delivery', under: INTACT_FILES },
-    // NATS 2.9 breaks this claim without any fault.
+    // NATS does not promise this of reads at any replica. 2.9 also breaks it for updates, without any fault.
     { property: 'the key-value store is linearizable', checker: 'linearizable', under: [] },
   ],
 });

@@ -1,5 +1,5 @@
 /**
- * Queues under many keys. Clients enqueue a little more than they dequeue, so old queues keep messages that must
+ * Queues under many keys. Clients enqueue more than they dequeue, so old queues keep messages that must
  * survive later faults. In the end, all queues are drained.
  */
 import { delivery } from '../../../checkers/index.ts';
@@ -49,9 +49,12 @@ export type QueueWorkload = Queues<typeof PLAIN> & {
   with(options: Omit<QueueOptions, 'redeliveryMs'>): Queues<typeof PLAIN>;
 };
 
-const ENQUEUE_SHARE = 0.55;
-/** Each queue begins with so many enqueues. A shorter queue would mostly be empty. */
-const FILLED = 10;
+const ENQUEUE_SHARE = 0.6;
+/**
+ * Each queue begins with so many enqueues. A crash leaves each client of a queue with an unknown outcome, and these
+ * would excuse the loss of a short queue.
+ */
+const FILLED = 20;
 /** The share of deliveries whose client never acks, as if it had died. */
 const DROPPED_SHARE = 0.1;
 /** The drain has time to begin its wait this often. */

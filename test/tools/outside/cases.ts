@@ -95,9 +95,14 @@ export const CASES: Readonly<Record<string, Case>> = {
     },
     finding: { checker: 'isolation', kind: /G2-item/ },
   },
-  'galera-finding-read-skew': {
+  // The twin of the finding below. With faults, Galera is known to break this level now and then.
+  'galera-list-append-docker': {
     system: 'galera',
     options: { nemesis: 'none', rate: '300', 'time-limit': '15s' },
+  },
+  'galera-finding-read-skew': {
+    system: 'galera',
+    options: { variant: 'default-settings', nemesis: 'none', rate: '300', 'time-limit': '15s' },
     finding: { checker: 'isolation', kind: /G-single/ },
   },
   // Each pause outlasts an election.

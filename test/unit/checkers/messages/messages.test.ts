@@ -140,7 +140,7 @@ describe('delivery', () => {
       assert.equal(valid, true);
       assert.match(
         summary,
-        /^1 enqueued message under 1 key, and 1 that calls with unknown outcomes may have taken/,
+        /^1 enqueued message \(and 1 missing, which unknown outcomes excuse\) under 1 key/,
       );
       assert.equal(judge(enqueue(1, 2), unknown, drained), 'lost message,lost message');
       assert.equal(judge(enqueue(1), unknown, drained), 'unknown');

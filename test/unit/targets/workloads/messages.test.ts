@@ -164,6 +164,16 @@ describe('the workload queue', () => {
     assert.equal(outcome(queue, queues({ acks: false, hiddenMs: Infinity }), 0.05), true);
   });
 
+  it('should keep queues so long that the unknown outcomes of a crash cannot excuse their loss', () => {
+    const lengths = new Map<number, number>();
+    for (const { type, f, key, time } of run(queue, queues({ acks: false, hiddenMs: Infinity }), 0)) {
+      if (type !== 'invoke' || time >= WORK_MS * NANOS_PER_MS) continue;
+      lengths.set(key, (lengths.get(key) ?? 0) + (f === 'enqueue' ? 1 : -1));
+      if (f === 'dequeue') assert.ok(lengths.get(key) > 2 * CLIENTS);
+    }
+    assert.ok(lengths.size > 2);
+  });
+
   it('should wait for hidden messages, and fail a queue that never delivers them again', () => {
     assert.equal(outcome(acked, queues(), 0.05), true);
     assert.equal(outcome(acked, queues({ hiddenMs: Infinity }), 0), 'lost message');
