@@ -84,7 +84,7 @@ export function finalReads(
     finalGenerator: ({ keys, nodes }) =>
       sequence(
         sleep(settleMs),
-        concurrentKeys(Math.min(nodes.length, readersMax), keys, () => reads),
+        concurrentKeys(Math.min(nodes?.length ?? 1, readersMax), keys, () => reads),
       ),
     finalLimitMs: settleMs + FINAL_MS,
   };
