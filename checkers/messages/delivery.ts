@@ -108,7 +108,8 @@ function duplicated({ value, begun, deliveries, takers }: Message): Found | unde
   const culprit = deliveries.find(({ invoke }) => invoke.index > returnOf(first)) ?? taken.at(1);
   if (first === undefined || culprit === undefined) return undefined;
   const verb = culprit.invoke.f === 'ack' ? 'succeeded for' : 'returned';
-  const did = `${verb} message ${show(value)}, which ${first.invoke.f === 'ack' ? 'an ack' : 'a dequeue'} had taken already`;
+  const taker = first.invoke.f === 'ack' ? 'an ack' : 'a dequeue';
+  const did = `${verb} message ${show(value)}, which ${taker} had taken already`;
   return { kind: 'duplicated message', value, culprit, did, witnesses: [begun, deliveries[0], first] };
 }
 

@@ -202,6 +202,9 @@ describe('delivery', () => {
 
     it('should not blame the queue for the acks that a replay takes from another run', () => {
       assert.equal(judge(enqueue(1), ack({ message: 5, receipt: 'a' }), drained), 'unknown');
+      const elsewhere = (type) => ack(first, type).map((entry) => [...entry, { key: 2 }]);
+      assert.equal(judge(enqueue(1), elsewhere('ok'), drained), 'unknown');
+      assert.equal(judge(enqueue(1), elsewhere('fail'), drained), 'lost message');
       const ackedBy = (process) =>
         judge(enqueue(1), dequeue(first), ack(first, 'ok', process), dequeue(again), ack(again), drained);
       assert.deepEqual([ackedBy(1), ackedBy(2)], ['duplicated message', 'unknown']);

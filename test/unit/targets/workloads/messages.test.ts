@@ -31,7 +31,7 @@ const REDELIVERY_MS = 3000;
 const LATE_MS = 2000;
 const NODES = ['n1', 'n2', 'n3'];
 
-/** Runs a workload with its final operations. Of the unknown outcomes, a third have their effect late, and a third never. */
+/** Runs a workload with its final operations. An unknown outcome has its effect at once, late or never. */
 function run(workload, system, unknownShare = 0.1, { seed = '0', script = undefined } = {}) {
   const keys = new Set<number>();
   let late = [];
@@ -133,6 +133,11 @@ describe('the workload stream', () => {
   it('should pass a stream that keeps its messages, and fail one with a replica that drops its end', () => {
     assert.equal(outcome(stream, streams()), true);
     assert.equal(outcome(stream, streams(50)), 'lost message');
+  });
+
+  it('should scan a stream in the end with one client for each node', () => {
+    const finals = run(stream, streams(), 0).filter(({ key, value }) => key === 0 && value === 'final');
+    assert.equal(new Set(finals.map(({ process }) => process)).size, NODES.length);
   });
 
   it('should not fail a correct stream while shrinking', () => assertSurvivesShrinking(stream, streams));
