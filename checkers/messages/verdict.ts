@@ -84,7 +84,9 @@ export function checkerOf<Name extends string, Kind extends string>(
     const note = excused === 0 ? '' : ` (and ${formatCount(excused)} missing, which unknown outcomes excuse)`;
     const examined = { judged, what: what + note, remedy };
     const unread = keys.filter(({ isUnread }) => isUnread).length;
-    const checked = `${judgedWords(examined)} under ${plural(keys.length, 'key')}`;
+    const keyWords = plural(keys.length, 'key');
+    // A run that stops at a violation has no final answers, without which some checkers count nothing.
+    const checked = judged === 0 ? keyWords : `${judgedWords(examined)} under ${keyWords}`;
     const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused, excusable }, examined);
     const withheld = (title: string, why: string): Verdict => ({
       ...undecided(title, why, verdict.details),

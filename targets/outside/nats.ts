@@ -138,7 +138,7 @@ export default defineTarget({
     register,
   ],
   claims: [
-    // NATS 2.9 can break these two when its leader is paused or cut off.
+    // NATS 2.9 can break these two when its leader is paused or cut off, and now and then after kills.
     { property: 'acknowledged messages are kept, in order', checker: 'stream-order', under: INTACT_FILES },
     { property: 'each message is delivered at least once', checker: 'delivery', under: INTACT_FILES },
     // NATS does not promise this of reads at any replica. 2.9 also breaks it for updates, without any fault.

@@ -49,8 +49,8 @@ export const CASES: Readonly<Record<string, Case>> = {
   // A JVM starts slowly. With more faults, the cluster would hardly ever have a quorum.
   ...promises('zookeeper', ['lock'], ['docker'], '6s'),
   ...promises('postgres', ['bank', 'list-append'], ['docker']),
-  // An election takes several seconds. A leader that is paused or cut off can lose messages, which is a finding below.
-  ...promises('nats', ['stream', 'queue'], ['docker'], '6s', 'kill'),
+  // The twins of the findings below. Partitions, pauses and, now and then, kills make a replica lose messages.
+  ...promises('nats', ['stream', 'queue'], ['docker'], '6s', 'none'),
   // The workload pauses the holders, so this needs no fault. Many clients make many pauses.
   'etcd-finding-paused-holder': {
     system: 'etcd',
@@ -116,9 +116,10 @@ export const CASES: Readonly<Record<string, Case>> = {
     options: {
       claims: 'all',
       nemesis: 'files:truncate@all',
-      interval: '8s',
+      // One truncation often takes nothing that the log of Raft cannot restore.
+      interval: '6s',
       rate: '40',
-      'time-limit': '12s',
+      'time-limit': '30s',
     },
     finding: { checker: 'stream-order', kind: /lost message/ },
   },
