@@ -28,9 +28,14 @@ const SECURITY = {
 };
 
 /** The name of splitbrain's container in this pod, if one runs. */
-export function agentContainerOf({ status }: Pod): string | undefined {
-  const all = status.ephemeralContainerStatuses ?? [];
+export function agentContainerOf(pod: Pod | undefined): string | undefined {
+  const all = pod?.status.ephemeralContainerStatuses ?? [];
   return all.find(({ name, state }) => name.startsWith(PREFIX) && state.running !== undefined)?.name;
+}
+
+/** Whether an earlier run has added a container to this pod, and so may have left rules. */
+export function wasEntered(pod: Pod | undefined): boolean {
+  return pod?.spec.ephemeralContainers?.some(({ name }) => name.startsWith(PREFIX)) === true;
 }
 
 /** Adds the container, and returns its name once it runs. */

@@ -89,7 +89,7 @@ export class PodDeployment extends RunningNodes {
   }
 
   override async start(): Promise<void> {
-    const { pods, check, partitionImage } = this.#selection;
+    const { pods, check } = this.#selection;
     await check();
     this.#around.stopped.throwIfAborted();
     // A forwarding kubectl would never notice that the harness was killed. The next start finds it by this tag.
@@ -102,10 +102,13 @@ export class PodDeployment extends RunningNodes {
     this.#look();
     await this.#awaitPods();
     this.#hasStarted = true;
-    if (partitionImage !== undefined) this.#plan.progress('starting the containers that cut links');
-    await this.#links.start();
+    await this.#links.clean();
     await Promise.all(this.#all.map(({ forward }) => forward.open()));
-    await super.start();
+  }
+
+  /** Containers cannot be removed. So they wait until `ready` has shown that the selector found the right pods. */
+  settle(): Promise<void> {
+    return this.#links.start();
   }
 
   override addresses(id: NodeId): NodeAddresses {
@@ -119,6 +122,7 @@ export class PodDeployment extends RunningNodes {
 
   override async state(id: NodeId): Promise<NodeState> {
     this.#around.pods.requireContact();
+    for (const { forward } of this.#all) forward.requireWorking();
     return super.state(id);
   }
 

@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, type Server, type Socket, connect, createServer } from 'node:net';
+import { HarnessError } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import type { Addresses } from '../../cluster/access.ts';
 import type { Kubectl } from '../../engine/kubectl.ts';
@@ -12,6 +13,8 @@ import type { Kubectl } from '../../engine/kubectl.ts';
 const HOST = '127.0.0.1';
 /** The least time between two starts of kubectl for one node. */
 const RETRY_MS = 500;
+/** How long every kubectl may fail to reach a running pod. */
+const FAILING_MS_MAX = 10_000;
 
 interface Tunnel {
   /** kubectl's port for each port of the pod. Undefined if kubectl ended before it listened. */
@@ -28,6 +31,8 @@ export class Forward {
   readonly #sockets = new Set<Socket>();
   #pod: string | undefined;
   #tunnel: Tunnel | undefined;
+  /** Present while one kubectl after another ends before it listens. */
+  #outage: { readonly since: number; readonly until: number } | undefined;
   /** Resolves when the next kubectl may start. */
   #rested: Promise<unknown> = Promise.resolve();
 
@@ -54,6 +59,7 @@ export class Forward {
   leadTo(pod: string | undefined): void {
     if (pod === this.#pod) return;
     this.#pod = pod;
+    this.#outage = undefined;
     this.#tunnel?.end.abort();
     this.#tunnel = undefined;
     for (const socket of this.#sockets) socket.destroy();
@@ -63,6 +69,12 @@ export class Forward {
   open(): Tunnel['opened'] {
     if (this.#pod !== undefined) this.#tunnel ??= this.#dig(this.#pod);
     return this.#tunnel?.opened ?? Promise.resolve(undefined);
+  }
+
+  /** Throws if kubectl no longer reaches the pod. Clients then fail for a reason that is not the system's. */
+  requireWorking(): void {
+    if (this.#outage !== undefined && this.#outage.until - this.#outage.since > FAILING_MS_MAX)
+      throw new HarnessError(`kubectl cannot forward ports to the pod ${this.#pod}: ${this.failure}`);
   }
 
   close(): void {
@@ -78,7 +90,7 @@ export class Forward {
     const take = (line: string): void => {
       const match = /^Forwarding from \S+:(\d+) -> (\d+)/.exec(line);
       if (match === null || ports.set(Number(match[2]), Number(match[1])).size < wanted.size) return;
-      this.failure = undefined;
+      this.failure = this.#outage = undefined;
       resolve(ports);
     };
     const args = [
@@ -90,12 +102,18 @@ export class Forward {
     void this.#rested
       .then(async () => {
         this.#rested = sleep(RETRY_MS);
+        const since = this.#outage?.since ?? performance.now();
         const { reason } = await this.#kubectl.follow(args, take, end.signal);
-        if (!end.signal.aborted) this.failure = reason;
+        if (end.signal.aborted) return;
+        this.failure = reason;
+        if (ports.size < wanted.size) this.#outage = { since, until: performance.now() };
       })
       .finally(() => {
-        if (this.#tunnel?.end === end) this.#tunnel = undefined;
         resolve(undefined);
+        if (this.#tunnel?.end !== end) return;
+        this.#tunnel = undefined;
+        // Clients move on to other nodes, so they would not find out whether the outage lasts.
+        if (this.#outage !== undefined) void this.open();
       });
     return { opened, end };
   }

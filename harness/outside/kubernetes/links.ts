@@ -8,9 +8,9 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
 import { oneAtATime, settleAll } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
-import { type Link, linkName } from '../../cluster/cluster.ts';
+import { type Link, allLinks, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
-import { addAgentContainer, agentContainerOf } from './agent-container.ts';
+import { addAgentContainer, agentContainerOf, wasEntered } from './agent-container.ts';
 import { Agent, SILENCE_MS, type Treatment } from './agent.ts';
 import type { PodNode, Surroundings } from './node.ts';
 import { type Pod, ipsOf, isLive } from './pod.ts';
@@ -49,17 +49,20 @@ export class PodLinks {
   }
 
   /** Removes the rules of dead runs, and refuses pods that a live run works on. */
+  clean(): Promise<void> {
+    const known = [...this.#nodes.values()].filter(({ pod }) => wasEntered(pod));
+    if (this.#image !== undefined) return this.#enter(known);
+    return settleAll(known.map((node) => this.#onlyClean(node)));
+  }
+
+  /** Gives every pod its rules, and tries the probe on every link. */
   async start(): Promise<void> {
-    const [first, ...others] = this.#nodes.values();
-    if (this.#image === undefined) return settleAll([first, ...others].map((node) => this.#onlyClean(node)));
-    const enter = async (node: PodNode): Promise<void> => {
-      await this.#postAt(node)?.agent;
-    };
-    // One pod goes first, because a container with a wrong image stays in its pod.
-    await enter(first);
-    await settleAll(others.map(enter));
+    if (this.#image === undefined) return;
+    this.#say('starting the containers that cut links');
+    await this.#enter([...this.#nodes.values()]);
     this.#isFollowing = true;
     await this.#apply();
+    await Promise.all(allLinks([...this.#nodes.keys()]).map((link) => this.carries(link)));
   }
 
   /** Call after every change of the pods. */
@@ -105,8 +108,9 @@ export class PodLinks {
     if (carries !== undefined) return carries;
     const mute = [link.from, link.to].find((id) => this.#agentAt(id) === undefined);
     if (mute !== undefined) throw new HarnessError(`there is no connection to the pod of ${mute}`);
-    throw new HarnessError(
-      `no packet from ${link.from} arrived at ${link.to}. Does a network policy keep the pods apart?`,
+    throw new UsageError(
+      `system: no packet from ${link.from} arrived at ${link.to}, so no partition can be confirmed. ` +
+        'If a NetworkPolicy keeps the pods apart, add a port that it admits to `ports`, or use --nemesis kill',
     );
   }
 
@@ -127,18 +131,32 @@ export class PodLinks {
     await settleAll(posts.map(close));
   }
 
+  async #enter(nodes: readonly PodNode[]): Promise<void> {
+    const enter = async (node: PodNode): Promise<void> => void (await this.#postAt(node)?.agent);
+    // One pod goes first, because a container with a wrong image stays in its pod.
+    const first = nodes.find(({ pod }) => agentContainerOf(pod) === undefined);
+    if (first !== undefined) await enter(first);
+    await settleAll(nodes.map(enter));
+  }
+
   #livePodOf(id: NodeId): Pod | undefined {
     const pod = this.#nodes.get(id)?.pod;
     return pod !== undefined && isLive(pod) && ipsOf(pod).length > 0 ? pod : undefined;
   }
 
-  /** Starts an agent in the node's pod, unless it has one. A pod that is being deleted keeps the rules it has. */
+  /**
+   * Starts an agent in the node's pod, unless it has one. A pod that is being deleted keeps its rules. A pod whose
+   * labels no longer match loses them with its agent.
+   */
   #postAt(node: PodNode): Post | undefined {
     const [pod, old] = [this.#livePodOf(node.id), this.#posts.get(node.id)];
-    if (pod === undefined || old?.uid === pod.metadata.uid || this.#around.stopped.aborted) return old;
-    old?.open?.abandon();
-    // A second try in the same pod has no `old`, and keeps the failure until it succeeds.
-    if (old !== undefined) this.#failures.delete(node.id);
+    if (old !== undefined) {
+      if (old.uid === node.pod?.metadata.uid) return old;
+      old.agent.then((agent) => agent.abandon()).catch(() => undefined);
+      this.#posts.delete(node.id);
+      this.#failures.delete(node.id);
+    }
+    if (pod === undefined || this.#around.stopped.aborted) return undefined;
     const post: Post = { uid: pod.metadata.uid, agent: this.#openAgent(pod) };
     this.#posts.set(node.id, post);
     void this.#keep(node, post);
@@ -177,7 +195,7 @@ export class PodLinks {
 
   /** A run without partitions adds no container, and needs no right to enter one. */
   async #onlyClean({ pod }: PodNode): Promise<void> {
-    const container = pod && agentContainerOf(pod);
+    const container = agentContainerOf(pod);
     if (pod === undefined || container === undefined) return;
     try {
       await (await this.#cleanIn(pod, container)).close();

@@ -86,12 +86,12 @@ export class PodNode {
     const isReachable = !this.#isKilled && this.whyNotRunning === undefined;
     // Clients stay with a pod that is being deleted, so that they are at work when its program ends.
     if (isReachable || pod === undefined) this.forward.leadTo(pod?.metadata.name);
-    if (this.#uid === this.#doomed) return;
     if (pod === undefined || !isLive(pod)) {
+      if (this.#uid === this.#doomed) return;
       this.#doomed = this.#uid;
       this.log.event('warn', 'pod-lost');
       this.#around.note(
-        `${this.id} lost its pod, and not by a fault: it was evicted, or someone else deleted it.`,
+        `${this.id} lost its pod, and not by a fault: it was evicted, someone else deleted it, or its labels changed.`,
       );
       return;
     }

@@ -129,18 +129,22 @@ describe('a system on Kubernetes', function () {
   }
 
   describe('etcd as a StatefulSet', () => {
-    const etcd = etcdTarget({
-      context: 'c',
-      namespace: 'default',
-      selector: 'app=etcd',
-      partitionImage: TOOLS,
-    });
+    const PLACE = { context: 'c', namespace: 'default', selector: 'app=etcd', partitionImage: TOOLS };
+    const etcd = etcdTarget(PLACE);
 
     before(async () => {
       await apply(...etcdObjects(), podOf('bystander', 'default'));
       await kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=180s');
     });
     after(() => down && kubectl('delete', 'statefulset/etcd', '--wait=false'));
+
+    it('should change no pod if the selector also finds one that is not ready', async () => {
+      const wide = etcdTarget({ ...PLACE, selector: 'app', readyTimeoutMs: 10_000 });
+      const { code, said } = await start(wide, '--nemesis partition').ended;
+      assert.equal(code, 255, said);
+      assert.match(said, /bystander was not ready/);
+      assert.doesNotMatch(await kubectl('get', 'pods', '--output=json'), /ephemeralContainers/);
+    });
 
     it('should pass under kills and partitions, and touch no other pod', async () => {
       const [bystander] = await podsOf('bystander');
@@ -260,6 +264,23 @@ describe('a system on Kubernetes', function () {
       assert.deepEqual(await chainsIn('web'), []);
     });
 
+    it('should free a pod whose labels change', async () => {
+      const run = start(web, LONG, [CUT]);
+      await run.logged('web-n1', 'fault-begun');
+      const pod = await podAt(run, 'web-n1');
+      const rules = (): Promise<string> => inPod(pod, 'splitbrain-1', 'iptables', '-S');
+      await until('the cut', async () => (await rules()).includes('DROP'));
+      // The quota keeps the Deployment from replacing the pod.
+      await kubectl('create', 'quota', 'full', '--hard=pods=1');
+      await kubectl('label', 'pod', pod.metadata.name, 'app=other', '--overwrite');
+      await until('the rules to go', async () => !(await rules()).includes('splitbrain'));
+      await kubectl('label', 'pod', pod.metadata.name, 'app=web', '--overwrite');
+      await until('the cut to return', async () => (await rules()).includes('DROP'));
+      await kubectl('delete', 'quota', 'full');
+      run.signal('SIGINT');
+      assert.match((await run.ended).said, /web-n1 lost its pod.*labels changed/);
+    });
+
     it('should fail a run in which a container crashes', async () => {
       const run = start(web, '--time-limit 20s --rate 5 --concurrency 3 --nemesis none');
       await until('an operation', () => run.read('web/latest/history.jsonl').includes('"ok"'));
@@ -275,6 +296,16 @@ describe('a system on Kubernetes', function () {
       assert.equal(code, 254, said);
       return said;
     }
+
+    it('should refuse partitions where no probe arrives, as under a NetworkPolicy', async () => {
+      const [from, to] = await podsOf('web');
+      const rule = ['OUTPUT', '-d', to.status.podIP, '-j', 'DROP'];
+      await inPod(from, 'splitbrain-1', 'iptables', '-A', ...rule);
+      const said = await refusal({}, 'partition');
+      await inPod(from, 'splitbrain-1', 'iptables', '-D', ...rule);
+      assert.match(said, /no packet from web-n1 arrived at web-n2.*NetworkPolicy/);
+      assert.deepEqual(await chainsIn('web'), []);
+    });
 
     it('should ask only for the rights that the faults need', async () => {
       const account = await kubectl('create', 'token', 'default');
@@ -305,6 +336,26 @@ describe('a system on Kubernetes', function () {
         `${SHORT} --nemesis none`,
       ).ended;
       assert.equal(code, 0, said);
+
+      // The rights in the guide are enough: kubectl does without `get` on the subresources.
+      const more = [
+        { apiGroups: [''], resources: ['pods'], verbs: ['delete'] },
+        { apiGroups: [''], resources: ['pods/ephemeralcontainers'], verbs: ['update'] },
+        { apiGroups: [''], resources: ['pods/exec'], verbs: ['create'] },
+      ];
+      await apply({ ...group, kind: 'Role', rules: [...rules, ...more] });
+      const kill = { family: 'kill', kind: 'web-n1', start: '1s', lastsMs: '1s' };
+      const run = start(webTarget({ ...PLACE, context: 'reader' }), LONG, [CUT, kill]);
+      await run.logged('web-n1', '"fault-undone","fault":"kill');
+      const pod = await podAt(run, 'web-n1');
+      assert.match(await inPod(pod, 'splitbrain-1', 'iptables', '-S'), /DROP/);
+
+      // A port that can no longer be forwarded is not the system's fault.
+      await apply({ ...group, kind: 'Role', rules: [rules[0], ...more] });
+      await kubectl('delete', 'pod', pod.metadata.name, '--grace-period=1');
+      const lost = await run.ended;
+      assert.equal(lost.code, 255, lost.said);
+      assert.match(lost.said, /kubectl cannot forward ports to the pod web-.*forbidden/);
     });
 
     it('should refuse partitions that Pod Security or the image rules out', async () => {

@@ -53,7 +53,7 @@ function podOf(name: string, host: number, { kind = 'ReplicaSet', spec = {}, sta
   const ownerReferences = [{ kind, name: 'web-5d4', controller: true }];
   return {
     metadata: { name, uid: `uid-${host}`, labels: { 'pod-template-hash': '5d4' }, ownerReferences },
-    spec: { containers: [{ name: 'web' }], ...spec },
+    spec: { containers: [{ name: 'web' }], ephemeralContainers: [{ name: 'splitbrain-1' }], ...spec },
     status: {
       podIPs: [{ ip: `192.0.2.${host}` }],
       containerStatuses: [{ name: 'web', ...status }],
@@ -216,5 +216,9 @@ describe('a system on Kubernetes, with a mock of kubectl', () => {
       '"error","event":"ended","ending":"exit code 137: OOMKilled',
     ]);
     assert.doesNotMatch(logOf('web-n1'), /"error"/);
+
+    // The pod's labels match again.
+    tell('ADDED', podOf('b', 2, { status: { ...RUNS, restartCount: 2, lastState } }));
+    await until(() => logOf('web-n2').match(/"error"/g).length === 2);
   });
 });
