@@ -132,7 +132,9 @@ export class PodLinks {
   }
 
   async #enter(nodes: readonly PodNode[]): Promise<void> {
-    const enter = async (node: PodNode): Promise<void> => void (await this.#postAt(node)?.agent);
+    const enter = async (node: PodNode): Promise<void> => {
+      await this.#postAt(node)?.agent;
+    };
     // One pod goes first, because a container with a wrong image stays in its pod.
     const first = nodes.find(({ pod }) => agentContainerOf(pod) === undefined);
     if (first !== undefined) await enter(first);
