@@ -345,7 +345,7 @@ describe('a system on Kubernetes', function () {
       ];
       await apply({ ...group, kind: 'Role', rules: [...rules, ...more] });
       const kill = { family: 'kill', kind: 'web-n1', start: '1s', lastsMs: '1s' };
-      const run = start(webTarget({ ...PLACE, context: 'reader' }), LONG, [CUT, kill]);
+      const run = start(webTarget({ ...PLACE, context: 'reader' }), '--time-limit 45s --rate 5', [CUT, kill]);
       await run.logged('web-n1', '"fault-undone","fault":"kill');
       const pod = await podAt(run, 'web-n1');
       assert.match(await inPod(pod, 'splitbrain-1', 'iptables', '-S'), /DROP/);
