@@ -10,6 +10,8 @@ import type { SelectedPods } from './watch.ts';
 const PREFIX = 'splitbrain-';
 /** Includes pulling the image. */
 const START_MS = 120_000;
+/** Time for the kubelet to report that a container has ended. */
+const END_MS = 10_000;
 const IMAGE_TROUBLE = /Image|Registry/;
 
 /** Ends at once if the image is unfit, so that every such container that runs can be used. */
@@ -63,9 +65,7 @@ export async function addAgentContainer(
         `${reason.includes('PodSecurity') ? 'Give the namespace the Pod Security level privileged' : 'Allow it'}, ` +
         'or use --nemesis kill',
     );
-  const state = (): ContainerStatus['state'] =>
-    pods.get(pod.metadata.uid)?.status.ephemeralContainerStatuses?.find((one) => one.name === name)?.state ??
-    {};
+  const state = (): ContainerStatus['state'] => stateOf(pods, pod, name);
   const isDecided = (): boolean => {
     const [now, { running, terminated, waiting }] = [pods.get(pod.metadata.uid), state()];
     if (now === undefined || !isLive(now)) return true;
@@ -73,8 +73,30 @@ export async function addAgentContainer(
   };
   await pods.until(isDecided, START_MS, signal);
   if (state().running !== undefined) return name;
-  throw new UsageError(
-    `system.partitionImage: ${image} does not run in the pod ${pod.metadata.name} (${stateWords(state())}). ` +
+  throw unfit(pod, image, state());
+}
+
+/** Call it if a container cannot be used. One with an unfit image may seem to run for a moment before it ends. */
+export async function requireFitImage(
+  pods: SelectedPods,
+  pod: Pod,
+  { name, image }: { readonly name: string; readonly image: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const state = (): ContainerStatus['state'] => stateOf(pods, pod, name);
+  await pods.until(() => state().running === undefined, END_MS, signal);
+  if (state().terminated?.exitCode === 1) throw unfit(pod, image, state());
+}
+
+function stateOf(pods: SelectedPods, { metadata }: Pod, name: string): ContainerStatus['state'] {
+  return (
+    pods.get(metadata.uid)?.status.ephemeralContainerStatuses?.find((one) => one.name === name)?.state ?? {}
+  );
+}
+
+function unfit(pod: Pod, image: string, state: ContainerStatus['state']): UsageError {
+  return new UsageError(
+    `system.partitionImage: ${image} does not run in the pod ${pod.metadata.name} (${stateWords(state)}). ` +
       'Name an image that the cluster can pull, with sh, iptables and nc',
   );
 }

@@ -10,7 +10,7 @@ import { oneAtATime, settleAll } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
 import { type Link, allLinks, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
-import { addAgentContainer, agentContainerOf, wasEntered } from './agent-container.ts';
+import { addAgentContainer, agentContainerOf, requireFitImage, wasEntered } from './agent-container.ts';
 import { Agent, SILENCE_MS, type Treatment } from './agent.ts';
 import type { PodNode, Surroundings } from './node.ts';
 import { type Pod, ipsOf, isLive } from './pod.ts';
@@ -188,9 +188,12 @@ export class PodLinks {
 
   async #openAgent(pod: Pod): Promise<Agent> {
     const { pods, stopped } = this.#around;
-    const container =
-      agentContainerOf(pod) ?? (await addAgentContainer(pods, pod, this.#image ?? '', stopped));
-    const agent = await this.#cleanIn(pod, container);
+    const [old, image] = [agentContainerOf(pod), this.#image ?? ''];
+    const name = old ?? (await addAgentContainer(pods, pod, image, stopped));
+    const agent = await this.#cleanIn(pod, name).catch(async (error: unknown) => {
+      if (old === undefined) await requireFitImage(pods, pod, { name, image }, stopped);
+      throw error;
+    });
     await agent.open();
     return agent;
   }
