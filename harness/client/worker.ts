@@ -3,6 +3,7 @@
  * records `info` if anything goes wrong after a request was sent. The process then ends, and the next one opens a
  * client on another node.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Cluster, Reply } from '../cluster/cluster.ts';
 import { messageOf } from '../base/errors.ts';
 import { isJsonObject } from '../base/json.ts';
@@ -18,6 +19,8 @@ import type { Mistakes } from './mistakes.ts';
 const GRACE_MS = 250;
 /** Pause after a client threw or found its node down. Without it, failing clients would run in a tight loop. */
 const PAUSE_MS = 50;
+/** How long a thread stays away from its own node, at least. */
+const AWAY_MS = 1000;
 /** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
 const APART = 4;
 
@@ -37,6 +40,11 @@ export interface WorkerOptions {
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
+  /**
+   * Whether a thread that errors have driven away may go back to its own node now. Otherwise no client would ever ask
+   * a node again that only one fault has struck. Default: never.
+   */
+  readonly mayReturn?: (() => boolean) | undefined;
   readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find mistakes in the target. */
   readonly mistakes?: Pick<Mistakes, 'clear' | 'suspect'>;
@@ -56,6 +64,10 @@ export class ClientWorker {
   #process: number;
   /** Number of clients that this thread has closed. Each new client prefers the next node. */
   #closed = 0;
+  /** The value of `#closed` when the thread was last at its own node. */
+  #closedAtHome = 0;
+  #reopenedNs = 0;
+  #key: Invocation['key'];
   #opened: Opened | undefined;
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
@@ -78,6 +90,7 @@ export class ClientWorker {
     const { f } = invocation;
     this.#disturbance = this.#options.impatience?.of(invocation);
     try {
+      this.#returnBefore(invocation);
       const opened = (this.#opened ??= this.#open());
       const completion = requireCompletion(await this.#bounded(opened.client, invocation, timeoutMs));
       const { mistake } = opened;
@@ -114,6 +127,20 @@ export class ClientWorker {
     this.close();
     this.#opened = undefined;
     this.#closed++;
+    this.#reopenedNs = this.#options.cluster.time.now();
+  }
+
+  /** Only between two keys: a lock or a delivery may last as long as its connection. */
+  #returnBefore({ key }: Invocation): void {
+    const { cluster, mayReturn } = this.#options;
+    if (mayReturn === undefined) return;
+    const isOtherKey = !isDeepStrictEqual(key, this.#key);
+    this.#key = key;
+    const isAway = this.#closed > this.#closedAtHome;
+    if (!isOtherKey || !isAway || cluster.time.now() - this.#reopenedNs < AWAY_MS * NANOS_PER_MS) return;
+    if (!mayReturn()) return;
+    this.#reopen();
+    this.#closedAtHome = this.#closed;
   }
 
   #open(): Opened {
@@ -173,7 +200,7 @@ export class ClientWorker {
     const inTurn = [...members.slice(first), ...members.slice(0, first)].filter((node) =>
       near.includes(node),
     );
-    return inTurn[this.#closed % inTurn.length];
+    return inTurn[(this.#closed - this.#closedAtHome) % inTurn.length];
   }
 
   /** The client's answer, or `info` after the timeout. */

@@ -217,10 +217,13 @@ class Drive {
       isCalm: () => this.#nemesis.inForce.length === 0,
       found: (mistake) => this.#refuse(mistake),
     };
-    this.#results = new Results(signaturesOf(request.workload) ?? {}, watch);
+    const signatures = signaturesOf(request.workload);
+    this.#results = new Results(signatures ?? {}, watch);
     const working = {
       impatience: this.#impatience,
       crowded: habits?.crowd?.node,
+      // A workload without signatures may keep a session across keys.
+      mayReturn: cluster.system && signatures && watch.isCalm,
       cluster,
       factory: reporting(factory, this.#results),
       timeoutMs: plan.operationTimeoutMs,

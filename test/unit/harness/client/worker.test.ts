@@ -63,6 +63,31 @@ describe('client worker', () => {
     assert.deepEqual(await preferred(), ['n1', 'n2', 'n3', 'n1']);
   });
 
+  it('should go back to its own node between two keys, after a while, and only when it may', async () => {
+    let [nowMs, isCalm] = [0, true];
+    const cluster = new FakeCluster(NODES);
+    Object.assign(cluster, { time: { now: () => nowMs * NANOS_PER_MS, sleep: cluster.time.sleep } });
+    const worker = new ClientWorker(1, {
+      cluster,
+      timeoutMs: 1000,
+      random: createRandom(1),
+      factory: ({ node }) => ({ invoke: () => Promise.resolve({ type: 'ok', value: node }) }),
+      mayReturn: () => isCalm,
+    });
+    const nodeFor = async (key) => (await worker.perform({ ...READ, key: [key] })).value;
+    assert.equal(await nodeFor(1), 'n2');
+    worker.become(4);
+    assert.equal(await nodeFor(2), 'n3', 'too soon');
+    nowMs = 1000;
+    assert.equal(await nodeFor(2), 'n3', 'the same key');
+    isCalm = false;
+    assert.equal(await nodeFor(3), 'n3', 'a fault is in force');
+    isCalm = true;
+    assert.equal(await nodeFor(4), 'n2');
+    worker.become(7);
+    assert.equal(await nodeFor(4), 'n3');
+  });
+
   it('should give up on a client that takes too long, as indeterminate', async () => {
     const { worker } = workerOf(() => new Promise(() => undefined));
     assert.deepEqual(await worker.perform(READ), { type: 'info', error: 'timed out after 20 ms' });
