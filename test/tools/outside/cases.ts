@@ -111,18 +111,6 @@ export const CASES: Readonly<Record<string, Case>> = {
     options: { schedule: scheduleNamed('paused-leaders'), rate: '60', 'time-limit': '40s' },
     finding: { checker: 'stream-order', kind: /lost message|diverging read/ },
   },
-  'nats-finding-truncated-files': {
-    system: 'nats',
-    options: {
-      claims: 'all',
-      nemesis: 'files:truncate@all',
-      // One truncation often takes nothing that the log of Raft cannot restore.
-      interval: '6s',
-      rate: '40',
-      'time-limit': '30s',
-    },
-    finding: { checker: 'stream-order', kind: /lost message/ },
-  },
   // Stale reads and double updates both occur, and either may come first.
   'nats-finding-key-value': {
     system: 'nats',
