@@ -27,7 +27,7 @@ describe('the shared compose files', () => {
     [
       'init-job',
       ({ db, init }) => [init.isJob, db.permissions],
-      [true, { '/run/secrets/k': { mode: 0o400, uid: 999, gid: 0 } }],
+      [true, { '/run/secrets/k': { mode: 0o400, uid: 999 } }],
     ],
     ['health-check-initiates', ({ db }) => db.healthcheck.intervalMs, 1000],
     ['toolbox', ({ tools }) => [tools.tty, tools.stdinOpen], [true, true]],
