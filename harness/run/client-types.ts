@@ -106,11 +106,11 @@ type WrongIn<Declared, Client> = undefined extends Declared
 
 /**
  * Includes false if the function cannot take the value, or cannot return the result. It may declare a number as text,
- * because drivers convert it. If it may say no by a `Refusal`, it may say yes by anything but a count.
+ * because drivers convert it. If it may say no by a `Refusal`, it may say yes by anything.
  */
 type IsRight<Code, Value, Wanted> = Code extends (call: infer Call) => infer Result
   ? | (Call extends { value: infer Taken } ? MayBe<Taken, Value | With<Value, number | string>> : true)
-    | MayReturn<Awaited<Result>, undefined extends Wanted ? Wanted | string | object : Wanted>
+    | MayReturn<Awaited<Result>, undefined extends Wanted ? Wanted | number | string | object : Wanted>
   : true;
 
 /** A function that only throws passes. One that never returns anything passes only if nothing is wanted. */
