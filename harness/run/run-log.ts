@@ -29,12 +29,17 @@ export class RunLog implements RunObserver {
   }
 
   phase(line: string): void {
+    this.write(line);
+    this.#observer.phase(line);
+  }
+
+  /** Writes the line to the file without showing it. */
+  write(line: string): void {
     try {
       appendFileSync(join(this.#directory, RUN_FILES.log), `${new Date().toISOString()} ${line}\n`);
     } catch {
       // A full disk must not keep the cluster from being stopped; the recorder of the history reports it.
     }
-    this.#observer.phase(line);
   }
 
   note(facts: RunFacts): void {

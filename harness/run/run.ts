@@ -176,8 +176,13 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
     return { ...outcome, history, notes: [...outcome.notes, ...(follower?.notes ?? [])] };
   } catch (error) {
     await follower?.close();
-    log.phase(`failed: ${messageOf(error)}`);
-    if (!(error instanceof HarnessError)) throw error;
+    const line = `failed: ${messageOf(error)}`;
+    if (!(error instanceof HarnessError)) {
+      // The caller shows this error next.
+      log.write(line);
+      throw error;
+    }
+    log.phase(line);
     const problems = [{ title: 'The run did not end', explanation: error.message }];
     return { ...log.noted, problems, history, notes: [], error };
   } finally {

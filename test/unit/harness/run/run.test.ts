@@ -242,7 +242,8 @@ describe('runTest', () => {
     await assert.rejects(run({ trace }), { name: 'UsageError', message: 'n1 calls Date.now()' });
     assert.deepEqual([seen, cluster.stopped], [['begin', 'close'], true]);
     assert.ok(lines.includes('The test cannot go on: n1 calls Date.now()'));
-    assert.equal(lines.at(-1), 'failed: n1 calls Date.now()');
+    assert.match(readFileSync(join(directory, 'harness.log'), 'utf8'), /failed: n1 calls Date\.now\(\)\n$/);
+    assert.ok(!lines.includes('failed: n1 calls Date.now()'), 'the command would show the error twice');
   });
 
   it('should not pass if a fault cannot be healed', async () => {
