@@ -186,6 +186,9 @@ export function labelled(label: string, lines: readonly string[]): string[] {
 
 /** One line for every broken claim, even if other parts must shrink. Other deciding claims follow if there is room. */
 function claimLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
+  // A run that was never checked lists no claims, even if its target has some.
+  if (results.claims.length === 0 && results.checks.length > 0)
+    return [cut('none stated, so every checker decides', room)];
   const claims = claimsInOrder(results).filter((claim) => claimWords(claim).decides);
   const broken = claims.filter(({ valid }) => valid === false).length;
   const lines = claims.map((claim) => {

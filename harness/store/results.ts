@@ -270,12 +270,12 @@ export function promised({ claims }: Pick<RunResults, 'claims'>, valid: boolean)
 
 /** `broke its promise "linearizable"`, or the failed checks by name when no claim rests on them. */
 export function brokenWords(results: Omit<RunResults, 'summary'>): string {
-  const properties = promised(results, false).map((property) => `"${property}"`);
-  if (properties.length > 0) {
-    return `broke its ${properties.length === 1 ? 'promise' : 'promises'} ${properties.join(' and ')}`;
-  }
-  const failed = results.checks.filter(
-    ({ checker, valid }) => valid === false && decides(checker, results.claims),
-  );
-  return `failed the check ${failed.map(({ checker }) => `"${checker}"`).join(' and ')}`;
+  const named = (noun: string, names: readonly string[]): string =>
+    `${noun}${names.length === 1 ? '' : 's'} ${names.map((name) => `"${name}"`).join(' and ')}`;
+  const properties = promised(results, false);
+  if (properties.length > 0) return `broke its ${named('promise', properties)}`;
+  const failed = results.checks
+    .filter(({ checker, valid }) => valid === false && decides(checker, results.claims))
+    .map(({ checker }) => checker);
+  return `failed the ${named('check', failed)}`;
 }

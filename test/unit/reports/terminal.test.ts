@@ -37,6 +37,18 @@ function excessive(): RunRecord {
 }
 
 describe('terminal summary', () => {
+  it('should tell a target without claims from one whose claims were not tested', () => {
+    const record = sampleRecord({ valid: true });
+    const summaryWith = (fields) =>
+      terminalSummary({ ...record, results: { ...record.results, ...fields } }, plain);
+    assert.match(summaryWith({ claims: [] }), /^Claims +none stated, so every checker decides$/m);
+    assert.match(
+      summaryWith({ claims: [claim('a', 'unknown', { untested: true })] }),
+      /^Claims +none tested$/m,
+    );
+    assert.match(summaryWith({ claims: [], checks: [] }), /^Claims +none tested$/m);
+  });
+
   it('should give the stable latency if a checker measured it', () => {
     const record = sampleRecord({ valid: true });
     const checks = [{ ...record.results.checks[0], details: { stableLatency: { medianMs: 3, maxMs: 8 } } }];

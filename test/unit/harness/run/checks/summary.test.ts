@@ -90,6 +90,8 @@ describe('summary of a run', () => {
       checks: [check('a', true), check('log-patterns', false)],
     };
     assert.match(summarize(plan, run), /failed the check "log-patterns" .* log-patterns says false\.$/);
+    const both = { ...run, checks: [...run.checks, check('stats', false)] };
+    assert.match(summarize(plan, both), /failed the checks "log-patterns" and "stats" /);
   });
 
   it('should explain why there is no verdict', () => {
