@@ -65,7 +65,8 @@ export class ConstraintGraph<Reason> {
    * are obvious to a reader. These do not add to the length of a cycle.
    */
   cycle({ counts = () => true, free = () => false }: CycleOptions<Reason> = {}):
-    readonly Constraint<Reason>[] | undefined {
+    | readonly Constraint<Reason>[]
+    | undefined {
     const order = this.order(counts);
     if (order.length === this.#outgoing.length) return undefined;
     const placed = new Uint8Array(this.#outgoing.length);

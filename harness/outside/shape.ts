@@ -116,7 +116,7 @@ const RUNNING = only({
   ...PROTOCOL,
 }).refine(({ ready, faults }) => ready !== undefined || (faults?.kill ?? faults?.pause) === undefined, {
   path: ['ready'],
-  message: 'expected a function, because it is the probe that confirms kills and pauses',
+  error: 'expected a function, because it is the probe that confirms kills and pauses',
 });
 
 const SELECTOR = "expected the labels of the pods, as 'app=etcd'";
@@ -135,7 +135,7 @@ const KUBERNETES = only({
   ...PROTOCOL,
 }).refine(({ ready }) => ready !== undefined, {
   path: ['ready'],
-  message: 'expected a function, because a forwarded port is open even if the program is not',
+  error: 'expected a function, because a forwarded port is open even if the program is not',
 });
 
 const MAELSTROM = only({

@@ -8,7 +8,8 @@ import type { Random } from '../base/random.ts';
 
 /** The values of an option under which the target's claims hold: a range of whole numbers, or a list. */
 export type OptionRange =
-  { readonly least: number; readonly most: number } | { readonly oneOf: readonly Json[] };
+  | { readonly least: number; readonly most: number }
+  | { readonly oneOf: readonly Json[] };
 
 export type OptionRanges = Readonly<Record<string, OptionRange>>;
 

@@ -245,7 +245,8 @@ interface Naming<Workloads, Checkers, CheckerName, Family, Nemesis> {
 type Unnamed<Kind> = Omit<Kind, keyof Naming<0, 0, 0, 0, 0>>;
 
 type ClientFor<Declared, Given, Rule, Connection, Port extends string> =
-  ClientFactory | (Given & Takes<Declared, Connection, Port> & NoInfer<Rule>);
+  | ClientFactory
+  | (Given & Takes<Declared, Connection, Port> & NoInfer<Rule>);
 
 /**
  * The other fields of either kind of target. Overloads would be simpler, but the compiler reports a mistake in an

@@ -202,6 +202,7 @@ async function obstacleBefore(url: string, word: string, signal: AbortSignal): P
       obstacle = 'something else answers';
     } catch (error) {
       if (over.aborted) return `${obstacle} at ${url} in ${ANSWER_TIMEOUT_MS / 1000} s`;
+      // oxlint-disable-next-line no-useless-assignment -- the next round reads it if the time is up
       obstacle = messageOf((error as Error).cause ?? error);
     }
     await sleep(POLL_MS, over);

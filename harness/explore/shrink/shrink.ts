@@ -128,7 +128,10 @@ async function simplify(search: Search, deadline: number, rules: TestbedRules): 
   const arbitrary = new Prefetching(scenarios, search);
   const property = fc.asyncProperty(arbitrary, async (candidate) => !(await search.fails(candidate)));
   const left = Math.max(1, deadline - performance.now());
-  const { interrupted } = await fc.check(property, { numRuns: 1, interruptAfterTimeLimit: left });
+  const { interrupted } = await fc.check(property, {
+    numRuns: 1,
+    plugins: [fc.interruptAfterTimeLimit(left)],
+  });
   return !interrupted && !search.aborted;
 }
 

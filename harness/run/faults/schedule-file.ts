@@ -40,17 +40,17 @@ const fault = z
     lastsMs: ms.exactOptional(),
   } satisfies FieldShapes<GivenFault>)
   .refine(({ start, trigger }) => start !== undefined || trigger !== undefined, {
-    message: 'says neither when it begins (start) nor what it waits for (trigger)',
+    error: 'says neither when it begins (start) nor what it waits for (trigger)',
   })
   .refine(({ end, lastsMs }) => end === undefined || lastsMs === undefined, {
     path: ['end'],
-    message: 'cannot be given beside lastsMs; leave one of them out',
+    error: 'cannot be given beside lastsMs; leave one of them out',
   })
   .refine(({ end, trigger }) => end === undefined || trigger === undefined, {
     path: ['end'],
-    message: 'a fault with a trigger has no fixed times; use lastsMs instead',
+    error: 'a fault with a trigger has no fixed times; use lastsMs instead',
   })
-  .refine(({ start = 0, end = Infinity }) => end > start, { path: ['end'], message: 'is not after start' });
+  .refine(({ start = 0, end = Infinity }) => end > start, { path: ['end'], error: 'is not after start' });
 
 const shape = z.array(
   fault,

@@ -76,7 +76,15 @@ export type SimEntry = { readonly time: number } &
         readonly what: 'life';
         readonly node: NodeId;
         readonly change:
-          'boot' | 'up' | 'down' | 'pause' | 'resume' | 'clock' | 'disk' | 'slow' | 'descriptors';
+          | 'boot'
+          | 'up'
+          | 'down'
+          | 'pause'
+          | 'resume'
+          | 'clock'
+          | 'disk'
+          | 'slow'
+          | 'descriptors';
         readonly reason?: string;
       }
     /** The node's status changed. */

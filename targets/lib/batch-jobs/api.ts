@@ -61,7 +61,8 @@ export interface FoldingRound<K extends Key = Key, V extends Json = Json, S = un
 }
 
 export type AnyRound<K extends Key = Key, V extends Json = Json, S = unknown> =
-  Round<K, V> | FoldingRound<K, V, S>;
+  | Round<K, V>
+  | FoldingRound<K, V, S>;
 
 export type Files = readonly DataFile[];
 

@@ -27,7 +27,8 @@ export interface Answer {
  * effect.
  */
 export type Attempts =
-  Answer | { readonly kind: 'none'; readonly error: string; readonly uncertain: boolean };
+  | Answer
+  | { readonly kind: 'none'; readonly error: string; readonly uncertain: boolean };
 
 /** Remembers which node one client believes to be the leader. */
 export class LeaderSearch {

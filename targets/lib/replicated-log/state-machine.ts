@@ -15,7 +15,8 @@ export type Command = { readonly f: string; readonly [field: string]: Json };
 
 /** The state machine's answer. `ok: false` means that the command changed nothing. */
 export type Outcome =
-  { readonly ok: true; readonly value: Json } | { readonly ok: false; readonly error: string };
+  | { readonly ok: true; readonly value: Json }
+  | { readonly ok: false; readonly error: string };
 
 /** A request that changes nothing. */
 export type Query = { readonly f: string; readonly [field: string]: Json };

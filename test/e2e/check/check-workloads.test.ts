@@ -239,7 +239,7 @@ describe('splitbrain check --checker', () => {
       [first?.['checker'], first?.['valid'], second?.['valid'], second?.['consistency']],
       ['set', true, false, undefined],
     );
-    const { details } = second?.['result'] as { details: Record<string, unknown> };
+    const { details } = second['result'] as { details: Record<string, unknown> };
     assert.deepEqual([details['lost'], details['values']], [1, { lost: [1] }]);
   });
 

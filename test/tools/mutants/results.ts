@@ -3,7 +3,7 @@
  * docs/broken-variants.md are made from this file, so a row can be measured again without the others.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { format } from 'prettier';
+import { format } from 'oxfmt';
 import { z } from 'zod';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Effort } from './effort.ts';
@@ -52,7 +52,8 @@ export function readRows<T>(file: URL, rows: z.ZodType<T[]>): T[] {
 
 /** Formats the file like `npm run format`. */
 export async function writeResults(rows: readonly object[], file: URL = RESULTS): Promise<void> {
-  writeFileSync(file, await format(JSON.stringify(rows), { parser: 'json', printWidth: 110 }));
+  const { code } = await format('results.json', JSON.stringify(rows), { printWidth: 110 });
+  writeFileSync(file, code);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The story of a failure, and how the page, the terminal and the Markdown summary tell it. */
 import assert from 'node:assert/strict';
-import { parsers } from 'prettier/plugins/markdown';
+import { marked } from 'marked';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
 import { problemGroups, reasonsToBelieve, repeatOf, storyOf } from '../../../reports/story.ts';
@@ -258,10 +258,7 @@ describe('story in the terminal', () => {
 
 describe('summary.md', () => {
   /** The elements that a Markdown parser finds. */
-  async function elementsOf(record) {
-    const types = ({ type, children = [] }) => (type === 'text' ? [] : [type, ...children.flatMap(types)]);
-    return types(await parsers.markdown.parse(markdown.render(record), {}));
-  }
+  const elementsOf = (record) => marked.parse(markdown.render(record)).match(/<\w+/g);
 
   it('should tell the story of a failure, and none for a pass', () => {
     const text = markdown.render(run());
@@ -274,13 +271,16 @@ describe('summary.md', () => {
     assert.ok(passed.startsWith('## PASS') && !passed.includes('Cause'));
   });
 
-  it('should make no element of text from a target', async () => {
+  it('should make no element of text from a target', () => {
     const text =
       '**a** | ![b](c) <i>\n# d\n```\nhttps://example.test www.example.test a@example.test $x$ ~~y~~ z';
     const hostile = run({
       problems: [{ ...STALE, sentence: text }],
       plan: { command: text, targetName: text },
     });
-    assert.deepEqual(await elementsOf(hostile), await elementsOf(run()));
+    assert.ok(elementsOf(run()).includes('<table'));
+    assert.deepEqual(elementsOf(hostile), elementsOf(run()));
+    // GitHub also reads formulas, which this parser does not know.
+    assert.ok(markdown.render(hostile).includes('\\$x\\$'));
   });
 });

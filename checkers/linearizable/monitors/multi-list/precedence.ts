@@ -11,7 +11,8 @@ export type Precedence = readonly (readonly [before: number, after: number])[];
 
 /** An order of all calls that take part; or a cycle of calls, each of which must precede the next. */
 export type Ordering =
-  { readonly cycle: undefined; readonly order: readonly number[] } | { readonly cycle: readonly number[] };
+  | { readonly cycle: undefined; readonly order: readonly number[] }
+  | { readonly cycle: readonly number[] };
 
 /** Sorts the calls that take part, or finds a cycle. */
 export function findCycle(

@@ -38,7 +38,7 @@ describe('fast-paxos coordinator', () => {
       fabric.intercept = (from, _to, message) => from !== first || sent.push(message) < 0;
       append('proposed').catch(() => undefined);
       await fabric.run(20);
-      const [{ slot, entry }] = sent.find(({ type }) => type === 'accept')?.proposals as unknown as Vote[];
+      const [{ slot, entry }] = sent.find(({ type }) => type === 'accept').proposals as unknown as Vote[];
       fabric.deliver(fabric.others(first)[0], first, {
         type: 'decided',
         from: slot,

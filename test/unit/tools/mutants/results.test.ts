@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { check, resolveConfig } from 'prettier';
+import { format } from 'oxfmt';
+import config from '../../../../.oxfmtrc.json' with { type: 'json' };
 import { FULL } from '../../../tools/mutants/effort.ts';
 import {
   isGood,
@@ -60,8 +61,8 @@ describe('readResults', () => {
     const rows = [forgets('sim', 9, 1), measured(CORRECT, 'docker', [outcome({})])];
     await writeResults(rows, file);
     assert.deepEqual(readResults(file), rows);
-    const config = await resolveConfig(fileURLToPath(RESULTS));
-    assert.ok(await check(readFileSync(file, 'utf8'), { ...config, parser: 'json' }));
+    const text = readFileSync(file, 'utf8');
+    assert.equal((await format(fileURLToPath(RESULTS), text, config)).code, text);
   });
 
   it('should name the place of a mistake in the file', () => {

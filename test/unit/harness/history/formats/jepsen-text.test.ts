@@ -61,7 +61,10 @@ const printed: Readonly<Record<string, readonly [text: string, others: number]>>
   'the console since 2017': [logged(`INFO [${TIME}] jepsen worker 0 - jepsen.util `), 0],
   'the console since 2026': [logged(`INFO [${TIME}] jepsen worker 0 - jepsen.print `), 0],
   'jepsen.log': [logged(`${TIME}{GMT}	INFO	[jepsen worker 0] jepsen.util: `), 0],
-  'a log with relative times': [logged(`${TIME}{GMT}	INFO	[jepsen worker 0] jepsen.util: [ 2327886777 ] `), 0],
+  'a log with relative times': [
+    logged(`${TIME}{GMT}	INFO	[jepsen worker 0] jepsen.util: [ 2327886777 ] `),
+    0,
+  ],
   'a log of another logger': [logged(`INFO [${TIME}] my.harness - `), 0],
   'a whole log': [
     `INFO [${TIME}] jepsen test runner - jepsen.core Running test:\n${MAP}${TRACE}` +
@@ -103,7 +106,9 @@ describe("Jepsen's text", () => {
       ['timed out\njava.lang.RuntimeException: timed out\n\tat a.b$c.invoke(d.clj:1)', 'timed out'],
     ];
     for (const [text, error] of errors) {
-      const operations = read(`0	:invoke	:write	1\n0	:info	:write	1	${text}\n1	:invoke	:read	nil\n`);
+      const operations = read(
+        `0	:invoke	:write	1\n0	:info	:write	1	${text}\n1	:invoke	:read	nil\n`,
+      );
       assert.deepEqual(operations[1], [0, 'info', 'write', 1, error]);
       assert.equal(operations.length, 3);
     }

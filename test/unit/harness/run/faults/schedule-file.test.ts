@@ -53,10 +53,10 @@ describe('faults from a file', () => {
     assert.deepEqual(drawn('1'), drawn('1'));
     assert.notDeepEqual(drawn('1'), drawn('2'));
     const [slow, kill, clock] = drawn('1');
-    assert.equal((slow?.plan.parameters as { delayMs: number }).delayMs, 321);
+    assert.equal((slow.plan.parameters as { delayMs: number }).delayMs, 321);
     assert.deepEqual([slow?.start, slow?.end, kill?.start, kill?.end], [0, 10_000, 100, 150]);
     assert.deepEqual([clock?.trigger, clock?.start, clock?.end], [{ operations: 5 }, 0, 70]);
-    assert.deepEqual((clock?.plan.parameters as { nodes: string[] }).nodes, ['n2']);
+    assert.deepEqual((clock.plan.parameters as { nodes: string[] }).nodes, ['n2']);
     assert.deepEqual(
       partsOf(given, faults).map(({ family, kinds }) => `${family.name}:${kinds.join('+')}`),
       ['kill:one', 'slow-link:one', 'clock:jump@n2'],
