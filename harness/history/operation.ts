@@ -139,3 +139,13 @@ export function countOutcomes(history: History): Record<string, OutcomeCounts> {
   }
   return counts;
 }
+
+/**
+ * Takes finished transactions on registers step by step. A reader can so fill a checker's columns without making an
+ * object for any step or transaction.
+ */
+export interface StepSink {
+  /** Begins the next transaction. It counts as two entries: its invocation, and at once its completion. */
+  begin(process: number, hasCommitted: boolean): void;
+  step(isWrite: boolean, key: Json, value: Json): void;
+}

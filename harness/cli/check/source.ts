@@ -56,6 +56,8 @@ export interface CheckSource {
   readonly init?: Json;
   /** The entries to check, in batches of some thousand. They can be read once. */
   readonly operations: Batches;
+  /** A faster way to read transactions, in place of `operations`. Undefined if format or options rule it out. */
+  readonly readSteps: HistoryStream['readSteps'];
   /** Whether the entries have times of their own. */
   isTimed(): boolean;
   holdsTransactions(): Promise<boolean>;
@@ -135,8 +137,11 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
   const operations = new Preview(
     options.onlyKey === undefined ? all : onlyKey(path, options.onlyKey, format, all),
   );
+  const changesEntries = (options.rename ?? options.ignore ?? options.onlyKey ?? options.key) !== undefined;
+  const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
   return {
     path,
+    readSteps,
     format,
     get timeless() {
       return stream.timeless;
@@ -145,7 +150,7 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
     ...(init !== undefined && { init }),
     operations,
     isTimed: () => stream.isTimed,
-    holdsTransactions: () => operations.beginsWithTransaction(),
+    holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
     leftOut: () => readings.flatMap(({ leftOut = [] }) => leftOut),
     notes: (outcome, areTransactions = false) => [
       ...(outcome?.valid === false && !areTransactions ? beginning.suspicions() : []),

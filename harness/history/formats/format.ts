@@ -6,7 +6,7 @@
  */
 import type { HistoryBuilder } from './builder.ts';
 import type { FormatOptions } from './independent.ts';
-import type { History } from '../operation.ts';
+import type { History, StepSink } from '../operation.ts';
 import type { TextBlock } from './source.ts';
 
 /** Parses one history. Throws a UsageError that names the file, line and field, and says what was expected. */
@@ -32,6 +32,8 @@ export interface HistoryFormat {
   /** Whether a file that begins with this text has this format. */
   detect(head: string): boolean;
   parser(builder: HistoryBuilder): HistoryParser;
+  /** For a format that lists only steps of transactions: a parser that gives them to the sink, not to the builder. */
+  readonly stepParser?: (builder: HistoryBuilder, sink: StepSink) => HistoryParser;
   /** The text of a history file. Throws a UsageError if the format cannot express an operation. */
   write(history: History, options: FormatOptions): string;
 }

@@ -13,7 +13,7 @@ import { jepsenEdn } from './jepsen-edn.ts';
 import { jepsenJson } from './jepsen-json.ts';
 import { etcdLog } from './jepsen-text.ts';
 import { jsonl } from './jsonl.ts';
-import type { History, Operation } from '../operation.ts';
+import type { History, Operation, StepSink } from '../operation.ts';
 import { OutOfOrder } from './order.ts';
 import { plume } from './plume.ts';
 import { porcupineKv } from './porcupine-kv.ts';
@@ -84,6 +84,8 @@ export interface HistoryStream {
    * that spans many lines.
    */
   readonly operations: AsyncIterable<readonly Operation[]>;
+  /** Reads the whole history into the sink, in place of `operations`. Only formats with a `stepParser` have this. */
+  readonly readSteps?: (sink: StepSink) => Promise<void>;
   /** Closes the file. Reading the last operation also closes it. */
   close(): Promise<void>;
 }
@@ -99,7 +101,7 @@ export async function openHistory(path: string, options: ReadOptions = {}): Prom
   const close = async (): Promise<void> => {
     await blocks.return();
   };
-  const { format, builder, parser } = await orClose(close, () => {
+  const { format, builder, parser, stepParser } = await orClose(close, () => {
     return beginParsing(first.done === true ? '' : first.value.text, new SourceName(name), options);
   });
   async function* operations(): AsyncGenerator<readonly Operation[], void> {
@@ -117,8 +119,14 @@ export async function openHistory(path: string, options: ReadOptions = {}): Prom
       await close();
     }
   }
+  async function readWith(other: HistoryParser): Promise<void> {
+    if (first.done !== true) other.take(first.value);
+    for await (const block of blocks) other.take(block);
+    other.end();
+  }
   return {
     format: format.name,
+    ...(stepParser !== undefined && { readSteps: (sink: StepSink) => readWith(stepParser(sink)) }),
     get timeless() {
       return isTimeless(format) || builder.lacksInvocations;
     },
@@ -213,12 +221,15 @@ export function parseHistory(
   return { history, notes: builder.notes, format: format.name, ...(timeless && { timeless }) };
 }
 
+interface Parsing {
+  readonly format: Format;
+  readonly builder: HistoryBuilder;
+  readonly parser: HistoryParser;
+  readonly stepParser: ((sink: StepSink) => HistoryParser) | undefined;
+}
+
 /** Detects the format, unless it is given, and makes the parser. */
-function beginParsing(
-  text: string,
-  source: SourceName,
-  options: ReadOptions,
-): { format: Format; builder: HistoryBuilder; parser: HistoryParser } {
+function beginParsing(text: string, source: SourceName, options: ReadOptions): Parsing {
   const head = text.slice(0, HEAD_LENGTH);
   if (head.trim() === '') {
     throw new UsageError(`${source.name}: the file is empty; expected a history (${names()})`);
@@ -237,7 +248,14 @@ function beginParsing(
   // ours.
   const dialect = format.dialect === 'own' && options.format === undefined ? 'alike' : format.dialect;
   const builder = new HistoryBuilder(source, dialect, { ...options, timeless: isTimeless(format) });
-  return { format, builder, parser: new FramedParser(frame, format.parser(builder), builder) };
+  const framed = (inner: HistoryParser): HistoryParser => new FramedParser(frame, inner, builder);
+  const { stepParser }: HistoryFormat = format;
+  return {
+    format,
+    builder,
+    parser: framed(format.parser(builder)),
+    stepParser: stepParser && ((sink) => framed(stepParser(builder, sink))),
+  };
 }
 
 function detect(head: string): Format | undefined {
