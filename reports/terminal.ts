@@ -303,21 +303,6 @@ function printable(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, ' ');
 }
 
-/** Breaks the long lines of a text between words, and leaves nothing out. The pieces keep the line's indentation. */
-export function fold(text: string, width: number): string {
-  const pieces = (line: string): string[] => {
-    const indent = ' '.repeat(line.length - line.trimStart().length);
-    const room = Math.max(20, width - indent.length);
-    const found = line.match(new RegExp(`\\S.{0,${room - 1}}(?= |$)|\\S+`, 'g')) ?? [];
-    return found.map((piece) => indent + piece.trimEnd());
-  };
-  return text
-    .split('\n')
-    .map(printable)
-    .flatMap((line) => (line.length <= width ? [line] : pieces(line)))
-    .join('\n');
-}
-
 function capped(lines: readonly string[], linesMax: number): string[] {
   if (lines.length <= linesMax) return [...lines];
   return [...lines.slice(0, linesMax - 1), `… and ${lines.length - linesMax + 1} more`];

@@ -3,7 +3,6 @@
  * worker thread, but a reference can. So a model that is given as a value is searched in the calling thread.
  */
 import { fileURLToPath } from 'node:url';
-import { importUserModule, whyNotLoaded } from '../../harness/base/entry-points.ts';
 import { UsageError, didYouMean } from '../../harness/base/errors.ts';
 import { models } from './index.ts';
 import type { Model } from './model.ts';
@@ -43,6 +42,7 @@ function builtIn(name: string): Model {
 }
 
 async function fromModule(reference: ModelReference): Promise<Model> {
+  const { importUserModule, whyNotLoaded } = await import('../../harness/base/entry-points.ts');
   const name = reference.export ?? 'default';
   let exports: Readonly<Record<string, unknown>>;
   try {

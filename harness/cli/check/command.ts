@@ -6,8 +6,8 @@
  * result.
  */
 import { Command, Option } from 'commander';
-import { algorithms, isolationLevels } from '../../../checkers/index.ts';
-import { UNHURRIED_MS } from '../../../checkers/linearizable/index.ts';
+import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
+import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT } from '../../base/errors.ts';
 import { worst } from '../../history/checker.ts';
 import { formats } from '../../history/formats/read.ts';
@@ -17,9 +17,7 @@ import { optionsOf, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from './question.ts';
 import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from './questions.ts';
 import { requireModel } from './source.ts';
-import { fold } from '../../../reports/terminal.ts';
-import { knownWidth } from '../common/terminal.ts';
-import { atLength, briefly, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
+import { atLength, briefly, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
 
 const EXAMPLES = `
 Examples:
@@ -180,9 +178,9 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
     all.push(print(outcome, { isJson, isOne, witness: given.witness === true }));
   };
   // With several files, each gets one line, which has no room for an explanation.
-  const explaining = isOne ? { explainMs: UNHURRIED_MS } : { explain: isJson };
+  const explain = isOne || isJson;
   try {
-    await runJobs(jobs, { options: { ...options, ...explaining }, progress, onOutcome });
+    await runJobs(jobs, { options: { ...options, explain }, progress, onOutcome });
   } finally {
     progress.end();
   }
@@ -201,8 +199,9 @@ interface Style {
 }
 
 function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVerdict {
+  const columns = process.stdout.isTTY ? process.stdout.columns : Number(process.env['COLUMNS']);
   // Programs parse the one-line results of several files, so these are never wrapped.
-  const width = (isOne ? knownWidth() : undefined) ?? Infinity;
+  const width = isOne && Number.isInteger(columns) && columns > 0 ? columns : Infinity;
   const write = (value: unknown, text: () => string): void =>
     void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {

@@ -15,7 +15,7 @@ import type {
   TwoAtomicityResult,
   ZoneEvidence,
 } from '../../../checkers/index.ts';
-import { problemOf, summaryOf, wrongKeys } from '../../../checkers/linearizable/index.ts';
+import { problemOf, summaryOf, wrongKeys } from '../../../checkers/linearizable/result.ts';
 import { show } from '../../history/words.ts';
 import { leadLines, type Problem, type Verdict } from '../../history/checker.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
@@ -187,7 +187,7 @@ export function staleness({ keys }: StalenessResult): readonly string[] {
 function span({ deltaNs }: KeyStaleness): string {
   const ms = (deltaNs ?? 0) / NANOS_PER_MS;
   if (ms < 0.001) return `${Math.round(ms * 1e6)} ns`;
-  return ms < 1 ? `${(ms * 1000).toLocaleString('en')} µs` : formatDuration(ms);
+  return ms < 1 ? `${Number((ms * 1000).toFixed(3))} µs` : formatDuration(ms);
 }
 
 /** A table of a key's versions, with the operations that constrain their order. */

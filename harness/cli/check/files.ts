@@ -7,11 +7,10 @@
  */
 import type { Dirent, Stats } from 'node:fs';
 import { glob, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { formats, holdsHistory } from '../../history/formats/read.ts';
-import { isRunDirectory, RUN_FILES } from '../../store/directory.ts';
 
 export interface CheckJob {
   readonly path: string;
@@ -67,8 +66,9 @@ class JobFinder implements FoundJobs {
   }
 
   async #addDirectory(directory: string): Promise<void> {
-    if (isRunDirectory(directory)) {
-      const history = await statOf(join(directory, RUN_FILES.history));
+    const own = await ownHistoryIn(directory);
+    if (own !== undefined) {
+      const history = await statOf(own);
       this.jobs.push({
         path: directory,
         kind: this.#asRuns ? 'run' : 'history',
@@ -100,6 +100,22 @@ class JobFinder implements FoundJobs {
     if (holds) this.jobs.push({ path, kind: 'history', bytes: (await statOf(path))?.size ?? 0 });
     else this.skipped += 1;
   }
+}
+
+/** The path of the history, if this is the directory of one of our runs. */
+async function ownHistoryIn(directory: string): Promise<string | undefined> {
+  const { isRunDirectory, RUN_FILES } = await import('../../store/directory.ts');
+  return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
+}
+
+/** The file that a job's path stands for, and whether one of our runs recorded it. */
+export async function historyAt(path: string): Promise<{ file: string; isOwn: boolean }> {
+  if ((await statOf(path))?.isDirectory() === true) {
+    const own = await ownHistoryIn(path);
+    return { file: own ?? join(path, 'history.jsonl'), isOwn: own !== undefined };
+  }
+  const isOwn = basename(path).startsWith('history.') && (await ownHistoryIn(dirname(path))) === join(path);
+  return { file: path, isOwn };
 }
 
 /** `1 file`, `12 files`. */

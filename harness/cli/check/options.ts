@@ -1,13 +1,10 @@
 /** Reads the options of `splitbrain check`, and refuses those that have no effect. */
 import { defined } from '../../base/json.ts';
-import {
-  anomalyNames,
-  isolationLevels,
-  levelNamed,
-  type Algorithm,
-  type Assumptions,
-  type Level,
-} from '../../../checkers/index.ts';
+import type { Algorithm, Assumptions } from '../../../checkers/index.ts';
+import { anomalyNames } from '../../../checkers/isolation/anomalies.ts';
+import { levelNamed } from '../../../checkers/isolation/level-names.ts';
+import { levels as isolationLevels, type Level } from '../../../checkers/isolation/levels.ts';
+import { listWords } from '../../base/words.ts';
 import { didYouMean, UsageError } from '../../base/errors.ts';
 import { formatNamed } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
@@ -175,8 +172,6 @@ const IS_GIVEN: Readonly<Record<SpecialOption, (given: CheckArguments) => boolea
   '--witness': ({ witness }) => witness !== undefined,
 };
 
-const LIST = new Intl.ListFormat('en-GB');
-
 function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
   const { consistency, checker, model, key, onlyKey } = given;
   if (checker !== undefined && (consistency !== undefined || model !== undefined)) {
@@ -193,7 +188,7 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
       ...[...checkers, 'isolation' as const].filter(accepts).map(optionFor),
     ];
     throw new UsageError(
-      `${option} has no effect with ${optionFor(question)}, only with ${LIST.format(others)}`,
+      `${option} has no effect with ${optionFor(question)}, only with ${listWords(others)}`,
     );
   }
   const { models } = QUESTIONS[question];

@@ -6,18 +6,11 @@
  *
  * Linearizability is checked while the file is read: only calls are kept, not text or entries, and the search keeps to
  * the time limit.
+ *
+ * Each question imports its checker when it is asked. Loading all checkers takes longer than most checks do.
  */
-import {
-  checkLinearizable,
-  checkSequential,
-  checkSessions,
-  checkTwoAtomicity,
-  measureStaleness,
-  type LinearizableResult,
-  type StalenessResult,
-} from '../../../checkers/index.ts';
+import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
-import { freshness } from '../../../checkers/weaker/staleness.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { weighed } from '../../history/examined.ts';
@@ -63,6 +56,7 @@ const promises: Readonly<Record<Consistency, Question>> = {
     accepts: ['--algorithm', '--init', '--key none', '--memory', '--model', '--witness'],
     keepsTime: true,
     async check(source, options, { onProgress }) {
+      const { checkLinearizable } = await import('../../../checkers/linearizable/index.ts');
       const result = await checkLinearizable(source.operations, {
         ...options,
         model: await modelOf(source),
@@ -80,6 +74,7 @@ const promises: Readonly<Record<Consistency, Question>> = {
     accepts: ['--init', '--memory', '--model', '--witness'],
     isTimeless: true,
     async check(source, options, listener) {
+      const { checkSequential } = await import('../../../checkers/weaker/sequential.ts');
       const { model } = await loadModel(await modelOf(source));
       const { init } = source;
       return checkWhole(source, listener, (history) => checkSequential(history, { ...options, model, init }));
@@ -91,7 +86,10 @@ const promises: Readonly<Record<Consistency, Question>> = {
     meaning: 'each client reads its own writes, never goes back, and writes after what it wrote and read',
     accepts: ['--init', '--model'],
     models: REGISTERS,
-    check: (source, _, listener) => checkWhole(source, listener, (history) => checkSessions(history, source)),
+    async check(source, _, listener) {
+      const { checkSessions } = await import('../../../checkers/weaker/sessions.ts');
+      return checkWhole(source, listener, (history) => checkSessions(history, source));
+    },
     words: timedWords(sessions),
   },
   '2-atomic': {
@@ -99,8 +97,10 @@ const promises: Readonly<Record<Consistency, Question>> = {
     meaning: 'every read gives one of the two latest values',
     accepts: ['--init', '--model'],
     models: REGISTERS,
-    check: (source, _, listener) =>
-      checkWhole(source, listener, (history) => checkTwoAtomicity(history, source)),
+    async check(source, _, listener) {
+      const { checkTwoAtomicity } = await import('../../../checkers/weaker/two-atomicity.ts');
+      return checkWhole(source, listener, (history) => checkTwoAtomicity(history, source));
+    },
     words: timedWords(twoAtomicity),
   },
   staleness: {
@@ -109,6 +109,7 @@ const promises: Readonly<Record<Consistency, Question>> = {
     accepts: ['--init', '--max-staleness', '--model'],
     models: REGISTERS,
     async check(source, { maxStalenessNs = 0 }, listener) {
+      const { freshness, measureStaleness } = await import('../../../checkers/weaker/staleness.ts');
       let notes: readonly string[] = [];
       const measure = (history: History): StalenessResult => {
         if (maxStalenessNs > 0) notes = notesOnTimes(source, history);

@@ -4,10 +4,10 @@
  * format. Checks get entries in the form that the models expect (readings.ts).
  */
 import { existsSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ModelSource } from '../../../checkers/index.ts';
+import { models } from '../../../checkers/models/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { LeftOut, Validity } from '../../history/checker.ts';
@@ -20,8 +20,7 @@ import {
   type ReadOptions,
 } from '../../history/formats/read.ts';
 import { canonical, type Json } from '../../base/json.ts';
-import { isPath } from '../../run/load-target.ts';
-import { isRunDirectory, RUN_FILES } from '../../store/directory.ts';
+import { historyAt } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './readings.ts';
 import { HistoryHead } from './suspicions.ts';
@@ -88,26 +87,21 @@ export async function withSource<T>(
   options: SourceOptions,
   use: (source: CheckSource) => Promise<T>,
 ): Promise<T> {
-  const isDirectory = await stat(path).then(
-    (found) => found.isDirectory(),
-    () => false,
-  );
-  const file = isDirectory ? join(path, RUN_FILES.history) : path;
-  return withHistory(file, readOptions(file, options), (stream) => use(sourceOf(path, stream, options)));
+  const { file, isOwn } = await historyAt(path);
+  return withHistory(file, readOptions(isOwn, options), (stream) => use(sourceOf(path, stream, options)));
 }
 
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
-function readOptions(file: string, options: SourceOptions): ReadOptions {
+function readOptions(isOwn: boolean, options: SourceOptions): ReadOptions {
   const { format, key, model, order, mayLackInvocations = false } = options;
-  const isOfRun = basename(file) === RUN_FILES.history && isRunDirectory(dirname(file));
-  const found = format ?? (isOfRun ? 'jsonl' : undefined);
+  const found = format ?? (isOwn ? 'jsonl' : undefined);
   return {
     ...(found !== undefined && { format: found }),
     ...(order === 'time' && { order }),
     mayLackInvocations,
     ...(key !== undefined && { independent: key === 'tuple' }),
     // Our format has a field for keys, and a user's own model may take tuples as they are.
-    findTuples: found !== 'jsonl' && (model === undefined || !isPath(model)),
+    findTuples: found !== 'jsonl' && (model === undefined || Object.hasOwn(models, model)),
   };
 }
 
@@ -179,18 +173,19 @@ export async function modelOf(source: CheckSource): Promise<ModelSource> {
 
 /** Throws a UsageError if the text that follows `--model` names no model. */
 export async function requireModel(text: string): Promise<void> {
-  const [path] = text.split('#');
-  if (isPath(path) && !existsSync(path))
-    throw new UsageError(
-      `--model: there is no file ${resolve(path)}; a model is a registered name or the path of a module`,
-    );
-  await loadModel(modelSource(text));
+  await loadModel(await modelSource(text));
 }
 
 /** `./model.ts#export` names a module, everything else a built-in model. */
-function modelSource(text: string): ModelSource {
+async function modelSource(text: string): Promise<ModelSource> {
+  if (Object.hasOwn(models, text)) return text;
+  const { isPath } = await import('../../run/load-target.ts');
   const [path, name] = text.split('#') as [string, string?];
   if (!isPath(path)) return text;
+  if (!existsSync(path))
+    throw new UsageError(
+      `--model: there is no file ${resolve(path)}; a model is a registered name or the path of a module`,
+    );
   const module = pathToFileURL(resolve(path)).href;
   return name === undefined ? { module } : { module, export: name };
 }

@@ -15,6 +15,8 @@ const BAD_WORDS = { true: '', false: 'NOT     ', unknown: 'unknown ', unread: 'n
 /** Lines that surely fit on a screen. */
 const SCREEN = 20;
 const BAD_NAMED = 8;
+/** Text from a file must not steer the terminal. */
+const CONTROL = /[^ -~\u00a0-\uffff]/g;
 
 function verdict(adjective: string, valid: Validity): string {
   if (valid === 'unknown') return valid;
@@ -101,4 +103,19 @@ export function summaryOfAll(all: readonly FileVerdict[], adjective = 'lineariza
     ...bad.slice(0, BAD_NAMED).map(({ path, valid }) => `  ${BAD_WORDS[`${valid ?? 'unread'}`]}  ${path}`),
     ...(more > 0 ? [`  … and ${more} more`] : []),
   ].join('\n');
+}
+
+/** Breaks the long lines of a text between words, and leaves nothing out. The pieces keep the line's indentation. */
+export function fold(text: string, width: number): string {
+  const pieces = (line: string): string[] => {
+    const indent = ' '.repeat(line.length - line.trimStart().length);
+    const room = Math.max(20, width - indent.length);
+    const found = line.match(new RegExp(`\\S.{0,${room - 1}}(?= |$)|\\S+`, 'g')) ?? [];
+    return found.map((piece) => indent + piece.trimEnd());
+  };
+  return text
+    .split('\n')
+    .map((line) => line.replaceAll(CONTROL, ' '))
+    .flatMap((line) => (line.length <= width ? [line] : pieces(line)))
+    .join('\n');
 }

@@ -2,17 +2,7 @@
  * The questions of `--checker`: each asks a checker for a workload, with the options that the checker takes. Such a
  * checker knows what the operations mean, so there is no model to name.
  */
-import {
-  bank,
-  causalReverse,
-  counter,
-  durability,
-  longFork,
-  set,
-  setFull,
-  totalQueue,
-  uniqueIds,
-} from '../../../checkers/index.ts';
+import { defined } from '../../base/json.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Checker, Verdict } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
@@ -31,7 +21,7 @@ import type { CheckSource } from './source.ts';
 function asking(
   meaning: string,
   accepts: readonly SpecialOption[],
-  make: (options: CheckOptions, source: CheckSource) => Checker,
+  make: (options: CheckOptions, source: CheckSource) => Promise<Checker>,
 ): Question {
   return {
     adjective: 'valid',
@@ -41,9 +31,10 @@ function asking(
     async check(source, options, listener) {
       let notes: readonly string[] = [];
       const { maxStalenessNs = 0, timeoutMs } = options;
+      const checker = await make(options, source);
       const check = async (history: History): Promise<Verdict> => {
         if (maxStalenessNs > 0) notes = notesOnTimes(source, history);
-        return make(options, source).check(history, { logs: {}, timeoutMs });
+        return checker.check(history, { logs: {}, timeoutMs });
       };
       const answer = await checkWhole(source, listener, check);
       return { ...answer, notes };
@@ -58,41 +49,62 @@ function sumAtFirst({ path, init = 0 }: CheckSource): number {
 }
 
 export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
-  set: asking('every final read shows each added element once, and no other', [], () => set),
+  set: asking(
+    'every final read shows each added element once, and no other',
+    [],
+    async () => (await import('../../../checkers/workloads/set.ts')).set,
+  ),
   'set-full': asking(
     'as set, and no earlier read shows an element twice, from nowhere, or later than --max-staleness',
     ['--max-staleness'],
-    ({ maxStalenessNs }) => setFull(maxStalenessNs === undefined ? {} : { maxStalenessNs }),
+    async ({ maxStalenessNs }) => {
+      const { setFull } = await import('../../../checkers/workloads/set-full.ts');
+      return setFull(defined({ maxStalenessNs }));
+    },
   ),
-  counter: asking('each read gives a sum that was possible while it ran', ['--init'], (_, source) =>
-    counter({ init: sumAtFirst(source) }),
-  ),
+  counter: asking('each read gives a sum that was possible while it ran', ['--init'], async (_, source) => {
+    const { counter } = await import('../../../checkers/workloads/counter.ts');
+    return counter({ init: sumAtFirst(source) });
+  }),
   'total-queue': asking(
     'what goes into a queue comes out: once, or --at-least-once',
     ['--at-least-once'],
-    ({ atLeastOnce = false }) => totalQueue.with({ atLeastOnce }),
+    async ({ atLeastOnce = false }) => {
+      const { totalQueue } = await import('../../../checkers/workloads/total-queue.ts');
+      return totalQueue.with({ atLeastOnce });
+    },
   ),
-  'unique-ids': asking('no id is generated twice', [], () => uniqueIds),
+  'unique-ids': asking(
+    'no id is generated twice',
+    [],
+    async () => (await import('../../../checkers/workloads/unique-ids.ts')).uniqueIds,
+  ),
   bank: asking(
     'each read gives balances with the same --total, and none is negative',
     ['--negative-balances', '--total'],
-    ({ total, negativeBalances }) =>
-      bank({
-        ...(total !== undefined && { total }),
-        ...(negativeBalances !== undefined && { negativeBalances }),
-      }),
+    async ({ total, negativeBalances }) => {
+      const { bank } = await import('../../../checkers/workloads/bank.ts');
+      return bank(defined({ total, negativeBalances }));
+    },
   ),
-  'long-fork': asking('reads agree on the order of the writes', ['--group'], ({ group }) =>
-    longFork(group === undefined ? {} : { group }),
-  ),
+  'long-fork': asking('reads agree on the order of the writes', ['--group'], async ({ group }) => {
+    const { longFork } = await import('../../../checkers/workloads/long-fork.ts');
+    return longFork(defined({ group }));
+  }),
   'causal-reverse': asking(
     'no read shows a write without those that had finished before it began, or before them',
     ['--unordered'],
-    ({ unordered = false }) => causalReverse({ unordered }),
+    async ({ unordered = false }) => {
+      const { causalReverse } = await import('../../../checkers/workloads/causal-reverse.ts');
+      return causalReverse({ unordered });
+    },
   ),
   durability: asking(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',
     ['--siblings'],
-    ({ siblings = false }) => durability({ siblings }),
+    async ({ siblings = false }) => {
+      const { durability } = await import('../../../checkers/durability/checker.ts');
+      return durability({ siblings });
+    },
   ),
 };
