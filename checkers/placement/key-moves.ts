@@ -105,7 +105,7 @@ function movesAround(moves: readonly Move[], marks: readonly Mark[], startedMs: 
 
 type Range = readonly [name: string, keys: readonly Json[]];
 
-const inOrder = new Intl.Collator('en', { numeric: true }).compare;
+const inOrder = (left: string, right: string): number => left.localeCompare(right, 'en', { numeric: true });
 
 /** All keys of the history, in the target's ranges or else in ranges of equal size. */
 function rangesIn(history: History, places: KeyPlaces | undefined): Range[] {

@@ -2,7 +2,6 @@
  * Reads the version from package.json, so that it is defined in one place.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { z } from 'zod';
 
 export function version(): string {
   // The file is one level above the sources, and two levels above the build in dist/.
@@ -11,5 +10,5 @@ export function version(): string {
   );
   const file = candidates.find((candidate) => existsSync(candidate));
   if (file === undefined) return 'unknown';
-  return z.object({ version: z.string() }).parse(JSON.parse(readFileSync(file, 'utf8'))).version;
+  return (JSON.parse(readFileSync(file, 'utf8')) as { readonly version: string }).version;
 }

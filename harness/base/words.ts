@@ -26,7 +26,10 @@ export function plural(count: number, noun: string, nouns = `${noun}s`): string 
 
 /** `5,000`. */
 export function formatCount(count: number): string {
-  return count.toLocaleString('en-US');
+  // The first use of a locale takes 15 ms and several megabytes.
+  return Number.isSafeInteger(count)
+    ? String(count).replace(/\B(?=(\d{3})+$)/g, ',')
+    : count.toLocaleString('en-US');
 }
 
 /** Escapes control characters. Text from a node or from a user's file must not steer the terminal. */

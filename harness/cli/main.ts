@@ -50,14 +50,18 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   pod: async () => (await import('./suite/command.ts')).podCommand(),
 };
 
-/** The command line with only the command of this name. If there is no such command, it has all of them. */
-export async function program(only = ''): Promise<Command> {
+function commandsFor(first: string): readonly string[] {
+  if (first === '--version' || first === '-V') return [];
+  return Object.hasOwn(COMMANDS, first) ? [first] : Object.keys(COMMANDS);
+}
+
+/** The command line, with only the commands that this first argument needs. */
+export async function program(first = ''): Promise<Command> {
   const root = new Command('splitbrain')
     .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
     .version(version())
     .addHelpText('after', EXAMPLES);
-  for (const name of Object.hasOwn(COMMANDS, only) ? [only] : Object.keys(COMMANDS))
-    root.addCommand(await COMMANDS[name](), { hidden: name === 'pod' });
+  for (const name of commandsFor(first)) root.addCommand(await COMMANDS[name](), { hidden: name === 'pod' });
   throwOnMistakes(root, root.name());
   return root;
 }

@@ -4,18 +4,18 @@
  * rest, a newer one takes over. The launcher then starts the sources (in a checkout) or the build (in the published
  * package).
  */
-import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import module from 'node:module';
-import { fileURLToPath } from 'node:url';
-import { isNewEnough, newerNode } from './newer-node/find.js';
+import { isNewEnough } from './newer-node/needed.js';
+
+// An `import` of node:fs would load all that the module offers, which takes several milliseconds.
+const require = module.createRequire(import.meta.url);
 
 /**
  * Runs this program again with another Node, and exits as that does. Signals are passed on, because only the other
  * process knows what it has to stop.
  */
 function handOver(node) {
-  const child = spawn(node, process.argv.slice(1), { stdio: 'inherit' });
+  const child = require('node:child_process').spawn(node, process.argv.slice(1), { stdio: 'inherit' });
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
   for (const name of signals) process.on(name, () => child.kill(name));
   child.on('error', (error) => {
@@ -29,12 +29,20 @@ function handOver(node) {
   });
 }
 
-async function start() {
-  const isCheckout = existsSync(fileURLToPath(new URL('./main.ts', import.meta.url)));
+/** Whether the bundle of build.js can run these arguments: a check in which every `--model` is a plain name. */
+function isBundled(words) {
+  const parts = words.flatMap((word) => word.split(/(?<=^--model)=/));
+  return (
+    parts[0] === 'check' && parts.every((part, at) => parts[at - 1] !== '--model' || /^[\w-]+$/.test(part))
+  );
+}
+
+async function commandLine() {
+  const isCheckout = require('node:fs').existsSync(new URL('./main.ts', import.meta.url));
   const load = (path) => import(isCheckout ? `../${path}.ts` : `../../dist/harness/${path}.js`);
+  if (!isCheckout && isBundled(process.argv.slice(2))) return load('cli/main.bundle');
   (await load('base/own-imports')).shortenOwnImports();
-  const { main } = await load('cli/main');
-  await main(process.argv);
+  return load('cli/main');
 }
 
 if (isNewEnough(process.versions.node)) {
@@ -42,9 +50,11 @@ if (isNewEnough(process.versions.node)) {
   // other processes find the cache through the environment.
   const { directory } = module.enableCompileCache?.() ?? {};
   if (directory !== undefined) process.env.NODE_COMPILE_CACHE ??= directory;
-  await start();
+  const { main } = await commandLine();
+  await main(process.argv);
 } else {
   try {
+    const { newerNode } = await import('./newer-node/find.js');
     handOver(await newerNode());
   } catch (error) {
     process.stderr.write(`splitbrain: ${error.message}\n`);

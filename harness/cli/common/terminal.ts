@@ -4,7 +4,7 @@
  * output holds only results.
  */
 import { fromHere } from '../../base/shell.ts';
-import { liveLine, type TerminalOptions } from '../../../reports/index.ts';
+import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
 import { printable } from '../../base/words.ts';
 import type { LiveCounts, RunObserver } from '../../run/drive.ts';
 

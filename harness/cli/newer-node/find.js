@@ -11,20 +11,12 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { clearInterval, setInterval } from 'node:timers';
 import { promisify } from 'node:util';
+import { NEEDED, isNewEnough } from './needed.js';
 
 const run = promisify(execFile);
 const require = createRequire(import.meta.url);
-/** `22.22` */
-const NEEDED = require('../../../package.json').engines.node.replace('>=', '');
 const VARIABLE = 'SPLITBRAIN_NODE_BINARY';
 const PACKAGE = `node-${process.platform}-${process.arch}`;
-
-/** Whether splitbrain runs on this version of Node, given as Node writes it. */
-export function isNewEnough(version) {
-  const [major, minor] = version.replace('v', '').split('.').map(Number);
-  const [majorNeeded, minorNeeded] = NEEDED.split('.').map(Number);
-  return major > majorNeeded || (major === majorNeeded && minor >= minorNeeded);
-}
 
 /** The path of a Node that is new enough. If there is none, rejects with an error whose message is for the user. */
 export async function newerNode() {

@@ -1,0 +1,66 @@
+/**
+ * The second step of `npm run build`: bundles `splitbrain check` and its threads, each into one file beside its module
+ * in dist/. Node.js needs half a millisecond for each module, so loading them one by one takes longer than most checks.
+ * This file is plain JavaScript, because an installation from git may run it with an old Node.
+ *
+ * Everything else stays in modules. Node programs are bundled from them, coverage counts by file, and a user's code
+ * must share their classes. So the launcher takes the bundle only if no model of a user's will be loaded.
+ */
+import { readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+const DIST = fileURLToPath(new URL('../../dist/', import.meta.url));
+const inDist = (path) => join(DIST, `${path}.js`);
+const MAIN = inDist('harness/cli/main');
+const CHECK = inDist('harness/cli/check/command');
+const THREADS = ['harness/cli/check/worker', 'checkers/linearizable/worker'].map(inDist);
+/** Code that loads targets stays outside. So do the classes of errors, which it shares with the bundle. */
+const OUTSIDE = ['harness/cli/common/recheck', 'harness/run/load-target', 'harness/base/errors'].map(inDist);
+
+/** Bundles only what `check` needs, and lets each module keep the URL that it has in dist/. */
+function ownModules(entry) {
+  const fromBundle = (file) => `./${relative(dirname(entry), file)}`;
+  return {
+    name: 'own-modules',
+    setup(bundler) {
+      bundler.onResolve({ filter: /^\./ }, ({ path, importer, kind }) => {
+        const file = join(dirname(importer), path);
+        const isOtherCommand = importer === MAIN && kind === 'dynamic-import' && file !== CHECK;
+        if (isOtherCommand || OUTSIDE.includes(file)) return { path: fromBundle(file), external: true };
+        return undefined;
+      });
+      bundler.onLoad({ filter: /\.js$/ }, ({ path }) => ({
+        contents: readFileSync(path, 'utf8')
+          .replaceAll(/(?<=moduleBeside\(import\.meta\.url, ')[^']+/g, (name) =>
+            THREADS.includes(join(dirname(path), `${name}.js`)) ? `${name}.bundle` : name,
+          )
+          .replaceAll('import.meta.url', `new URL('${fromBundle(path)}', import.meta.url).href`),
+      }));
+    },
+  };
+}
+
+/** An `import` would move to the top of the bundle, and load a part of Node.js even if no check ever needs it. */
+const lateBuiltins = {
+  name: 'late-builtins',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'late', sideEffects: false }));
+    bundler.onLoad({ filter: /./, namespace: 'late' }, ({ path }) => ({
+      contents: `module.exports = process.getBuiltinModule('${path}');`,
+    }));
+  },
+};
+
+for (const entry of [MAIN, ...THREADS]) {
+  // Names and lines stay as they are, for stack traces. A comment above each part names its module.
+  await build({
+    entryPoints: [entry],
+    outfile: entry.replace(/\.js$/, '.bundle.js'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    plugins: [lateBuiltins, ownModules(entry)],
+  });
+}
