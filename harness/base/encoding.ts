@@ -31,8 +31,9 @@ export class Utf8Converter {
   take(piece: Buffer): Buffer {
     if (this.#begun === undefined) return this.#convert(piece);
     const begun = this.#begun.length === 0 ? piece : Buffer.concat([this.#begun, piece]);
-    this.#begun = begun;
-    return begun.length < LONGEST_MARK ? Buffer.alloc(0) : this.#begin(begun);
+    if (begun.length >= LONGEST_MARK) return this.#begin(begun);
+    this.#begun = Buffer.from(begun);
+    return Buffer.alloc(0);
   }
 
   /** The rest of the text, after the last piece. Drops half a character at the end, which a killed writer can leave. */

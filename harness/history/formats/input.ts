@@ -1,37 +1,40 @@
 /**
  * Reads the bytes of a history from a file or from standard input, compressed with gzip or not. They are read in
  * pieces, because a history can be larger than memory.
+ *
+ * The pieces of a file share two buffers: the garbage collector lets tens of megabytes of dead buffers pile up. Node's
+ * zlib and streams take milliseconds to load, so only compressed files load them.
  */
-import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
-import { Readable } from 'node:stream';
-import { constants, createGunzip, gunzipSync } from 'node:zlib';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { BlockCutter, HistorySource, UncountedLine, type TextBlock } from './source.ts';
 
 export const STANDARD_INPUT = '-';
 
-const PIECE_BYTES = 1 << 20;
+const PIECE_BYTES = 1 << 19;
 
 /**
- * The text of a file, in blocks of whole lines. Throws a UsageError if it is not text.
+ * The text of a file, in blocks. Each is valid until the next is asked for. Throws a UsageError if it is not text.
  *
  * @param name how errors refer to the file
  */
 export async function* readBlocks(path: string, name: string): AsyncGenerator<TextBlock, void> {
   const canReadAgain = path !== STANDARD_INPUT && (await isFile(path));
   try {
-    yield* cutBlocks(path, name, !canReadAgain);
+    yield* cutBlocks(readPieces(path, name, canReadAgain), name, !canReadAgain);
   } catch (error) {
     if (!(error instanceof UncountedLine)) throw error;
-    for await (const _ of cutBlocks(path, name, true));
+    for await (const _ of cutBlocks(readPieces(path, name, true), name, true));
     throw error;
   }
 }
 
-async function* cutBlocks(path: string, name: string, counts: boolean): AsyncGenerator<TextBlock, void> {
+/** Each piece is valid until the next is asked for. */
+type Pieces = AsyncGenerator<Buffer, void>;
+
+async function* cutBlocks(pieces: Pieces, name: string, counts: boolean): AsyncGenerator<TextBlock, void> {
   const cutter = new BlockCutter(name, counts);
-  for await (const piece of readPieces(path, name)) yield* cutter.take(piece);
+  for await (const piece of pieces) yield* cutter.take(piece);
   yield* cutter.rest();
 }
 
@@ -42,28 +45,53 @@ function isFile(path: string): Promise<boolean> {
   );
 }
 
-async function* readPieces(path: string, name: string): AsyncGenerator<Buffer, void> {
-  const raw: Readable =
-    path === STANDARD_INPUT ? process.stdin : createReadStream(path, { highWaterMark: PIECE_BYTES });
+async function* readPieces(path: string, name: string, readsAhead: boolean): Pieces {
+  const pieces =
+    path === STANDARD_INPUT ? (process.stdin.iterator() as Pieces) : filePieces(path, readsAhead);
   try {
-    const pieces = raw.iterator() as AsyncIterableIterator<Buffer>;
     const first = await pieces.next();
     if (first.done === true) return;
     const all = following(first.value, pieces);
-    if (!isGzip(first.value)) {
-      yield* all;
-      return;
-    }
-    // The gunzip stream does not forward errors of its source, and would wait for ever.
-    const packed = Readable.from(all, { objectMode: false });
-    const unpacked = createGunzip({ chunkSize: PIECE_BYTES });
-    packed.once('error', (error) => unpacked.destroy(error));
-    yield* packed.pipe(unpacked) as AsyncIterable<Buffer>;
+    yield* isGzip(first.value) ? gunzipPieces(all) : all;
   } catch (error) {
     throw unreadable(name, error);
   } finally {
-    raw.destroy();
+    if (path === STANDARD_INPUT) process.stdin.destroy();
+    else await pieces.return();
   }
+}
+
+/** @param readsAhead whether to read the next piece while this one is parsed; in a pipe, that read may never end */
+async function* filePieces(path: string, readsAhead: boolean): Pieces {
+  const file = await open(path);
+  const buffers = [Buffer.allocUnsafe(PIECE_BYTES), Buffer.allocUnsafe(PIECE_BYTES)];
+  let reads = 0;
+  const read = async (): Promise<Buffer> => {
+    const { buffer, bytesRead } = await file.read(buffers[reads++ % 2], 0, PIECE_BYTES, null);
+    return buffer.subarray(0, bytesRead);
+  };
+  try {
+    for (let piece = await read(); piece.length > 0;) {
+      const next = readsAhead ? read() : undefined;
+      // An error of this read is thrown below, unless the caller stops first.
+      void next?.catch(() => undefined);
+      yield piece;
+      piece = await (next ?? read());
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+async function* gunzipPieces(pieces: Pieces): Pieces {
+  async function* copies(): Pieces {
+    for await (const piece of pieces) yield Buffer.from(piece);
+  }
+  const packed = process.getBuiltinModule('node:stream').Readable.from(copies(), { objectMode: false });
+  const unpacked = process.getBuiltinModule('node:zlib').createGunzip({ chunkSize: PIECE_BYTES });
+  // The gunzip stream does not forward errors of its source, and would wait for ever.
+  packed.once('error', (error) => unpacked.destroy(error));
+  yield* packed.pipe(unpacked) as AsyncIterable<Buffer>;
 }
 
 async function* following<T>(first: T, rest: AsyncIterable<T>): AsyncGenerator<T, void> {
@@ -78,7 +106,9 @@ export async function readHead(path: string, bytes: number): Promise<string> {
     try {
       const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes), 0, bytes, 0);
       const head = buffer.subarray(0, bytesRead);
-      return headOf(isGzip(head) ? gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH }) : head);
+      if (!isGzip(head)) return headOf(head);
+      const { gunzipSync, constants } = process.getBuiltinModule('node:zlib');
+      return headOf(gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH }));
     } finally {
       await file.close();
     }
@@ -92,7 +122,7 @@ function headOf(content: Buffer): string {
   try {
     return new HistorySource('', content).head;
   } catch {
-    return content.toString('latin1');
+    return content.toString('latin1', 0, PIECE_BYTES);
   }
 }
 
@@ -100,7 +130,7 @@ function headOf(content: Buffer): string {
 export function gunzipped(bytes: Uint8Array, name: string): Buffer {
   if (!isGzip(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   try {
-    return gunzipSync(bytes);
+    return process.getBuiltinModule('node:zlib').gunzipSync(bytes);
   } catch (error) {
     throw unreadable(name, error);
   }

@@ -3,7 +3,6 @@
  * characters. Strings stay unchanged, and lines keep their numbers.
  */
 import { isAscii } from 'node:buffer';
-import { stripVTControlCharacters } from 'node:util';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
@@ -30,6 +29,7 @@ export function withoutUnseen(lines: Buffer): Buffer {
 }
 
 function withoutUnseenIn(text: string): string {
+  const { stripVTControlCharacters } = process.getBuiltinModule('node:util');
   return stripVTControlCharacters(text).replace(WITHOUT_WIDTH, '').replace(NO_BREAK, ' ');
 }
 
@@ -37,12 +37,13 @@ function withoutUnseenIn(text: string): string {
  * Ends each line with a newline only. Windows adds a carriage return; old Macs used the carriage return alone.
  *
  * @param whole whether the bytes are the whole text, so that it has no other line ends
+ * @param into where to write, which may be `bytes` itself; by default a new buffer
  */
-export function withNewlines(bytes: Buffer, whole: boolean): Buffer {
+export function withNewlines(bytes: Buffer, whole: boolean, into?: Buffer): Buffer {
   if (!bytes.includes(RETURN)) return bytes;
   const newline = bytes.indexOf(NEWLINE);
   const mac = whole && (newline === -1 || newline === bytes.length - 1) && bytes[newline - 1] !== RETURN;
-  const lines = Buffer.allocUnsafe(bytes.length);
+  const lines = into ?? Buffer.allocUnsafe(bytes.length);
   let length = 0;
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at];

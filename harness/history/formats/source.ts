@@ -3,7 +3,6 @@
  * uses blocks because a large history does not fit into one JavaScript string (about 512 MB), and a streamed one may
  * not even fit into memory.
  */
-import { constants } from 'node:buffer';
 import { UsageError } from '../../base/errors.ts';
 import { encodingFault, Utf8Converter } from '../../base/encoding.ts';
 import { withNewlines, withoutUnseen } from './plain-text.ts';
@@ -15,6 +14,8 @@ const GOT_LENGTH_MAX = 60;
  * and smaller blocks cost more than they save.
  */
 const BLOCK_BYTES = 1 << 17;
+/** The longest line or entry. A read of a set of ten million numbers fits. Twice as much could overflow an array. */
+export const LENGTH_MAX = { bytes: 128 << 20, words: '128 MB' } as const;
 
 /** The name of a history in errors, and the errors that point into it. */
 export class SourceName {
@@ -37,7 +38,7 @@ export class SourceName {
 
 /** Whole lines, without the newline at the end of the last one. */
 export class TextBlock {
-  /** Encoded as UTF-8. */
+  /** Encoded as UTF-8. The next block overwrites them, so a parser copies what it keeps. */
   readonly bytes: Buffer;
   /** Whether the last line has no newline, as after its writer was killed. Only the last block can be torn. */
   readonly torn: boolean;
@@ -64,20 +65,53 @@ export class TextBlock {
  */
 export class UncountedLine extends UsageError {}
 
-/** Cuts bytes into blocks of plain text. The bytes can arrive in pieces of any size. */
+/** Bytes that wait for more. They stay in one buffer, so that reading leaves no garbage. */
+export class HeldBytes {
+  #buffer = Buffer.alloc(0);
+  #length = 0;
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Valid until the next change. */
+  get bytes(): Buffer {
+    return this.#buffer.subarray(0, this.#length);
+  }
+
+  add(bytes: Uint8Array): void {
+    const length = this.#length + bytes.length;
+    if (length > this.#buffer.length) {
+      const larger = Buffer.allocUnsafe(2 * length);
+      larger.set(this.bytes);
+      this.#buffer = larger;
+    }
+    this.#buffer.set(bytes, this.#length);
+    this.#length = length;
+  }
+
+  /** Removes this many bytes from the beginning. */
+  drop(count: number): void {
+    this.#buffer.copyWithin(0, count, this.#length);
+    this.#length -= count;
+  }
+}
+
+/** Cuts bytes into blocks of plain text. The blocks are the same for pieces of any size. */
 export class BlockCutter {
   readonly #source: SourceName;
   readonly #blockBytes: number;
   readonly #counts: boolean;
   readonly #converter: Utf8Converter;
-  #held: Buffer[] = [];
-  #heldBytes = 0;
+  readonly #held = new HeldBytes();
+  /** Number of held bytes in which no block can end. */
+  #searched = 0;
   /** Number of lines before the held bytes. Undefined if lines are not counted. */
   #linesBefore: number | undefined = 0;
 
   /**
    * @param counts whether to count lines, which costs a tenth of the time to read our own format
-   * @param blockBytes minimum size of a block; only tests change it
+   * @param blockBytes usual size of a block; only tests change it
    */
   constructor(name: string, counts: boolean, blockBytes = BLOCK_BYTES) {
     this.#source = new SourceName(name);
@@ -87,9 +121,8 @@ export class BlockCutter {
   }
 
   /**
-   * Takes the next piece, and yields the blocks that are now complete. The caller must not change the piece
-   * afterwards. Throws a UsageError for a line that is not valid text, or an `UncountedLine` if lines are not
-   * counted.
+   * Takes the next piece, and yields the blocks that are now complete. Throws a UsageError for a line that is too
+   * long or not valid text, or an `UncountedLine` if lines are not counted.
    */
   *take(piece: Buffer): Generator<TextBlock, void> {
     yield* this.#takeText(this.#converter.take(piece));
@@ -98,55 +131,51 @@ export class BlockCutter {
   /** Yields the rest after the last piece. Throws like `take`. */
   *rest(): Generator<TextBlock, void> {
     yield* this.#takeText(this.#converter.rest());
-    if (this.#heldBytes > 0) yield this.#cut(true);
+    if (this.#held.length > 0) yield this.#cut(this.#held.bytes, true);
   }
 
   *#takeText(text: Buffer): Generator<TextBlock, void> {
-    let start = 0;
-    for (let end = this.#blockEnd(text, start); end > start; end = this.#blockEnd(text, start)) {
-      this.#hold(text.subarray(start, end));
-      start = end;
-      yield this.#cut(false);
+    const held = this.#held;
+    for (let start = 0; start < text.length;) {
+      const wanted = this.#searched + this.#blockBytes - held.length;
+      held.add(text.subarray(start, start + wanted));
+      start += wanted;
+      if (start >= text.length) return;
+      const end = this.#blockEnd(held.bytes);
+      if (end > 0) {
+        yield this.#cut(held.bytes.subarray(0, end), false);
+        held.drop(end);
+      }
+      this.#searched = held.length;
     }
-    if (start < text.length) this.#hold(text.subarray(start));
   }
 
-  /**
-   * The offset at which the next block ends, just after a newline. At most `start` if this text completes no block.
-   * Joining pieces copies them, so joins are kept small: a long remainder of a piece becomes a block of its own, and a
-   * short remainder is joined only with the rest of its last line.
-   */
-  #blockEnd(text: Buffer, start: number): number {
-    const short = this.#blockBytes / 8;
-    const wanted = this.#heldBytes > 0 && this.#heldBytes < short ? 0 : this.#blockBytes - this.#heldBytes;
-    const end = text.indexOf(NEWLINE, start + Math.max(0, wanted)) + 1;
-    const isLongRest = end === 0 && this.#heldBytes === 0 && text.length - start >= short;
-    return isLongRest ? text.lastIndexOf(NEWLINE) + 1 : end;
-  }
-
-  #hold(bytes: Buffer): void {
-    this.#held.push(bytes);
-    this.#heldBytes += bytes.length;
-    if (this.#heldBytes <= constants.MAX_STRING_LENGTH) return;
-    throw new UsageError(
-      `${this.#source.name}: too large: only histories with line ends are read above 512 MB`,
+  /** The offset at which the next block ends, or 0 if it needs more bytes. */
+  #blockEnd(held: Buffer): number {
+    // A short first block, such as `[` before a long line, would not show the format.
+    const from = Math.max(this.#searched, this.#blockBytes >> 1);
+    if (held.includes(NEWLINE, from)) return held.lastIndexOf(NEWLINE) + 1;
+    if (held.length <= LENGTH_MAX.bytes) return 0;
+    throw this.#malformed(
+      newlinesIn(held) + 1,
+      `the line is longer than ${LENGTH_MAX.words}: write one operation a line`,
     );
   }
 
-  #cut(last: boolean): TextBlock {
-    const held = this.#held.length === 1 ? this.#held[0] : Buffer.concat(this.#held);
-    this.#held = [];
-    this.#heldBytes = 0;
+  /** @param line counted from the first held line */
+  #malformed(line: number, message: string): UsageError {
+    if (this.#linesBefore === undefined) return new UncountedLine(`${this.#source.name}: ${message}`);
+    return this.#source.malformed(this.#linesBefore + line, message);
+  }
+
+  #cut(held: Buffer, last: boolean): TextBlock {
     const zeros = last ? zerosBehind(held) : 0;
     if (zeros > 0 && zeros === held.length && this.#linesBefore === 0) {
       throw this.#source.malformed(1, 'expected text, got NUL bytes only, as a power cut leaves them');
     }
-    const lines = withNewlines(held.subarray(0, held.length - zeros), last && this.#linesBefore === 0);
+    const lines = withNewlines(held.subarray(0, held.length - zeros), last && this.#linesBefore === 0, held);
     const fault = encodingFault(lines, last);
-    if (fault !== undefined) {
-      if (this.#linesBefore === undefined) throw new UncountedLine(`${this.#source.name}: ${fault.message}`);
-      throw this.#source.malformed(this.#linesBefore + fault.line, fault.message);
-    }
+    if (fault !== undefined) throw this.#malformed(fault.line, fault.message);
     this.#linesBefore = this.#counts ? (this.#linesBefore ?? 0) + newlinesIn(lines) : undefined;
     const bytes = withoutUnseen(lines);
     const torn = bytes[bytes.length - 1] !== NEWLINE;
