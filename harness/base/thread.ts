@@ -4,7 +4,6 @@
  * thread that ends by itself is reported once, whether it threw, ran out of memory or called `process.exit`.
  */
 import type { Writable } from 'node:stream';
-import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { messageOf } from './errors.ts';
 
 export interface ThreadOptions<Answer> {
@@ -37,6 +36,8 @@ export function startThread<Question, Answer>(
   module: string,
   { data, heapMib, youngMib, stdin = false, onMessage, onEnded }: ThreadOptions<Answer>,
 ): Thread<Question> {
+  // Most checks start no thread, and need not load this module.
+  const { Worker } = process.getBuiltinModule('node:worker_threads');
   const worker = new Worker(new URL(module), {
     workerData: data,
     stdin,
@@ -73,10 +74,11 @@ export interface InsideThread<Data, Question, Answer> {
 
 /** Gives the module that runs in a thread its data, and its channel to the parent. */
 export function insideThread<Data, Question = never, Answer = never>(): InsideThread<Data, Question, Answer> {
-  if (parentPort === null) throw new Error('this module runs only in a thread that startThread started');
-  const port = parentPort;
+  const threads = process.getBuiltinModule('node:worker_threads');
+  const port = threads.parentPort;
+  if (port === null) throw new Error('this module runs only in a thread that startThread started');
   return {
-    data: workerData as Data,
+    data: threads.workerData as Data,
     post: (message, moved) => port.postMessage(message, moved),
     listen: (take) => void port.on('message', take),
   };

@@ -6,12 +6,14 @@
  * Everything else stays in modules. Node programs are bundled from them, coverage counts by file, and a user's code
  * must share their classes. So the launcher takes the bundle only if no model of a user's will be loaded.
  */
-import { readFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
 const DIST = fileURLToPath(new URL('../../dist/', import.meta.url));
+const LICENCE = new URL('LICENSE', import.meta.resolve('commander'));
 const inDist = (path) => join(DIST, `${path}.js`);
 const MAIN = inDist('harness/cli/main');
 const CHECK = inDist('harness/cli/check/command');
@@ -32,7 +34,7 @@ function ownModules(entry) {
         return undefined;
       });
       bundler.onLoad({ filter: /\.js$/ }, ({ path }) => ({
-        contents: readFileSync(path, 'utf8')
+        contents: withLateBuiltins(readFileSync(path, 'utf8'))
           .replaceAll(/(?<=moduleBeside\(import\.meta\.url, ')[^']+/g, (name) =>
             THREADS.includes(join(dirname(path), `${name}.js`)) ? `${name}.bundle` : name,
           )
@@ -42,25 +44,41 @@ function ownModules(entry) {
   };
 }
 
-/** An `import` would move to the top of the bundle, and load a part of Node.js even if no check ever needs it. */
-const lateBuiltins = {
-  name: 'late-builtins',
-  setup(bundler) {
-    bundler.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'late', sideEffects: false }));
-    bundler.onLoad({ filter: /./, namespace: 'late' }, ({ path }) => ({
-      contents: `module.exports = process.getBuiltinModule('${path}');`,
-    }));
-  },
-};
-
-for (const entry of [MAIN, ...THREADS]) {
-  // Names and lines stay as they are, for stack traces. A comment above each part names its module.
-  await build({
-    entryPoints: [entry],
-    outfile: entry.replace(/\.js$/, '.bundle.js'),
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    plugins: [lateBuiltins, ownModules(entry)],
-  });
+/** An `import` would load a part of Node.js with all that it offers, even if no check ever needs it. */
+function withLateBuiltins(source) {
+  return source.replaceAll(
+    /^import (\w+|\{[^}]*\}) from ('node:.*');/gm,
+    (_, names, from) =>
+      `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule(${from});`,
+  );
 }
+
+/** Names and lines stay as they are, for stack traces. A comment above each part names its module. */
+async function bundle(entry, options) {
+  const plugins = [ownModules(entry)];
+  const { outputFiles } = await build({
+    entryPoints: [entry],
+    bundle: true,
+    write: false,
+    platform: 'node',
+    plugins,
+    ...options,
+  });
+  // ASCII needs no decoding. esbuild leaves other characters only in comments and regular expressions.
+  const text = outputFiles[0].text.replaceAll(
+    /[\u0080-\uffff]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  const licence = text.includes('/commander/') ? `/* commander\n${readFileSync(LICENCE, 'utf8')}*/\n` : '';
+  writeFileSync(entry.replace(/\.js$/, '.bundle.js'), `${text}${licence}// ${hash('sha1', text)}`);
+}
+
+for (const entry of THREADS) await bundle(entry, { format: 'esm' });
+// The command is a function, which bundled.ts calls. Code from its cache cannot use import().
+await bundle(MAIN, {
+  format: 'cjs',
+  banner: { js: "(function (require, bundleUrl) { 'use strict'; const module = {};" },
+  footer: { js: 'return module.exports; })' },
+  define: { 'import.meta.url': 'bundleUrl' },
+  supported: { 'dynamic-import': false },
+});

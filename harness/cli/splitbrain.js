@@ -40,7 +40,8 @@ function isBundled(words) {
 async function commandLine() {
   const isCheckout = require('node:fs').existsSync(new URL('./main.ts', import.meta.url));
   const load = (path) => import(isCheckout ? `../${path}.ts` : `../../dist/harness/${path}.js`);
-  if (!isCheckout && isBundled(process.argv.slice(2))) return load('cli/main.bundle');
+  const words = process.argv.slice(2);
+  if (!isCheckout && isBundled(words)) return (await load('cli/bundled')).bundledCommandLine(words);
   (await load('base/own-imports')).shortenOwnImports();
   return load('cli/main');
 }
