@@ -1,10 +1,10 @@
 /**
  * Jepsen's history.edn: one map per line (`{:type :invoke, :f :read, :value nil, :process 0, :time 123, :index 0}`),
- * or one big vector of maps, with or without a tag.
+ * or one big vector of maps, with or without a tag. The vector may stand in a field such as `:history`.
  */
 import type { Json } from '../../base/json.ts';
-import { EdnEntries } from './edn/entries.ts';
 import { writeEdn, writeKeyword } from './edn/writer.ts';
+import { EntriesParser } from './entries/parser.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { writtenValue, type FormatOptions } from './independent.ts';
 import type { Operation } from '../operation.ts';
@@ -42,13 +42,8 @@ export const jepsenEdn = {
   name: 'jepsen-edn',
   summary: "Jepsen's history.edn: one map a line, or a vector of maps",
   dialect: 'foreign',
-  detect: (head) => /^(\s|,|;[^\n]*\n)*(#[\w.]+\s*)?[[(]?\s*(#[\w.]+\s*)?\{\s*:/.test(head),
-  parser: (builder): HistoryParser =>
-    new EdnEntries(
-      builder.source,
-      (entry, line) => builder.add(entry, line),
-      (line) => builder.noteTorn(line),
-    ),
+  detect: (head) => /^(\s|,|;[^\n]*\n)*(#[\w.]+\s*)?([[(]\s*)?(#[\w.]+\s*)?\{\s*:/.test(head),
+  parser: (builder): HistoryParser => new EntriesParser('edn', builder),
   write: (history, options) =>
     history.map((operation, index) => writeLine(operation, index, options)).join(''),
 } as const satisfies HistoryFormat;

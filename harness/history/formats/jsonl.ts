@@ -6,14 +6,13 @@
 import { messageOf, type UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
+import { EntryScanner } from './entries/entry-scanner.ts';
+import { parseExact } from './entries/json-reader.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
-import { LineScanner } from './jsonl-scanner.ts';
 import type { Draft, Operation } from '../operation.ts';
-import type { TextBlock } from './source.ts';
+import { HeldBytes, LENGTH_MAX, LINE_TOO_LONG, type TextBlock } from './source.ts';
 
 const NEWLINE = 0x0a;
-const LONG = /\d{16}/;
-const LONG_INTEGER = /^-?\d{16,}$/;
 
 /** The operation as one line, with a newline. */
 export function formatLine(operation: Operation): string {
@@ -30,23 +29,12 @@ export function ordered(operation: Omit<Operation, 'index'>, index: number): Ope
   return entry;
 }
 
-/**
- * JSON.parse for histories. Integers that a JavaScript number would round stay text, because rounding could make two
- * different values equal. Throws a SyntaxError if the text is not JSON.
- */
-export function parseExact(text: string): Json {
-  return (LONG.test(text) ? JSON.parse(text, exact) : JSON.parse(text)) as Json;
-}
-
-function exact(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
-  const source = context?.source ?? '';
-  return typeof value === 'number' && LONG_INTEGER.test(source) && String(value) !== source ? source : value;
-}
-
-/** Lines that our recorder wrote go to the fast scanner. JSON.parse handles all others, and reports what is wrong. */
+/** The scanner reads ordinary lines. JSON.parse handles all others, and reports what is wrong. */
 class JsonlParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
-  readonly #scanner = new LineScanner();
+  readonly #scanner = new EntryScanner('json');
+  /** The beginning of a line that spans several blocks. */
+  readonly #begun = new HeldBytes();
   #line = 0;
   /** The error of an unreadable line. It is thrown later, unless that line turns out to be the torn last line. */
   #unreadable: UsageError | undefined;
@@ -56,15 +44,31 @@ class JsonlParser implements HistoryParser {
     this.#builder = builder;
   }
 
-  take({ bytes, torn }: TextBlock): void {
+  take({ bytes, torn, continues }: TextBlock): void {
+    const begun = this.#begun;
     this.#torn = torn;
-    this.#scanner.begin(bytes);
+    if (continues || begun.length > 0) begun.add(bytes);
+    if (begun.length > LENGTH_MAX.bytes) throw this.#builder.source.malformed(this.#line + 1, LINE_TOO_LONG);
+    if (continues) return;
+    this.#read(begun.length > 0 ? begun.bytes : bytes);
+    begun.drop(begun.length);
+  }
+
+  #read(bytes: Buffer): void {
+    const scanner = this.#scanner;
+    const { cursor } = scanner;
+    scanner.begin(bytes);
     for (let start = 0; start <= bytes.length;) {
       this.#line += 1;
-      const operation = this.#scanner.scan(start);
-      if (operation !== undefined && this.#unreadable === undefined) {
-        this.#builder.addWhole(operation, this.#line);
-        start = this.#scanner.lineEnd + 1;
+      cursor.position = start;
+      cursor.lines = 0;
+      const entry = scanner.scan();
+      const isLine =
+        cursor.lines === 0 && (cursor.position === bytes.length || bytes[cursor.position] === NEWLINE);
+      if (entry !== undefined && isLine && this.#unreadable === undefined) {
+        if (scanner.isWhole(entry)) this.#builder.addWhole(entry, this.#line);
+        else this.#builder.add(entry, this.#line);
+        start = cursor.position + 1;
       } else {
         const newline = bytes.indexOf(NEWLINE, start);
         const end = newline === -1 ? bytes.length : newline;

@@ -8,6 +8,10 @@ import { encodingFault, Utf8Converter } from '../../base/encoding.ts';
 import { withNewlines, withoutUnseen } from './plain-text.ts';
 
 const NEWLINE = 0x0a;
+const RETURN = 0x0d;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const CLOSE_MAP = 0x7d;
 const GOT_LENGTH_MAX = 60;
 /**
  * A block holds a few hundred operations. Those of larger blocks live so long that the garbage collector copies them,
@@ -16,6 +20,10 @@ const GOT_LENGTH_MAX = 60;
 const BLOCK_BYTES = 1 << 17;
 /** The longest line or entry. A read of a set of ten million numbers fits. Twice as much could overflow an array. */
 export const LENGTH_MAX = { bytes: 128 << 20, words: '128 MB' } as const;
+export const LINE_TOO_LONG = `the line is longer than ${LENGTH_MAX.words}: write one operation a line`;
+/** The beginning of JSON or EDN, which may have a whole history on one line. */
+const BRACKETED = /^\s*(#[\w.]+\s*)?([[(]\s*(#[\w.]+\s*)?)?\{\s*[":]/;
+const BRACKETED_BYTES = 200;
 
 /** The name of a history in errors, and the errors that point into it. */
 export class SourceName {
@@ -47,11 +55,14 @@ export class TextBlock {
    * its data was not yet written.
    */
   readonly zeros: number;
+  /** Whether the last line goes on in the next block. Only long lines of JSON and EDN are cut, behind a brace. */
+  readonly continues: boolean;
 
-  constructor(bytes: Buffer, torn: boolean, zeros = 0) {
+  constructor(bytes: Buffer, torn: boolean, zeros = 0, continues = false) {
     this.bytes = bytes;
     this.torn = torn;
     this.zeros = zeros;
+    this.continues = continues;
   }
 
   get text(): string {
@@ -106,6 +117,10 @@ export class BlockCutter {
   readonly #held = new HeldBytes();
   /** Number of held bytes in which no block can end. */
   #searched = 0;
+  #isFirst = true;
+  #isBracketed: boolean | undefined;
+  /** The held length at which to search for a brace again. A search with every piece would take quadratic time. */
+  #braceSearch = 0;
   /** Number of lines before the held bytes. Undefined if lines are not counted. */
   #linesBefore: number | undefined = 0;
 
@@ -145,6 +160,7 @@ export class BlockCutter {
       if (end > 0) {
         yield this.#cut(held.bytes.subarray(0, end), false);
         held.drop(end);
+        this.#braceSearch = 0;
       }
       this.#searched = held.length;
     }
@@ -152,14 +168,17 @@ export class BlockCutter {
 
   /** The offset at which the next block ends, or 0 if it needs more bytes. */
   #blockEnd(held: Buffer): number {
+    this.#isBracketed ??= BRACKETED.test(held.toString('latin1', 0, BRACKETED_BYTES));
     // A short first block, such as `[` before a long line, would not show the format.
     const from = Math.max(this.#searched, this.#blockBytes >> 1);
     if (held.includes(NEWLINE, from)) return held.lastIndexOf(NEWLINE) + 1;
+    if (this.#isBracketed && held.length >= this.#braceSearch) {
+      const end = behindLastBrace(held);
+      if (end > this.#blockBytes >> 1) return end;
+      this.#braceSearch = 2 * held.length;
+    }
     if (held.length <= LENGTH_MAX.bytes) return 0;
-    throw this.#malformed(
-      newlinesIn(held) + 1,
-      `the line is longer than ${LENGTH_MAX.words}: write one operation a line`,
-    );
+    throw this.#malformed(newlinesIn(held) + 1, LINE_TOO_LONG);
   }
 
   /** @param line counted from the first held line */
@@ -169,18 +188,36 @@ export class BlockCutter {
   }
 
   #cut(held: Buffer, last: boolean): TextBlock {
+    const isWhole = last && this.#isFirst;
+    this.#isFirst = false;
     const zeros = last ? zerosBehind(held) : 0;
-    if (zeros > 0 && zeros === held.length && this.#linesBefore === 0) {
+    if (zeros > 0 && zeros === held.length && isWhole) {
       throw this.#source.malformed(1, 'expected text, got NUL bytes only, as a power cut leaves them');
     }
-    const lines = withNewlines(held.subarray(0, held.length - zeros), last && this.#linesBefore === 0, held);
+    const lines = withNewlines(held.subarray(0, held.length - zeros), isWhole, held);
     const fault = encodingFault(lines, last);
     if (fault !== undefined) throw this.#malformed(fault.line, fault.message);
     this.#linesBefore = this.#counts ? (this.#linesBefore ?? 0) + newlinesIn(lines) : undefined;
     const bytes = withoutUnseen(lines);
-    const torn = bytes[bytes.length - 1] !== NEWLINE;
-    return new TextBlock(torn ? bytes : bytes.subarray(0, -1), torn, zeros);
+    if (bytes[bytes.length - 1] === NEWLINE) return new TextBlock(bytes.subarray(0, -1), false, zeros);
+    return new TextBlock(bytes, last, zeros, !last);
   }
+}
+
+/** The offset behind the last brace that closes a map in the last line, or 0. `withoutUnseen` needs whole strings. */
+function behindLastBrace(bytes: Buffer): number {
+  const start = bytes.lastIndexOf(NEWLINE) + 1;
+  // The line ends of old Macs are recognised only in a whole text.
+  if (bytes.includes(RETURN, start)) return 0;
+  let end = 0;
+  let isInString = false;
+  for (let at = start; at < bytes.length; at++) {
+    const byte = bytes[at];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (byte === BACKSLASH) at += 1;
+    else if (byte === CLOSE_MAP && !isInString) end = at + 1;
+  }
+  return end;
 }
 
 function zerosBehind(bytes: Buffer): number {
@@ -222,7 +259,13 @@ export class HistorySource extends SourceName {
 
   /** The lines, without their ends. A newline at the end of the text does not start another line. */
   *lines(): Generator<string, void> {
-    for (const { text } of this.blocks()) yield* text.split('\n');
+    let begun = '';
+    for (const { text, continues } of this.blocks()) {
+      begun += text;
+      if (continues) continue;
+      yield* begun.split('\n');
+      begun = '';
+    }
   }
 
   /** Whether the last line has no newline, as after its writer was killed. */

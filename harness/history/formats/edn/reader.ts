@@ -14,8 +14,20 @@
  * Comments and `#_` discards are skipped. https://github.com/edn-format/edn
  */
 import { canonical, type Json } from '../../../base/json.ts';
+import {
+  closingQuote,
+  DEPTH_MAX,
+  exactNumber,
+  FormReader,
+  TOO_DEEP,
+  type Malformed,
+} from '../entries/form-reader.ts';
 
-const DEPTH_MAX = 500;
+/** Each map that is a key within a key doubles the backslashes in the text of that key. */
+const KEY_TOO_DEEP = '\\'.repeat(255);
+/** The longest hexadecimal number or namespace. Their cost grows faster than their length. */
+const TOKEN_MAX = 1000;
+const SHOWN_MAX = 60;
 const CHARACTER = /\\([A-Za-z0-9]+|[^])/y;
 const SMALL_INTEGER = /^-?\d{1,15}$/;
 const INTEGER = /^[+-]?\d+N?$/;
@@ -64,7 +76,7 @@ function kindOf(code: number): number {
  * Reads all forms of a text. If the text is not EDN, throws the error that `malformed` makes of the line and a
  * message.
  */
-export function readEdn(text: string, malformed: (line: number, message: string) => Error): readonly Json[] {
+export function readEdn(text: string, malformed: Malformed): readonly Json[] {
   const reader = new EdnReader(text, malformed);
   const forms: Json[] = [];
   while (reader.skip() < text.length) forms.push(reader.form());
@@ -81,94 +93,61 @@ export function onlyForm(text: string): Json | undefined {
   }
 }
 
-export class EdnReader {
-  readonly #text: string;
-  readonly #malformed: (line: number, message: string) => Error;
-  #position = 0;
+export class EdnReader extends FormReader {
   #depth = 0;
-  #unfinished = false;
 
-  constructor(text: string, malformed: (line: number, message: string) => Error) {
-    this.#text = text;
-    this.#malformed = malformed;
-  }
-
-  /** After an error: whether the text ended within a form, so that more text might complete it. */
-  get unfinished(): boolean {
-    return this.#unfinished;
-  }
-
-  get position(): number {
-    return this.#position;
-  }
-
-  /** Skips these characters if they come next. */
-  accept(character: string): boolean {
-    if (!this.#text.startsWith(character, this.#position)) return false;
-    this.#position += character.length;
-    return true;
-  }
-
-  /** Enters a vector or list, tagged or not, if one comes next. Returns the bracket that closes it. */
-  enter(): ']' | ')' | undefined {
+  /** The vector, list or map may have a tag. */
+  enter(): string | undefined {
     const start = this.skip();
-    if (this.#text[start] === '#') {
-      if (this.#token(start + 1) === '') this.#position = start;
-      else if (this.skip() >= this.#text.length) throw this.#ends('expected a value after a tag', start);
+    if (this.text[start] === '#') {
+      if (/^[^#:<]/.test(this.#token(start + 1))) this.skip();
+      else this.position = start;
+      if (this.position >= this.text.length) throw this.ends('expected a value after a tag', start);
     }
-    if (this.accept('[')) return ']';
-    if (this.accept('(')) return ')';
-    this.#position = start;
+    for (const [open, close] of ['[]', '()', '{}']) if (this.accept(open)) return close;
+    this.position = start;
     return undefined;
   }
 
-  #fail(message: string, position = this.#position): Error {
-    const line = this.#text.slice(0, position).split('\n').length;
-    return this.#malformed(line, message);
-  }
-
-  #ends(message: string, position = this.#position): Error {
-    this.#unfinished = true;
-    return this.#fail(message, position);
-  }
-
-  #match(pattern: RegExp): RegExpExecArray | null {
-    pattern.lastIndex = this.#position;
-    const match = pattern.exec(this.#text);
-    if (match !== null) this.#position += match[0].length;
-    return match;
+  /** Reads the form behind a tag or a `#_`. These nest like collections. */
+  #inner(): Json {
+    if (++this.#depth > DEPTH_MAX)
+      throw this.fail(`tags and collections are nested more than ${DEPTH_MAX} deep`);
+    const form = this.form();
+    this.#depth -= 1;
+    return form;
   }
 
   /** Reads the token at this offset, which may be empty, and stops behind it. */
   #token(start: number): string {
-    const text = this.#text;
+    const text = this.text;
     let end = start;
     while (end < text.length && (kindOf(text.charCodeAt(end)) & ENDS_TOKEN) === 0) end += 1;
-    this.#position = end;
+    this.position = end;
     return text.slice(start, end);
   }
 
   /** Skips blanks, commas, comments and discarded forms. Returns the new position. */
   skip(): number {
-    const text = this.#text;
+    const text = this.text;
     for (;;) {
-      while (this.#position < text.length && (kindOf(text.charCodeAt(this.#position)) & BLANK) !== 0)
-        this.#position += 1;
-      if (text.startsWith(';', this.#position)) {
-        const end = text.indexOf('\n', this.#position);
-        this.#position = end === -1 ? text.length : end;
-      } else if (text.startsWith('#_', this.#position)) {
-        this.#position += 2;
-        this.form();
-      } else return this.#position;
+      while (this.position < text.length && (kindOf(text.charCodeAt(this.position)) & BLANK) !== 0)
+        this.position += 1;
+      if (text.startsWith(';', this.position)) {
+        const end = text.indexOf('\n', this.position);
+        this.position = end === -1 ? text.length : end;
+      } else if (text.startsWith('#_', this.position)) {
+        this.position += 2;
+        this.#inner();
+      } else return this.position;
     }
   }
 
   form(): Json {
     this.skip();
-    switch (this.#text.charAt(this.#position)) {
+    switch (this.text.charAt(this.position)) {
       case '':
-        throw this.#ends('the text ends where a value was expected');
+        throw this.ends('the text ends where a value was expected');
       case '{':
         return this.#map('');
       case '[':
@@ -187,28 +166,30 @@ export class EdnReader {
   }
 
   #sequence(close: string): Json[] {
-    const start = this.#position;
-    if (++this.#depth > DEPTH_MAX) throw this.#fail(`collections are nested more than ${DEPTH_MAX} deep`);
-    this.#position += 1;
+    const start = this.position;
+    if (++this.#depth > DEPTH_MAX) throw this.fail(TOO_DEEP);
+    this.position += 1;
     const items: Json[] = [];
-    while (this.#text[this.skip()] !== close) {
-      if (this.#position >= this.#text.length)
-        throw this.#ends(`expected a closing ${close}: it is never closed`, start);
+    while (this.text[this.skip()] !== close) {
+      if (this.position >= this.text.length)
+        throw this.ends(`expected a closing ${close}: it is never closed`, start);
       items.push(this.form());
     }
-    this.#position += 1;
+    this.position += 1;
     this.#depth -= 1;
     return items;
   }
 
   #map(namespace: string): Json {
-    const start = this.#position;
+    const start = this.position;
     const items = this.#sequence('}');
-    if (items.length % 2 !== 0) throw this.#fail('a map has a key without a value', start);
+    if (items.length % 2 !== 0) throw this.fail('a map has a key without a value', start);
     const map: Record<string, Json> = {};
     for (let index = 0; index < items.length; index += 2) {
       const key = items[index];
       const name = typeof key === 'string' ? key : canonical(key);
+      if (name !== key && name.includes(KEY_TOO_DEEP))
+        throw this.fail('keys of maps are nested more than 8 deep', start);
       const full = namespace === '' || name.includes('/') ? name : `${namespace}/${name}`;
       const value = items[index + 1];
       // Assigning a property of this name would set the map's prototype.
@@ -219,71 +200,66 @@ export class EdnReader {
   }
 
   #string(): string {
-    const start = this.#position;
-    let end = start;
-    let slashes: number;
-    do {
-      end = this.#text.indexOf('"', end + 1);
-      if (end === -1) throw this.#ends('expected a closing ": the string is never closed', start);
-      slashes = 0;
-      while (this.#text[end - 1 - slashes] === '\\') slashes += 1;
-    } while (slashes % 2 === 1);
-    this.#position = end + 1;
-    const raw = this.#text.slice(start + 1, end);
+    const start = this.position;
+    const end = closingQuote(this.text, start);
+    if (end === -1) throw this.ends('expected a closing ": the string is never closed', start);
+    this.position = end + 1;
+    const raw = this.text.slice(start + 1, end);
     return raw.includes('\\') ? raw.replaceAll(ESCAPE, (_, code: string) => this.#escape(code, start)) : raw;
   }
 
   #escape(code: string, start: number): string {
     if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
     const character = ESCAPES[code];
-    if (character === undefined) throw this.#fail(`a string has the unknown escape \\${code}`, start);
+    if (character === undefined) throw this.fail(`a string has the unknown escape \\${code}`, start);
     return character;
   }
 
   #character(): string {
-    const start = this.#position;
-    const name = this.#match(CHARACTER)?.[1] ?? '';
+    const start = this.position;
+    const name = this.match(CHARACTER)?.[1] ?? '';
     if (name.length === 1) return name;
     if (/^u[0-9a-fA-F]{4}$/.test(name)) return String.fromCharCode(parseInt(name.slice(1), 16));
-    const character = CHARACTERS[name];
-    if (character === undefined) throw this.#fail(`unknown character \\${name}`, start);
+    const character = Object.hasOwn(CHARACTERS, name) ? CHARACTERS[name] : undefined;
+    if (character === undefined) throw this.fail(`unknown character \\${name.slice(0, SHOWN_MAX)}`, start);
     return character;
   }
 
   /** Reads a form that begins with `#`. */
   #dispatch(): Json {
-    const start = this.#position;
-    this.#position += 1;
-    const next = this.#text[this.#position];
+    const start = this.position;
+    this.position += 1;
+    const next = this.text[this.position];
     if (next === '{') return { $set: this.#sequence('}') };
     if (next === '"') return this.#string();
     if (next === '<') return this.#unreadable();
-    const tag = this.#token(this.#position);
-    if (tag === '') throw this.#fail('expected a tag after #', start);
+    const tag = this.#token(this.position);
+    if (tag === '') throw this.fail('expected a tag after #', start);
     if (tag.startsWith('#')) return tag.slice(1);
-    if (!tag.startsWith(':')) return this.form();
+    if (!tag.startsWith(':')) return this.#inner();
+    if (tag.length > TOKEN_MAX) throw this.fail(`a namespace is longer than ${TOKEN_MAX} characters`, start);
     this.skip();
-    if (this.#position >= this.#text.length) throw this.#ends(`expected a map after #${tag}`, start);
-    if (this.#text[this.#position] !== '{') throw this.#fail(`expected a map after #${tag}`, start);
+    if (this.position >= this.text.length) throw this.ends(`expected a map after #${tag}`, start);
+    if (this.text[this.position] !== '{') throw this.fail(`expected a map after #${tag}`, start);
     return this.#map(tag.slice(1));
   }
 
   /** Reads an object as Clojure printed it before version 1.7, `#<Name text>`. Such objects may be nested. */
   #unreadable(): string {
-    const start = this.#position;
+    const start = this.position;
     let depth = 0;
     do {
-      const mark = this.#match(ANGLE)?.[0];
-      if (mark === undefined) throw this.#ends('expected a closing >: the object is never closed', start);
+      const mark = this.match(ANGLE)?.[0];
+      if (mark === undefined) throw this.ends('expected a closing >: the object is never closed', start);
       depth += mark.endsWith('<') ? 1 : -1;
     } while (depth > 0);
-    return this.#text.slice(start + 1, this.#position - 1);
+    return this.text.slice(start + 1, this.position - 1);
   }
 
   #atom(): Json {
-    const start = this.#position;
+    const start = this.position;
     const token = this.#token(start);
-    if (token === '') throw this.#fail(`unexpected ${this.#text[start]}`, start);
+    if (token === '') throw this.fail(`unexpected ${this.text[start]}`, start);
     if (token.startsWith(':') && token.length > 1) return token.slice(1);
     if (SMALL_INTEGER.test(token)) return Number(token);
     if (/^[+-]?\d/.test(token)) return this.#number(token, start);
@@ -292,17 +268,12 @@ export class EdnReader {
   }
 
   #number(token: string, start: number): Json {
-    if (INTEGER.test(token)) return exactly(token.replace(/N$/, '').replace(/^\+/, ''));
-    const hexadecimal = HEXADECIMAL.exec(token);
-    if (hexadecimal !== null) return exactly(`${hexadecimal[1]}${BigInt(hexadecimal[2])}`.replace('+', ''));
-    if (DECIMAL.test(token)) return Number(token.replace(/M$/, ''));
+    if (INTEGER.test(token)) return exactNumber(token.replace(/N$/, '').replace(/^\+/, ''));
+    const hexadecimal = token.length > TOKEN_MAX ? null : HEXADECIMAL.exec(token);
+    if (hexadecimal !== null)
+      return exactNumber(`${hexadecimal[1]}${BigInt(hexadecimal[2])}`.replace('+', ''));
+    if (DECIMAL.test(token)) return exactNumber(token.replace(/M$/, ''));
     if (RATIO.test(token)) return token;
-    throw this.#fail(`expected a number, got ${token}`, start);
+    throw this.fail(`expected a number, got ${token.slice(0, SHOWN_MAX)}`, start);
   }
-}
-
-/** The integer with these digits, or the digits themselves if a number would round them. */
-function exactly(digits: string): Json {
-  const value = Number(digits);
-  return Number.isSafeInteger(value) || String(value) === digits ? value : digits;
 }

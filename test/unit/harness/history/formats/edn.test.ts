@@ -3,11 +3,10 @@
  */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { EdnEntries } from '../../../../../harness/history/formats/edn/entries.ts';
 import { readEdn } from '../../../../../harness/history/formats/edn/reader.ts';
 import { writeEdn } from '../../../../../harness/history/formats/edn/writer.ts';
-import { HistorySource, SourceName } from '../../../../../harness/history/formats/source.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
+import { split } from '../../../../tools/fuzz/readers/trials.ts';
 import { anyJson } from '../histories.ts';
 
 function read(text: string): readonly Json[] {
@@ -28,6 +27,7 @@ const forms: readonly [edn: string, json: Json][] = [
   ['1.5', 1.5],
   ['1.50M', 1.5],
   ['-2e3', -2000],
+  ['1e999', '1e999'],
   ['22/7', '22/7'],
   ['##Inf', 'Inf'],
   [':read', 'read'],
@@ -65,6 +65,16 @@ const refused: readonly [edn: string, mended: string, message: RegExp][] = [
   ['{:a}', '{:a 1}', /^SyntaxError: 1: a map has a key without a value/],
   ['"\\q"', '"\\r"', /^SyntaxError: 1: a string has the unknown escape \\q/],
   ['\\newlin', '\\newline', /^SyntaxError: 1: unknown character \\newlin/],
+  ['\\toString', '\\tab', /^SyntaxError: 1: unknown character \\toString/],
+  [`${'#a '.repeat(501)}1`, `${'#a '.repeat(500)}1`, /1: tags and collections are nested more than 500 deep/],
+  ['#_'.repeat(200_000), `${'#_1 '.repeat(600)}1`, /1: tags and collections are nested more than 500 deep/],
+  [
+    '{'.repeat(40) + '1' + ' 1}'.repeat(40),
+    '{'.repeat(9) + '1' + ' 1}'.repeat(9),
+    /1: keys of maps are nested/,
+  ],
+  [`0x${'f'.repeat(999)}`, `0x${'f'.repeat(998)}`, /1: expected a number, got 0xf{58}$/],
+  [`#:${'a'.repeat(1001)}{}`, '#:a{}', /1: a namespace is longer than 1000 characters/],
   ['1x', '1', /^SyntaxError: 1: expected a number, got 1x/],
   ['0xfg', '0xf', /^SyntaxError: 1: expected a number, got 0xfg/],
   ['#<Object #<a>', '#<Object <a>>', /^SyntaxError: 1: expected a closing >/],
@@ -92,11 +102,9 @@ describe('EDN', () => {
 
   it('should tell on which lines entries begin, in a collection or without, however the text is cut', () => {
     const lines = (text: string): unknown[][] => {
-      const found: unknown[][] = [];
-      const parser = new EdnEntries(new SourceName('h'), (entry, line) => found.push([line, entry]));
-      for (const block of new HistorySource('h', Buffer.from(text), 1).blocks()) parser.take(block);
-      parser.end();
-      return found;
+      const found = split('edn', text, 1);
+      if (found.remarks.length > 0) throw new Error(found.remarks.join());
+      return found.entries.map((entry, at) => [found.lines[at], entry]);
     };
     assert.deepEqual(lines(';a\n#_[0] #tag\n\n[2 ;x\n\n[3\n4] 5] #_[\n6]'), [
       [4, 2],

@@ -1,0 +1,89 @@
+/** What the complete readers of JSON and EDN share: their place in a text, their errors, and their limits. */
+import type { Json } from '../../../base/json.ts';
+
+/** Real histories nest less than twenty deep. Checkers recurse into values, and survive this depth. */
+export const DEPTH_MAX = 500;
+export const TOO_DEEP = `collections are nested more than ${DEPTH_MAX} deep`;
+
+/** Makes the error for a line of the text, counted from 1. */
+export type Malformed = (line: number, message: string) => Error;
+
+export abstract class FormReader {
+  readonly text: string;
+  position = 0;
+  /** After an error: whether the text ended within a form, so that more text might complete it. */
+  unfinished = false;
+  readonly #malformed: Malformed;
+
+  constructor(text: string, malformed: Malformed) {
+    this.text = text;
+    this.#malformed = malformed;
+  }
+
+  /** Skips what may stand between two forms. Returns the new position. */
+  abstract skip(): number;
+
+  /** Reads the next value. */
+  abstract form(): Json;
+
+  /** Enters a list or a map, if one comes next. Returns the bracket that closes it. */
+  abstract enter(): string | undefined;
+
+  /** Reads the name of a field, in a map that was entered. */
+  name(): Json {
+    return this.form();
+  }
+
+  /** Reads an entry of a history. */
+  entry(): Json {
+    return this.form();
+  }
+
+  /** Skips these characters if they come next. */
+  accept(characters: string): boolean {
+    if (!this.text.startsWith(characters, this.position)) return false;
+    this.position += characters.length;
+    return true;
+  }
+
+  /** An error at this position. */
+  fail(message: string, position = this.position): Error {
+    return this.#malformed(1 + newlinesIn(this.text.slice(0, position)), message);
+  }
+
+  /** An error that more text might mend. */
+  ends(message: string, position = this.position): Error {
+    this.unfinished = true;
+    return this.fail(message, position);
+  }
+
+  protected match(pattern: RegExp): RegExpExecArray | null {
+    pattern.lastIndex = this.position;
+    const match = pattern.exec(this.text);
+    if (match !== null) this.position += match[0].length;
+    return match;
+  }
+}
+
+export function newlinesIn(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) count += 1;
+  return count;
+}
+
+/** The position of the quote that closes the string at `start`, or -1. */
+export function closingQuote(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
+    let slashes = 0;
+    while (text[end - 1 - slashes] === '\\') slashes += 1;
+    if (slashes % 2 === 0) return end;
+  }
+  return -1;
+}
+
+/** The number, or its text if it overflows or is an integer that would be rounded: two values could become equal. */
+export function exactNumber(text: string): number | string {
+  const number = Number(text);
+  if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
+  return Number.isFinite(number) && (/[.e]/i.test(text) || String(number) === text) ? number : text;
+}

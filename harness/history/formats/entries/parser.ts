@@ -1,0 +1,173 @@
+/**
+ * Splits JSON or EDN into the entries of a history. The entries follow one another, or are the elements of one list,
+ * which may stand in a map (wrapper.ts). Line ends do not matter. Only the entry that is being read is in memory.
+ *
+ * The scanner reads nearly all entries from bytes. Where it stops, the notation's complete reader takes one step on
+ * decoded text: over a bracket, a comment or an unusual entry.
+ */
+import type { HistoryBuilder } from '../builder.ts';
+import { EdnReader } from '../edn/reader.ts';
+import type { HistoryParser } from '../format.ts';
+import { HeldBytes, LENGTH_MAX, type TextBlock } from '../source.ts';
+import { EntryScanner } from './entry-scanner.ts';
+import { newlinesIn, type FormReader } from './form-reader.ts';
+import { JsonReader } from './json-reader.ts';
+import { hasType, Wrapper } from './wrapper.ts';
+
+const READERS = { json: JsonReader, edn: EdnReader };
+const LINE_END = Buffer.from('\n');
+/** Number of characters that show whether the first map is one entry of several. */
+const HEAD_LENGTH = 1 << 14;
+
+export type EntrySink = Pick<HistoryBuilder, 'source' | 'add' | 'note' | 'noteTorn'>;
+
+export class EntriesParser implements HistoryParser {
+  readonly #notation: keyof typeof READERS;
+  readonly #sink: EntrySink;
+  readonly #scanner: EntryScanner;
+  readonly #held = new HeldBytes();
+  /** The length that the held bytes must reach before the next attempt to read them. */
+  #wanted = HEAD_LENGTH;
+  /** The offset and the line up to which the held bytes are read. */
+  #offset = 0;
+  #line = 1;
+  #torn = false;
+  /** What comes next. `fields`: the wrapper's fields behind its list. */
+  #next: 'beginning' | 'entries' | 'fields' | 'nothing' = 'beginning';
+  /** The bracket that closes the open list or wrapper, and the line on which the outermost of them begins. */
+  #close: string | undefined;
+  #openLine = 1;
+  #wrapper: Wrapper | undefined;
+
+  constructor(notation: keyof typeof READERS, sink: EntrySink) {
+    this.#notation = notation;
+    this.#sink = sink;
+    this.#scanner = new EntryScanner(notation);
+  }
+
+  take({ bytes, torn, continues }: TextBlock): void {
+    const held = this.#held;
+    this.#torn = torn;
+    held.add(bytes);
+    if (!torn && !continues) held.add(LINE_END);
+    if (held.length < this.#wanted && !torn) return;
+    this.#read();
+    if (held.length > LENGTH_MAX.bytes) {
+      const remedy =
+        'look for a missing bracket or quote; a list of operations in a map needs the name "history"';
+      throw this.#sink.source.malformed(
+        this.#line,
+        `the entry is longer than ${LENGTH_MAX.words}: ${remedy}`,
+      );
+    }
+    // Starting the entry again with every block would take quadratic time for an entry that spans many blocks.
+    this.#wanted = Math.min(4 * held.length, LENGTH_MAX.bytes + 1);
+  }
+
+  end(): void {
+    const unfinished = this.#read();
+    if (unfinished !== undefined) {
+      const isLastLine = this.#torn && this.#close === undefined && !this.#held.bytes.includes(LINE_END);
+      if (!isLastLine) throw unfinished;
+      this.#sink.noteTorn(this.#line);
+    }
+    if (this.#close === undefined) return;
+    if (this.#notation === 'edn' || this.#wrapper !== undefined) {
+      throw this.#sink.source.malformed(
+        this.#openLine,
+        `expected a closing ${this.#close}: it is never closed`,
+      );
+    }
+    this.#sink.note('the list of operations is never closed: the file may be cut off');
+  }
+
+  /** Reads all that is complete in the held bytes, and drops it. Returns the error for a form that is not complete. */
+  #read(): Error | undefined {
+    const { bytes } = this.#held;
+    this.#offset = 0;
+    this.#scanner.begin(bytes);
+    this.#scan();
+    const unfinished = this.#offset < bytes.length ? this.#readText(bytes) : undefined;
+    this.#held.drop(Math.min(this.#offset, bytes.length));
+    return unfinished;
+  }
+
+  #scan(): void {
+    const scanner = this.#scanner;
+    const { cursor } = scanner;
+    cursor.position = this.#offset;
+    cursor.lines = this.#line;
+    for (;;) {
+      cursor.skipGap();
+      this.#offset = cursor.position;
+      this.#line = cursor.lines;
+      const entry = this.#next === 'entries' ? scanner.scan() : undefined;
+      if (entry === undefined) return;
+      this.#sink.add(entry, this.#line);
+    }
+  }
+
+  /** Lets the reader and the scanner take turns. The reader counts characters, and the scanner counts bytes. */
+  #readText(bytes: Buffer): Error | undefined {
+    const text = bytes.toString('utf8', this.#offset);
+    const isAscii = text.length === bytes.length - this.#offset;
+    const linesBefore = this.#line - 1;
+    const { source } = this.#sink;
+    const reader = new READERS[this.#notation](text, (line, why) =>
+      source.malformed(linesBefore + line, why),
+    );
+    try {
+      for (let start = 0; reader.skip() < text.length; start = reader.position) {
+        if (reader.position === start) this.#step(reader);
+        const passed = text.slice(start, reader.position);
+        const offset = this.#offset + (isAscii ? passed.length : Buffer.byteLength(passed));
+        this.#offset = offset;
+        this.#line += newlinesIn(passed);
+        this.#scan();
+        reader.position += isAscii
+          ? this.#offset - offset
+          : bytes.toString('utf8', offset, this.#offset).length;
+      }
+      return undefined;
+    } catch (error) {
+      if (reader.unfinished && error instanceof Error) return error;
+      throw error;
+    }
+  }
+
+  /** Changes nothing if the text ends too early, so that the step can be repeated with more text. */
+  #step(reader: FormReader): void {
+    if (this.#next === 'nothing') throw reader.fail('expected nothing after the collection of operations');
+    if (this.#next === 'beginning') this.#begin(reader);
+    else if (this.#close !== undefined && reader.accept(this.#close)) {
+      const isInWrapper = this.#wrapper !== undefined && this.#next === 'entries';
+      this.#next = isInWrapper ? 'fields' : 'nothing';
+      this.#close = isInWrapper ? '}' : undefined;
+    } else if (this.#next === 'fields') this.#wrapper?.passField(reader);
+    else this.#sink.add(reader.entry(), this.#line);
+  }
+
+  #begin(reader: FormReader): void {
+    const start = reader.position;
+    const close = reader.enter();
+    if (close === '}' && !this.#beginsWithEntry(reader.text.slice(start, start + HEAD_LENGTH))) {
+      this.#wrapper = Wrapper.enter(reader);
+    }
+    this.#next = 'entries';
+    this.#openLine = this.#line;
+    this.#close = close === '}' ? this.#wrapper?.close : close;
+    if (this.#close === undefined) reader.position = start;
+    if (this.#wrapper === undefined) return;
+    this.#sink.note(`operations were read from the field "${this.#wrapper.name}"; no other field was used`);
+  }
+
+  /** An entry may have a list such as `ops` too. Unlike a wrapper, it has a type or is followed by others. */
+  #beginsWithEntry(head: string): boolean {
+    const reader = new READERS[this.#notation](head, (_, why) => new SyntaxError(why));
+    try {
+      return hasType(reader.form()) || reader.skip() < head.length;
+    } catch {
+      return false;
+    }
+  }
+}

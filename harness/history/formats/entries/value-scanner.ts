@@ -1,0 +1,215 @@
+/**
+ * Reads ordinary values of JSON or EDN straight from bytes: numbers, constants, keywords, strings without escapes, and
+ * lists, sets and maps of these. For anything else, valid or not, the result is undefined. The complete readers then
+ * take over (json-reader.ts, ../edn/reader.ts), so only they report errors.
+ */
+import type { Json } from '../../../base/json.ts';
+import { exactNumber } from './form-reader.ts';
+
+const NEWLINE = 0x0a;
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const HASH = 0x23;
+const COMMA = 0x2c;
+const MINUS = 0x2d;
+const ZERO = 0x30;
+const NINE = 0x39;
+const COLON = 0x3a;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_MAP = 0x7b;
+const CLOSE_MAP = 0x7d;
+
+const DEPTH_MAX = 16;
+/** Integers with this many digits are always exact. */
+const DIGITS_MAX = 15;
+/** Integers with this many digits are small for V8, which stores them unboxed. */
+const SMALL_DIGITS = 9;
+const NUMBER = /^(?!-0$)-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+const NOT_PLAIN = /[^ -[\]-\uffff]/;
+
+/** Classes of bytes, as bits. */
+const IN_STRING = 1;
+const IN_TOKEN = 2;
+const ENDS_TOKEN = 4;
+const JSON_BLANK = 8;
+const EDN_BLANK = 16;
+const CLASSES = new Uint8Array(256).fill(IN_STRING | IN_TOKEN, SPACE, 0x7f);
+for (const [characters, classes] of [
+  ['"\\', 0],
+  [';()[{', IN_STRING],
+  [']}', IN_STRING | ENDS_TOKEN],
+  [',', IN_STRING | ENDS_TOKEN | EDN_BLANK],
+  [' ', IN_STRING | ENDS_TOKEN | EDN_BLANK | JSON_BLANK],
+  ['\t\n', ENDS_TOKEN | EDN_BLANK | JSON_BLANK],
+] as const) {
+  for (const character of characters) CLASSES[character.charCodeAt(0)] = classes;
+}
+
+/** Short strings by hash. Functions, nodes and keys occur again and again. */
+const CACHE = new Array<string>(1 << 14).fill('');
+const CACHED_LENGTH_MAX = 40;
+/** Words that checkers compare often. V8 compares literals by address, and other strings by their characters. */
+const LITERALS = new Map(
+  'invoke ok fail info nemesis read write cas get put append add txn nil null true false'
+    .split(' ')
+    .map((word) => [word, word]),
+);
+
+export class ValueScanner {
+  bytes: Buffer = Buffer.alloc(0);
+  position = 0;
+  /** Counts the newlines that are passed. */
+  lines = 0;
+  readonly #isEdn: boolean;
+  readonly #blank: number;
+  /** The items of all open lists. A list of its own that grew by `push` would get room for 17 items. */
+  readonly #items: Json[] = [null];
+
+  constructor(isEdn: boolean) {
+    this.#isEdn = isEdn;
+    this.#blank = isEdn ? EDN_BLANK : JSON_BLANK;
+  }
+
+  /**
+   * Reads the value at the position, and stops behind it.
+   *
+   * @param held number of items that the lists around it have so far
+   */
+  value(depth: number, held: number): Json | undefined {
+    const code = this.bytes[this.position];
+    if ((code >= ZERO && code <= NINE) || code === MINUS) return this.#number();
+    if (code === QUOTE) return this.#string();
+    if (code === COLON) return this.#isEdn ? this.#token(this.position + 1) : undefined;
+    if (depth === DEPTH_MAX) return undefined;
+    if (code === OPEN_LIST) return this.#list(CLOSE_LIST, depth + 1, held);
+    if (code === OPEN_MAP) return this.#map(depth + 1, held);
+    return code === HASH ? this.#set(depth + 1, held) : this.#constant();
+  }
+
+  /** Skips the blanks and commas between two entries. */
+  skipGap(): void {
+    this.#skip(EDN_BLANK);
+  }
+
+  /** Returns the first byte that is not of this class, or 0 at the end. */
+  #skip(blank: number): number {
+    const { bytes } = this;
+    for (; this.position < bytes.length; this.position++) {
+      const code = bytes[this.position];
+      if ((CLASSES[code] & blank) === 0) return code;
+      if (code === NEWLINE) this.lines += 1;
+    }
+    return 0;
+  }
+
+  /** Passes a comma or colon, which only JSON needs. */
+  #passes(separator: number): boolean {
+    if (this.#isEdn) return true;
+    if (this.bytes[this.position++] !== separator) return false;
+    this.#skip(JSON_BLANK);
+    return true;
+  }
+
+  #list(close: number, depth: number, held: number): Json[] | undefined {
+    const items = this.#items;
+    let end = held;
+    this.position += 1;
+    while (this.#skip(this.#blank) !== close) {
+      const item = end === held || this.#passes(COMMA) ? this.value(depth, end) : undefined;
+      if (item === undefined) return undefined;
+      items[end++] = item;
+    }
+    this.position += 1;
+    // The steps of transactions have three items, and a literal is faster than `slice`.
+    return end - held === 3 ? [items[held], items[held + 1], items[held + 2]] : items.slice(held, end);
+  }
+
+  #set(depth: number, held: number): Json | undefined {
+    if (!this.#isEdn || this.bytes[++this.position] !== OPEN_MAP) return undefined;
+    const elements = this.#list(CLOSE_MAP, depth, held);
+    return elements && { $set: elements };
+  }
+
+  #map(depth: number, held: number): Json | undefined {
+    const map: Record<string, Json> = {};
+    this.position += 1;
+    for (let isFirst = true; this.#skip(this.#blank) !== CLOSE_MAP; isFirst = false) {
+      if (!isFirst && !this.#passes(COMMA)) return undefined;
+      if (!this.#isEdn && this.bytes[this.position] !== QUOTE) return undefined;
+      const name = this.value(depth, held);
+      if ((typeof name !== 'string' && typeof name !== 'number') || name === '__proto__') return undefined;
+      this.#skip(this.#blank);
+      const value = this.#passes(COLON) ? this.value(depth, held) : undefined;
+      if (value === undefined) return undefined;
+      map[name] = value;
+    }
+    this.position += 1;
+    return map;
+  }
+
+  #number(): Json | undefined {
+    const { bytes, position } = this;
+    let at = position;
+    let number = 0;
+    let code = bytes[at];
+    for (; code >= ZERO && code <= NINE; code = bytes[++at]) number = 10 * number + (code - ZERO);
+    const digits = at - position;
+    const isPadded = digits > 1 && bytes[position] === ZERO;
+    if ((CLASSES[code] & ENDS_TOKEN) === 0 || digits > DIGITS_MAX || isPadded) return this.#otherNumber();
+    this.position = at;
+    return digits <= SMALL_DIGITS ? number | 0 : number;
+  }
+
+  #otherNumber(): Json | undefined {
+    const token = this.#token(this.position);
+    return token !== undefined && NUMBER.test(token) ? exactNumber(token) : undefined;
+  }
+
+  #constant(): Json | undefined {
+    const token = this.#token(this.position);
+    if (token === (this.#isEdn ? 'nil' : 'null')) return null;
+    return token === 'true' || token === 'false' ? token === 'true' : undefined;
+  }
+
+  #token(start: number): string | undefined {
+    const token = this.#short(start, IN_TOKEN);
+    return this.position > start && (CLASSES[this.bytes[this.position]] & ENDS_TOKEN) !== 0
+      ? token
+      : undefined;
+  }
+
+  #string(): string | undefined {
+    const { bytes } = this;
+    const start = this.position + 1;
+    const short = this.#short(start, IN_STRING);
+    if (short !== undefined && bytes[this.position++] === QUOTE) return short;
+    const end = bytes.indexOf(QUOTE, start);
+    if (end === -1) return undefined;
+    this.position = end + 1;
+    const text = bytes.toString('utf8', start, end);
+    return NOT_PLAIN.test(text) ? undefined : text;
+  }
+
+  /** Reads the bytes of this class, unless they are too many for the cache. */
+  #short(start: number, inside: number): string | undefined {
+    const { bytes } = this;
+    let end = start;
+    let hash = 0;
+    for (let code = bytes[end]; (CLASSES[code] & inside) !== 0; code = bytes[++end]) {
+      if (end - start === CACHED_LENGTH_MAX) return undefined;
+      hash = (31 * hash + code) & 0xffffff;
+    }
+    this.position = end;
+    const slot = hash & (CACHE.length - 1);
+    const cached = CACHE[slot];
+    if (cached.length === end - start) {
+      let at = start;
+      while (at < end && bytes[at] === cached.charCodeAt(at - start)) at += 1;
+      if (at === end) return cached;
+    }
+    const text = bytes.toString('latin1', start, end);
+    CACHE[slot] = LITERALS.get(text) ?? text;
+    return CACHE[slot];
+  }
+}
