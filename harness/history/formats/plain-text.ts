@@ -16,21 +16,32 @@ const UNSEEN = ['\u200b', '\u200e', '\u200f', '\u2060', '\ufeff', '\u00a0', '\u2
   Buffer.from(character),
 );
 
-/** A string, which ends with its line at the latest, or the text between two strings. */
-const STRING_OR_NOT = /("[^"\\\n]*(?:\\.[^"\\\n]*)*"?)|[^"\\]+|\\[^]/g;
+/** A quote, a character behind a backslash, or the text up to these or to the end of its line. */
+const PART = /\\[^]|["\n]|[^"\\\n]+/g;
 
 export function withoutUnseen(lines: Buffer): Buffer {
   const plain = isAscii(lines) || !UNSEEN.some((character) => lines.includes(character));
   if (plain && !lines.includes(ESCAPE)) return lines;
-  const seen = lines
-    .toString()
-    .replace(STRING_OR_NOT, (part: string, string?: string) => string ?? withoutUnseenIn(part));
-  return Buffer.from(seen);
+  const text = lines.toString();
+  let [seen, copied, isInString] = ['', 0, false];
+  for (const { 0: part, index } of text.matchAll(PART)) {
+    if (part === '"') isInString = !isInString;
+    else if (part.endsWith('\n')) isInString = false;
+    else if (!isInString && /[^\t -~]/.test(part)) {
+      seen += text.slice(copied, index) + withoutUnseenIn(part);
+      copied = index + part.length;
+    }
+  }
+  return Buffer.from(seen + text.slice(copied));
 }
 
 function withoutUnseenIn(text: string): string {
   const { stripVTControlCharacters } = process.getBuiltinModule('node:util');
-  return stripVTControlCharacters(text).replace(WITHOUT_WIDTH, '').replace(NO_BREAK, ' ');
+  // Node takes quadratic time for many codes that never end, so it gets them one by one.
+  const parts = text
+    .split('\x1b')
+    .map((part, at) => stripVTControlCharacters(at === 0 ? part : `\x1b${part}`));
+  return parts.join('').replace(WITHOUT_WIDTH, '').replace(NO_BREAK, ' ');
 }
 
 /**

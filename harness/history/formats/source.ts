@@ -24,6 +24,8 @@ export const LINE_TOO_LONG = `the line is longer than ${LENGTH_MAX.words}: write
 /** The beginning of JSON or EDN, which may have a whole history on one line. */
 const BRACKETED = /^\s*(#[\w.]+\s*)?([[(]\s*(#[\w.]+\s*)?)?\{\s*[":]/;
 const BRACKETED_BYTES = 200;
+/** No string of JSON can hold this text. Looking for it in the tail of a block saves a pass over all quotes. */
+const BETWEEN_OBJECTS = /\}, ?\{"\w+":/;
 
 /** The name of a history in errors, and the errors that point into it. */
 export class SourceName {
@@ -173,7 +175,7 @@ export class BlockCutter {
     const from = Math.max(this.#searched, this.#blockBytes >> 1);
     if (held.includes(NEWLINE, from)) return held.lastIndexOf(NEWLINE) + 1;
     if (this.#isBracketed && held.length >= this.#braceSearch) {
-      const end = behindLastBrace(held);
+      const end = behindBrace(held);
       if (end > this.#blockBytes >> 1) return end;
       this.#braceSearch = 2 * held.length;
     }
@@ -204,11 +206,14 @@ export class BlockCutter {
   }
 }
 
-/** The offset behind the last brace that closes a map in the last line, or 0. `withoutUnseen` needs whole strings. */
-function behindLastBrace(bytes: Buffer): number {
+/** The offset behind a closing brace near the end of the last line, or 0. `withoutUnseen` needs whole strings. */
+function behindBrace(bytes: Buffer): number {
   const start = bytes.lastIndexOf(NEWLINE) + 1;
   // The line ends of old Macs are recognised only in a whole text.
   if (bytes.includes(RETURN, start)) return 0;
+  const tail = Math.max(start, bytes.length - (bytes.length >> 4));
+  const between = bytes.toString('latin1', tail).search(BETWEEN_OBJECTS);
+  if (between !== -1) return tail + between + 1;
   let end = 0;
   let isInString = false;
   for (let at = start; at < bytes.length; at++) {

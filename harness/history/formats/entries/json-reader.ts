@@ -19,7 +19,7 @@ function exact(_name: string, value: unknown, context?: { readonly source?: stri
 }
 
 /** The position behind the next string, list or object. */
-function endOf(text: string, start: number): number | 'open' | 'too deep' {
+export function endOf(text: string, start: number): number | 'open' | 'too deep' {
   let depth = 0;
   for (let at = start; at < text.length; at++) {
     const character = text[at];

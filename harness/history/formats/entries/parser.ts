@@ -11,13 +11,14 @@ import type { HistoryParser } from '../format.ts';
 import { HeldBytes, LENGTH_MAX, type TextBlock } from '../source.ts';
 import { EntryScanner } from './entry-scanner.ts';
 import { newlinesIn, type FormReader } from './form-reader.ts';
-import { JsonReader } from './json-reader.ts';
+import { endOf, JsonReader } from './json-reader.ts';
 import { hasType, Wrapper } from './wrapper.ts';
 
 const READERS = { json: JsonReader, edn: EdnReader };
 const LINE_END = Buffer.from('\n');
 /** Number of characters that show whether the first map is one entry of several. */
 const HEAD_LENGTH = 1 << 14;
+const HUGE_BYTES = 1 << 24;
 
 export type EntrySink = Pick<HistoryBuilder, 'source' | 'add' | 'note' | 'noteTorn'>;
 
@@ -51,7 +52,9 @@ export class EntriesParser implements HistoryParser {
     held.add(bytes);
     if (!torn && !continues) held.add(LINE_END);
     if (held.length < this.#wanted && !torn) return;
-    this.#read();
+    // Behind a missing bracket, the rest of a file is one entry. Counting brackets is much cheaper than reading it.
+    const isHuge = this.#next === 'entries' && this.#wanted > HUGE_BYTES;
+    if (!isHuge || endOf(held.bytes.toString('latin1'), 0) !== 'open') this.#read();
     if (held.length > LENGTH_MAX.bytes) {
       const remedy =
         'look for a missing bracket or quote; a list of operations in a map needs the name "history"';

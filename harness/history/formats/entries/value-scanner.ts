@@ -97,7 +97,7 @@ export class ValueScanner {
     const { bytes } = this;
     for (; this.position < bytes.length; this.position++) {
       const code = bytes[this.position];
-      if ((CLASSES[code] & blank) === 0) return code;
+      if (code > COMMA || (CLASSES[code] & blank) === 0) return code;
       if (code === NEWLINE) this.lines += 1;
     }
     return 0;
@@ -112,13 +112,22 @@ export class ValueScanner {
   }
 
   #list(close: number, depth: number, held: number): Json[] | undefined {
+    const { bytes } = this;
     const items = this.#items;
     let end = held;
     this.position += 1;
-    while (this.#skip(this.#blank) !== close) {
-      const item = end === held || this.#passes(COMMA) ? this.value(depth, end) : undefined;
+    for (let code = this.#skip(this.#blank); code !== close;) {
+      // Calls of `value` cannot be inlined, and most items are numbers.
+      const item = code >= ZERO && code <= NINE ? this.#number() : this.value(depth, end);
       if (item === undefined) return undefined;
       items[end++] = item;
+      if (bytes[this.position] === close) break;
+      code = this.#skip(this.#blank);
+      if (this.#isEdn || code === close) continue;
+      if (code !== COMMA) return undefined;
+      this.position += 1;
+      code = this.#skip(JSON_BLANK);
+      if (code === close) return undefined;
     }
     this.position += 1;
     // The steps of transactions have three items, and a literal is faster than `slice`.

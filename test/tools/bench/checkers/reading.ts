@@ -67,6 +67,16 @@ function transactional(transactions: number, registers: boolean): History {
   return [...recordHistory({ ...shape, transactions, registers, seed })];
 }
 
+/** Porcupine's format holds only strings. */
+function withStrings(entry: Operation): Operation {
+  const { key, value } = entry;
+  return {
+    ...entry,
+    key: `k${JSON.stringify(key)}`,
+    value: value === null ? null : `v${JSON.stringify(value)}`,
+  };
+}
+
 const WORKLOADS: readonly Workload[] = [
   {
     name: 'register',
@@ -76,8 +86,8 @@ const WORKLOADS: readonly Workload[] = [
   },
   {
     name: 'kv',
-    args: ['--model', 'kv'],
-    make: (operations) => makeHistory(kvSubject(1000), { operations, clients: 50, seed }),
+    args: ['--model', 'kv', '--init', 'null'],
+    make: (operations) => makeHistory(kvSubject(1000), { operations, clients: 50, seed }).map(withStrings),
     forms: { ...FORMS, 'porcupine-kv': whole('porcupine-kv') },
   },
   { name: 'list-append', args: [], make: (count) => transactional(count, false), forms: FORMS },
