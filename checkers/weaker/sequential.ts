@@ -5,8 +5,9 @@
  *
  * A crashed operation may be used or not, and it ends its client's session. Unlike linearizability, a history need
  * not be sequentially consistent if each of its keys is, so the keys cannot be searched separately. But if one key
- * is not, neither is the history. So cheap tests that can only reject come first: reads that identify their writes
- * (saturation.ts), then each key by itself. Only then is the whole history searched.
+ * is not, neither is the history. So cheap tests come first. If every key is linearizable, the history passes
+ * (linearization.ts). Other tests can only reject: reads that identify their writes (saturation.ts), then each key by
+ * itself. Only then is the whole history searched.
  */
 import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -18,6 +19,7 @@ import type { Model } from '../models/model.ts';
 import { countObserving, examinedAnswers } from '../models/observing.ts';
 import { plural } from '../../harness/base/words.ts';
 import { byKey, clientCalls, evidenceOf, type ClientCall } from './client-calls.ts';
+import { followIndices, linearization, merged } from './linearization.ts';
 import { saturate, type OrderReason, type Saturation } from './saturation.ts';
 import { sequentialProblem, sessionCount, type SequentialProblem } from './sequential-problem.ts';
 import { searchSequential, type SequentialLimits, type SequentialOutcome } from './sequential-search.ts';
@@ -76,8 +78,9 @@ type Found = Pick<
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 const DEFAULT_MEMORY_BYTES = 2 ** 30;
-/** Fraction of the time limit that is spent on checking single keys. */
-const KEYS_SHARE = 0.25;
+/** Fractions of the time limit by which two steps end: the search for linearizations, and the check of single keys. */
+const LINEARIZED_BY = 0.25;
+const KEYS_BY = 0.4;
 
 const NOTHING_FOUND: Found = {
   valid: 'unknown',
@@ -158,12 +161,10 @@ function decide(
 
 /** The first key that is not sequentially consistent on its own. */
 function failingKey(
-  calls: readonly ClientCall[],
+  keys: ReturnType<typeof byKey>,
   options: SequentialOptions,
   limits: SequentialLimits,
 ): { readonly key: Json; readonly found: Found } | undefined {
-  const keys = byKey(calls);
-  if (keys.length < 2) return undefined;
   for (const { key, calls: own } of keys) {
     if (limits.remainingMs() < 0) return undefined;
     const found = decide(own, options, limits);
@@ -198,7 +199,16 @@ export function checkSequential(history: History, options: SequentialOptions): S
   };
   try {
     guarded(model, 'init', undefined, () => model.init(init));
-    const failing = failingKey(calls, options, within(KEYS_SHARE * timeoutMs));
+    const keys = byKey(calls);
+    const orders = keys.map((key) =>
+      linearization(key.calls, { model, init }, within(LINEARIZED_BY * timeoutMs)),
+    );
+    if (orders.every((order) => order !== undefined) && followIndices(calls)) {
+      const order = merged(orders).map(({ invoked }) => invoked);
+      return concluded({ ...NOTHING_FOUND, valid: true, order }, null);
+    }
+    const suspects = keys.length < 2 ? [] : keys.filter((_, at) => orders[at] === undefined);
+    const failing = failingKey(suspects, options, within(KEYS_BY * timeoutMs));
     if (failing !== undefined) return concluded(failing.found, failing.key);
     return concluded(decide(calls, options, within(timeoutMs)), null);
   } catch (error) {

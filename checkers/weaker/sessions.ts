@@ -255,7 +255,8 @@ function withoutHelpers(
 
 /**
  * Judges the session guarantees, for reads, writes and compare-and-set of single keys. A value that was written
- * twice and read makes its key unknown. `init` is the initial value of every key, by default null.
+ * twice and read makes its key unknown, unless the key is linearizable. `init` is the initial value of every
+ * key, by default null.
  *
  * @example
  * const { guarantees, conflicts } = checkSessions(history);

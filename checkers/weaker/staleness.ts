@@ -147,7 +147,8 @@ function measureKey({ key, why, versions, garbage }: VersionedKey): KeyStaleness
 
 /**
  * Measures Δ-atomicity: the largest staleness of a read. For reads and writes of single keys. A value that was
- * written twice and read makes its key unknown. `init` is the initial value of every key, by default null.
+ * written twice and read makes its key unknown, unless the key is linearizable. `init` is the initial value of every
+ * key, by default null.
  *
  * @example
  * const { deltaNs, summary } = measureStaleness(history);

@@ -261,8 +261,8 @@ function checkKey({ key, why, versions, garbage }: VersionedKey): KeyTwoAtomicit
 
 /**
  * Decides 2-atomicity: whether every read returns one of the two latest values. For reads and writes of single
- * keys. A value that was written twice and read makes its key unknown. `init` is the initial value of every key, by
- * default null.
+ * keys. A value that was written twice and read makes its key unknown, unless the key is linearizable. `init` is the
+ * initial value of every key, by default null.
  *
  * @example
  * const { valid, summary } = checkTwoAtomicity(history);

@@ -2,17 +2,21 @@
  * For registers whose reads identify the write that they saw: the versions of each key, with the write and the
  * reads of each version.
  *
- * This needs values that were written once. A value that was written twice and read makes the key `unknown`, with
- * the reason. If no client read it, it does no harm. Reads that no write explains are listed separately: their
- * value was never written, or only by a write that failed, or the write began after the read had returned. No
- * consistency property allows such reads.
+ * This needs values that were written once, or a linearization (linearization.ts), which gives each read a write that
+ * it may have seen. Otherwise a value that was written twice and read makes the key `unknown`, with the reason.
+ *
+ * Reads that no write explains are listed separately: their value was never written, or only by a write that failed,
+ * or the write began after the read had returned. No consistency property allows such reads.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Examined } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
+import type { SearchLimits } from '../linearizable/search.ts';
+import { casRegister } from '../models/cas-register.ts';
 import { pairOf } from '../models/model.ts';
 import { byKey, clientCalls, type ClientCall } from './client-calls.ts';
+import { linearization } from './linearization.ts';
 
 /** A value that a key had, or may have had. */
 export interface Version {
@@ -39,7 +43,7 @@ export interface VersionOptions {
   readonly init?: Json | undefined;
   /**
    * True: compare-and-set is a read of the expected value and a write of the next value. False: it makes its key
-   * unknown.
+   * unknown, unless the key is linearizable.
    */
   readonly cas?: boolean;
 }
@@ -50,6 +54,10 @@ interface Access {
   readonly reads?: Json;
   readonly writes?: Json;
 }
+
+/** Limits of the search for linearizations, for all keys together. */
+const SEARCH_MS = 5000;
+const SEARCH_BYTES = 2 ** 28;
 
 const READS = new Set(['read', 'get']);
 const WRITES = new Set(['write', 'put']);
@@ -150,21 +158,58 @@ export function examinedReads(keys: readonly VersionedKey[]): Examined {
   };
 }
 
+/** The versions that the values of a key's calls identify. */
+function versionsByValue(key: Json, calls: readonly ClientCall[], init: Json, cas: boolean): VersionedKey {
+  const accesses: Access[] = [];
+  for (const call of calls) {
+    const access = accessOf(call, cas);
+    if (access === undefined) {
+      const why = `operation ${call.invoked} is a "${call.f}", which is neither a read nor a write`;
+      return { key, why, versions: [], garbage: [] };
+    }
+    accesses.push(access);
+  }
+  return versionsOf(key, withoutUnobserved(accesses), init);
+}
+
+/** The call in the words of `casRegister`. Undefined if that model has no such call. */
+function onRegister(call: ClientCall): ClientCall | undefined {
+  const { f, argument } = call;
+  if (READS.has(f)) return { ...call, f: 'read' };
+  if (WRITES.has(f)) return { ...call, f: 'write' };
+  return f === 'cas' && Array.isArray(argument) && argument.length === 2 ? call : undefined;
+}
+
+/** The versions along a linearization of a key's calls. Undefined if none was found. */
+function versionsByOrder(
+  calls: readonly ClientCall[],
+  init: Json,
+  limits: SearchLimits,
+): Version[] | undefined {
+  const renamed = calls.map(onRegister);
+  if (!renamed.every((call) => call !== undefined)) return undefined;
+  const order = linearization(renamed, { model: casRegister, init }, limits);
+  if (order === undefined) return undefined;
+  const versions: (Version & { reads: ClientCall[] })[] = [{ value: init, write: undefined, reads: [] }];
+  for (const { call, reads, writes } of order.flatMap((each) => accessOf(each, true) ?? [])) {
+    if (reads !== undefined && call.returned !== undefined) versions[versions.length - 1].reads.push(call);
+    if (writes !== undefined) versions.push({ value: writes, write: call, reads: [] });
+  }
+  for (const { reads } of versions) reads.sort((a, b) => a.invoked - b.invoked);
+  return versions[0].reads.length === 0 ? versions.slice(1) : versions;
+}
+
 /** The versions of every key, in order of first use. */
 export function versionedKeys(
   history: History,
   { init = null, cas = false }: VersionOptions = {},
 ): VersionedKey[] {
-  return byKey(clientCalls(history)).map(({ key, calls }) => {
-    const accesses: Access[] = [];
-    for (const call of calls) {
-      const access = accessOf(call, cas);
-      if (access === undefined) {
-        const why = `operation ${call.invoked} is a "${call.f}", which is neither a read nor a write`;
-        return { key, why, versions: [], garbage: [] };
-      }
-      accesses.push(access);
-    }
-    return versionsOf(key, withoutUnobserved(accesses), init);
+  const keys = byKey(clientCalls(history));
+  const byValue = keys.map(({ key, calls }) => versionsByValue(key, calls, init, cas));
+  const deadline = performance.now() + SEARCH_MS;
+  const limits = { memoryBytes: SEARCH_BYTES, remainingMs: () => deadline - performance.now() };
+  return byValue.map((known, at) => {
+    const versions = known.why === null ? undefined : versionsByOrder(keys[at].calls, init, limits);
+    return versions === undefined ? known : { ...known, why: null, versions };
   });
 }

@@ -129,7 +129,7 @@ export function statesAlong(calls: Calls, machine: StateMachine, order: readonly
 }
 
 /** The state after the order. ILLEGAL if the model refuses the order, or if a limit ends the replay. */
-function stateAfter(
+export function stateAfter(
   calls: Calls,
   machine: StateMachine,
   order: readonly number[],

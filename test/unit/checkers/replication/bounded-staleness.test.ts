@@ -52,7 +52,7 @@ describe('boundedStaleness', () => {
   });
 
   it('should be undecided if a value that was read was written twice', async () => {
-    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1), ...read(1, 1)];
+    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1), ...alone(0, 'write', 2), ...read(1, 1)];
     const { valid, problems } = await check(twice);
     assert.equal(valid, 'unknown');
     assert.match(problems[0].explanation, /written 1 twice/);
@@ -62,7 +62,7 @@ describe('boundedStaleness', () => {
   it('should count only the keys whose reads were too stale', async () => {
     const keyed = (key: string, entries: readonly Entry[]): Entry[] =>
       entries.map(([process, type, f, value = null]) => [process, type, f, value, { key }]);
-    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1), ...read(1, 1)];
+    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1), ...alone(0, 'write', 2), ...read(1, 1)];
     const entries = [...keyed('a', staleRead(3)), ...keyed('b', staleRead(0)), ...keyed('c', twice)];
     const { valid, problems, details } = await check(entries);
     assert.equal(valid, false);

@@ -117,3 +117,10 @@ export function registerHistories(shape: Shape): fc.Arbitrary<History> {
     return player.history;
   });
 }
+
+/** The same with recurring values, so that reads do not identify their writes. */
+export function withFewValues(recorded: History): History {
+  const few = (value: Json): Json =>
+    typeof value === 'number' ? value % 3 : Array.isArray(value) ? (value as Json[]).map(few) : value;
+  return recorded.map((entry) => ({ ...entry, value: few(entry.value) }));
+}

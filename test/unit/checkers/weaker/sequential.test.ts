@@ -14,7 +14,7 @@ import { UsageError } from '../../../../harness/base/errors.ts';
 import { canonical, type Json } from '../../../../harness/base/json.ts';
 import { pairCalls, type Call, type History } from '../../../../harness/history/operation.ts';
 import { alone, history, type Entry } from '../histories.ts';
-import { INIT, longHistory, registerHistories } from './register-histories.ts';
+import { INIT, longHistory, registerHistories, withFewValues } from './register-histories.ts';
 
 const check = (entries: readonly Entry[], model: Model = register) =>
   checkSequential(history(...entries), { model });
@@ -162,10 +162,14 @@ describe('checkSequential', () => {
   });
 });
 
-/** Whether some order that keeps every client's own order explains the history. Each key has its own state. */
-function isSequential(recorded: History, model: Model, init: Json): boolean {
+/**
+ * Whether some order that keeps every client's own order explains the history. Each key has its own state. If `only` is
+ * given, no other order is tried.
+ */
+function isSequential(recorded: History, model: Model, init: Json, only?: readonly number[]): boolean {
   const calls = pairCalls(recorded).filter(({ completion }) => completion?.type !== 'fail');
   const clients = [...Map.groupBy(calls, ({ invoke }) => invoke.process).values()];
+  const total = calls.length;
   return explains(clients, new Map());
 
   function explains(left: readonly (readonly Call[])[], states: ReadonlyMap<string, unknown>): boolean {
@@ -173,6 +177,7 @@ function isSequential(recorded: History, model: Model, init: Json): boolean {
     return left.some((calls, client) => {
       const [next, ...rest] = calls;
       if (next === undefined) return false;
+      if (only !== undefined && only[total - left.flat().length] !== next.invoke.index) return false;
       const { f, value, key } = next.invoke;
       const name = canonical(key ?? null);
       const result = next.completion?.type === 'ok' ? next.completion.value : undefined;
@@ -182,13 +187,6 @@ function isSequential(recorded: History, model: Model, init: Json): boolean {
       return possible.some((after) => explains(left.with(client, rest), new Map([...states, [name, after]])));
     });
   }
-}
-
-/** The same with recurring values, so that reads do not identify their writes. */
-function withFewValues(recorded: History): History {
-  const few = (value: Json): Json =>
-    typeof value === 'number' ? value % 3 : Array.isArray(value) ? (value as Json[]).map(few) : value;
-  return recorded.map((entry) => ({ ...entry, value: few(entry.value) }));
 }
 
 describe('checkSequential against brute force', () => {
@@ -209,7 +207,9 @@ describe('checkSequential against brute force', () => {
         fc.property(registerHistories(shape), (unique) => {
           const recorded = few ? withFewValues(unique) : unique;
           const expected = isSequential(recorded, model, INIT);
-          assert.equal(checkSequential(recorded, { model, init: INIT }).valid, expected);
+          const { valid, order } = checkSequential(recorded, { model, init: INIT });
+          assert.equal(valid, expected);
+          assert.equal(isSequential(recorded, model, INIT, order), expected, 'the order is a witness');
           seen[`${expected}`]++;
         }),
         { numRuns: RUNS },

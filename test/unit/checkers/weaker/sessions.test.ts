@@ -117,7 +117,7 @@ describe('checkSessions', () => {
       garbage.map(({ invoked }) => invoked),
       [2],
     );
-    assert.equal(check(...write(0, 1), ...write(1, 1), ...read(1, 1)).valid, 'unknown');
+    assert.equal(check(...write(0, 1), ...write(1, 1), ...write(0, 2), ...read(1, 1)).valid, 'unknown');
     assert.equal(check(...write(0, 1), ...read(1, 1)).valid, true);
   });
 });

@@ -54,13 +54,13 @@ describe('measureStaleness', () => {
   });
 
   it('should be unknown for a value that was written twice and read, and for other functions', () => {
-    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1)];
+    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1), ...alone(0, 'write', 2)];
     const { valid, why } = measure(...twice, ...read(1, 1));
     assert.equal(valid, 'unknown');
     assert.match(why ?? '', /written 1 twice, at index 0 and 2/);
     assert.equal(measure(...twice).valid, true);
     assert.equal(measure(...twice, ...alone(0, 'increment', 1)).valid, 'unknown');
-    assert.equal(measure(...alone(0, 'write', null), ...read(1, null)).valid, 'unknown');
+    assert.equal(measure(...alone(0, 'write', null), ...twice, ...read(1, null)).valid, 'unknown');
   });
 
   it('should take the worst key', () => {

@@ -64,8 +64,8 @@ describe('checkTwoAtomicity', () => {
     assert.equal(valid, false);
     assert.match(summary, /read → 9 \(index 2\)/);
     assert.equal(check(...writes(1), ...read(1, 1)).valid, true);
-    assert.equal(check(...writes(1, 1), ...read(1, 1)).valid, 'unknown');
-    assert.equal(check(...alone(0, 'cas', [null, 1])).valid, 'unknown');
+    assert.equal(check(...writes(1, 1, 2), ...read(1, 1)).valid, 'unknown');
+    assert.equal(check(...alone(0, 'cas', [2, 1])).valid, 'unknown');
   });
 
   it('should decide 40,000 operations of 20 clients in a moment, valid and with one read late by two', () => {

@@ -119,7 +119,7 @@ describe('questions about a history', () => {
   });
 
   it('should be unknown if a value is read that was written twice', async () => {
-    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1)];
+    const twice = [...alone(0, 'write', 1), ...alone(0, 'write', 1), ...alone(0, 'write', 3)];
     const answers = (['sessions', '2-atomic', 'staleness'] as const).map(async (consistency) => {
       const read = await check(consistency, file([...twice, ...alone(1, 'read', null, 1)]));
       return [read.valid, /written 1 twice, at index 0 and 2/.test(read.summary)];
