@@ -10,6 +10,7 @@
 import { type Calls, NEVER } from './calls.ts';
 import { BreadthFirst } from './frontier/breadth-first.ts';
 import { DepthFirst } from './frontier/depth-first.ts';
+import { Refining } from './frontier/refining.ts';
 import type { MonitorVerdict } from './monitors/monitor.ts';
 import type { Algorithm, Decision, Reduction, Search, SearchLimits } from './search.ts';
 import type { StartedModel } from './split.ts';
@@ -113,12 +114,11 @@ interface Contender {
 function contenders(calls: Calls, machine: StateMachine, { algorithm, without }: DecideOptions): Contender[] {
   const isRelaxed = calls.completed < calls.length && !without.has('relaxation');
   const passes = (Kind: typeof DepthFirst | typeof BreadthFirst): Contender[] => {
-    const pass = (relaxed: boolean): Contender => ({
-      make: () => new Kind(calls, machine, { relaxed, without }),
-    });
-    const exact = pass(false);
+    const exact = { make: () => new Kind(calls, machine, { relaxed: false, without }) };
+    if (!isRelaxed) return [exact];
+    const Relaxed = Kind === BreadthFirst && !without.has('refinement') ? Refining : Kind;
     const from = { position: returnsBeforeCrashes(calls), of: exact };
-    return isRelaxed ? [{ ...pass(true), from }, exact] : [exact];
+    return [{ make: () => new Relaxed(calls, machine, { relaxed: true, without }), from }, exact];
   };
   switch (algorithm) {
     case 'wgl':
@@ -142,6 +142,11 @@ function returnsBeforeCrashes({ columns: { invoked, returned } }: Calls): number
 /** Steps of the first time slice. In each round, slices are SLICE_GROWTH times longer. */
 const FIRST_SLICE = 10_000;
 const SLICE_GROWTH = 2;
+/**
+ * Each return that a search gets past extends its slice by this many steps. So on an easy history the first search
+ * finishes before the others are even built, and on a hard one the extra work is linear.
+ */
+const STEPS_A_RETURN = 200;
 
 /** Runs searches on one machine in alternating time slices, until one decides or a limit is reached. */
 function race(makers: readonly Contender[], machine: StateMachine, limits: SearchLimits): SearchFound {
@@ -163,10 +168,11 @@ function race(makers: readonly Contender[], machine: StateMachine, limits: Searc
     for (const contender of running.filter((each) => isDue(each, searches))) {
       const search = searches.get(contender) ?? contender.make();
       searches.set(contender, search);
-      const end = machine.stepsTaken + slice;
+      const [start, from] = [machine.stepsTaken, search.position];
+      const end = (): number => start + slice + STEPS_A_RETURN * Math.max(0, search.position - from);
       let limit: Limit | undefined;
       const decision = search.advance(
-        () => (limit = limitPassed()) !== undefined || machine.stepsTaken > end,
+        () => (limit = limitPassed()) !== undefined || machine.stepsTaken > end(),
       );
       if (decision === 'linearizable' || decision === 'not-linearizable') return found(search, decision);
       if (decision === undefined && limit !== undefined)

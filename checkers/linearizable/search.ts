@@ -21,6 +21,7 @@ export type Algorithm = (typeof algorithms)[number];
  * - `hiding`: a write that another write overwrites unseen needs no place of its own.
  * - `dominance`: a configuration is dropped if another one can do everything that it can do.
  * - `relaxation`: in a first pass, crashed operations may be used any number of times.
+ * - `refinement`: further relaxed passes count only the crashed operations that an earlier pass used too often.
  * - `commuting`: of two orders with the same effect, only one is tried.
  * - `look-ahead`: a value that is written once is not overwritten before all its readers have read it, and the
  *   calls that later calls need are tried first.
@@ -33,6 +34,7 @@ export const REDUCTIONS = [
   'hiding',
   'dominance',
   'relaxation',
+  'refinement',
   'commuting',
   'look-ahead',
 ] as const;

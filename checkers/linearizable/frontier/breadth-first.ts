@@ -6,7 +6,7 @@
 import type { Calls } from '../calls.ts';
 import { throttled, type Decision, type Search } from '../search.ts';
 import type { StateMachine } from '../state-machine.ts';
-import { type CrashAccounts, ExactAccounts, RelaxedAccounts } from './crashes.ts';
+import { type CountingAccounts, ExactAccounts, RelaxedAccounts } from './crashes.ts';
 import { moveOptions, timelineOptions, type FrontierOptions } from './options.ts';
 import { Frontier, NO_TRAIL, type Trails } from './frontier.ts';
 import type { Via } from './moves.ts';
@@ -64,11 +64,13 @@ class TrailTree implements Trails {
 
 export class BreadthFirst implements Search {
   readonly name: string;
+  /** After `undecided`: the classes of crashed calls that the best order used too often. */
+  overdrawn: readonly number[] = [];
   readonly #calls: Calls;
   readonly #machine: StateMachine;
   readonly #options: FrontierOptions;
   readonly #timeline: Timeline;
-  readonly #accounts: CrashAccounts;
+  readonly #accounts: CountingAccounts;
   readonly #frontier: Frontier;
   readonly #trails = new TrailTree();
   /** A trail to the current position, or to the end of the search. */
@@ -81,7 +83,7 @@ export class BreadthFirst implements Search {
     this.#machine = machine;
     this.#options = options;
     this.#timeline = new Timeline(calls, machine, timelineOptions(options));
-    this.#accounts = options.relaxed ? new RelaxedAccounts() : new ExactAccounts();
+    this.#accounts = options.relaxed ? new RelaxedAccounts(options.scarce) : new ExactAccounts();
     const moves = { ...moveOptions(options, machine), dominance: !options.without.has('dominance') };
     this.#frontier = new Frontier(machine, this.#timeline.open, this.#accounts, moves, this.#trails);
     this.#frontier.enter(this.#timeline.entered);
@@ -134,12 +136,13 @@ export class BreadthFirst implements Search {
 
   /** Every completed call has taken effect. Decides whether some order uses each crashed call at most once. */
   #judge(): Decision {
-    const affordable: number[] = [];
-    this.#frontier.each(({ account }, trail) => {
-      if (this.#accounts.isAffordable(account)) affordable.push(trail);
-    });
-    const trail = affordable.at(0);
-    if (trail === undefined) return 'undecided';
+    const ends: { readonly overdrawn: readonly number[]; readonly trail: number }[] = [];
+    this.#frontier.each(({ account }, trail) =>
+      ends.push({ overdrawn: this.#accounts.overdrawn(account), trail }),
+    );
+    const [{ overdrawn, trail }] = ends.sort((a, b) => a.overdrawn.length - b.overdrawn.length);
+    this.overdrawn = overdrawn;
+    if (overdrawn.length > 0) return 'undecided';
     this.#longest = trail;
     return 'linearizable';
   }

@@ -162,6 +162,8 @@ export class Configuration {
       if (!weaker && !stronger) return INCOMPARABLE;
     }
     const account = words[at + 1];
+    // Comparing accounts can be most of a search's work, so it counts towards the time slice.
+    if (account !== this.account) this.#machine.stepsTaken++;
     if (weaker && this.#accounts.dominates(account, this.account)) return WEAKER;
     return stronger && this.#accounts.dominates(this.account, account) ? STRONGER : INCOMPARABLE;
   }

@@ -5,7 +5,7 @@
  * - *relaxed*: crashed calls may be used any number of times, and only the total is counted. More configurations
  *   are comparable in this way, so the search stays small with many crashed calls. If even a relaxed search finds
  *   no order, there is none. If it finds an order that uses no crashed call twice, that is an order. Otherwise
- *   nothing is known.
+ *   nothing is known, but the next pass can count the overdrawn classes exactly (refining.ts).
  *
  * Crashed calls are optional in the search itself, so models need no rule for operations that may never have
  * happened.
@@ -25,12 +25,16 @@ export interface CrashAccounts {
   use(account: number, index: number, invoked: number): number;
   /** Whether everything that is possible with account `b` is possible with `a`. */
   dominates(a: number, b: number): boolean;
-  /** Whether the account never used more crashed calls than there were. */
-  isAffordable(account: number): boolean;
+}
+
+/** Accounts that can tell whether an order is a true one. */
+export interface CountingAccounts extends CrashAccounts {
+  /** The classes of which the account used more calls than there were. */
+  overdrawn(account: number): readonly number[];
 }
 
 /** Counts the used calls of each class. */
-export class ExactAccounts implements CrashAccounts {
+export class ExactAccounts implements CountingAccounts {
   readonly #counts: (readonly number[])[] = [[]];
   readonly #ids = new Map<string, number>([['', NONE_USED]]);
   readonly #after = new StepTable();
@@ -54,8 +58,8 @@ export class ExactAccounts implements CrashAccounts {
     return this.#counts[a].every((used, index) => used <= (other[index] ?? 0));
   }
 
-  isAffordable(): boolean {
-    return true;
+  overdrawn(): readonly number[] {
+    return [];
   }
 
   /** The number of used calls of each class. */
@@ -74,36 +78,58 @@ export class ExactAccounts implements CrashAccounts {
   }
 }
 
-/** One use of a crashed call in a relaxed account. `before` is the account without this use. */
+/** A relaxed account: the last use of a crashed call, and the account `before` it. */
 interface Use {
   readonly before: number;
   readonly index: number;
-  readonly invoked: number;
+  /** Number of uses of this class, including this one. */
+  readonly count: number;
+  readonly isOverdrawn: boolean;
+  /** The cost of all uses, and the exact account of the scarce ones among them. */
+  readonly cost: number;
+  readonly exact: number;
 }
 
-/** Counts all uses together, and remembers them for `isAffordable`. */
-export class RelaxedAccounts implements CrashAccounts {
-  readonly #costs: number[] = [0];
-  readonly #uses: (Use | undefined)[] = [undefined];
+/** The cost of using a call that is not left. Other uses cost 1, so a search prefers a detour to an overdraft. */
+const OVERDRAFT_COST = 1000;
+
+/** Counts the uses of scarce classes exactly, and all others together. */
+export class RelaxedAccounts implements CountingAccounts {
+  readonly #scarce: readonly number[];
+  readonly #exact = new ExactAccounts();
+  readonly #uses: Use[] = [
+    { before: NONE_USED, index: -1, count: 0, isOverdrawn: false, cost: 0, exact: NONE_USED },
+  ];
+
+  constructor(scarce: readonly number[] = []) {
+    this.#scarce = scarce;
+  }
 
   use(account: number, index: number, invoked: number): number {
-    this.#costs.push(this.#costs[account] + 1);
-    return this.#uses.push({ before: account, index, invoked }) - 1;
+    const uses = this.#uses;
+    const place = this.#scarce.indexOf(index);
+    const exact = place === -1 ? uses[account].exact : this.#exact.use(uses[account].exact, place, invoked);
+    if (exact === NOT_LEFT) return NOT_LEFT;
+    let last = account;
+    while (last !== NONE_USED && uses[last].index !== index) last = uses[last].before;
+    const count = uses[last].count + 1;
+    const isOverdrawn = count > invoked;
+    const cost = uses[account].cost + (isOverdrawn ? OVERDRAFT_COST : 1);
+    return uses.push({ before: account, index, count, isOverdrawn, cost, exact }) - 1;
   }
 
   dominates(a: number, b: number): boolean {
-    return this.#costs[a] <= this.#costs[b];
+    const one = this.#uses[a];
+    const other = this.#uses[b];
+    return one.exact === other.exact ? one.cost <= other.cost : this.#exact.dominates(one.exact, other.exact);
   }
 
-  isAffordable(account: number): boolean {
-    const used = new Map<number, number>();
-    const uses: Use[] = [];
-    for (let use = this.#uses[account]; use !== undefined; use = this.#uses[use.before]) uses.push(use);
-    return uses.reverse().every(({ index, invoked }) => {
-      const count = (used.get(index) ?? 0) + 1;
-      used.set(index, count);
-      return count <= invoked;
-    });
+  overdrawn(account: number): readonly number[] {
+    const classes = new Set<number>();
+    for (let at = account; at !== NONE_USED; at = this.#uses[at].before) {
+      if (this.#uses[at].isOverdrawn) classes.add(this.#uses[at].index);
+    }
+    return [...classes];
   }
 }
 
@@ -114,5 +140,4 @@ export class RelaxedAccounts implements CrashAccounts {
 export const unlimitedAccounts: CrashAccounts = {
   use: () => NONE_USED,
   dominates: () => true,
-  isAffordable: () => false,
 };

@@ -12,7 +12,7 @@ import { throttled, type Decision, type Search } from '../search.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { StepTable, UNASKED } from '../step-table.ts';
 import { Configuration, STRONGER, WEAKER } from './configuration.ts';
-import { ExactAccounts, RelaxedAccounts, type CrashAccounts } from './crashes.ts';
+import { ExactAccounts, RelaxedAccounts, type CountingAccounts } from './crashes.ts';
 import { Entries, NO_ENTRY } from './entries.ts';
 import { Moves, NO_SLOT, PASSED_UNSEEN, type Via } from './moves.ts';
 import { hasBit } from './open-calls.ts';
@@ -26,7 +26,7 @@ export class DepthFirst implements Search {
   readonly #machine: StateMachine;
   readonly #options: FrontierOptions;
   readonly #timeline: Timeline;
-  readonly #accounts: CrashAccounts;
+  readonly #accounts: CountingAccounts;
   readonly #moves: Moves;
   readonly #configuration: Configuration;
   readonly #entries: Entries;
@@ -39,7 +39,6 @@ export class DepthFirst implements Search {
   #furthest = NO_ENTRY;
   #furthestMoves = 0;
   #decision: Decision | undefined;
-  #unaffordable = false;
 
   constructor(calls: Calls, machine: StateMachine, options: FrontierOptions) {
     this.name = options.relaxed ? 'frontier (crashes relaxed)' : 'frontier';
@@ -49,7 +48,7 @@ export class DepthFirst implements Search {
     this.#dominance = !options.without.has('dominance');
     this.#timeline = new Timeline(calls, machine, timelineOptions(options));
     this.#moves = new Moves(this.#timeline.open, machine, moveOptions(options, machine));
-    this.#accounts = options.relaxed ? new RelaxedAccounts() : new ExactAccounts();
+    this.#accounts = options.relaxed ? new RelaxedAccounts(options.scarce) : new ExactAccounts();
     this.#configuration = new Configuration(machine, this.#timeline.open, this.#accounts);
     this.#entries = new Entries(this.#timeline.open.words);
     this.#configuration.enter(this.#timeline.entered);
@@ -87,7 +86,7 @@ export class DepthFirst implements Search {
     while (this.#decision === undefined) {
       if (isPaused()) return undefined;
       const depth = this.#path.length - 1;
-      if (depth < 0) this.#decision = this.#unaffordable ? 'undecided' : 'not-linearizable';
+      if (depth < 0) this.#decision = 'not-linearizable';
       else this.#moveOn(this.#path[depth], depth);
     }
     return this.#decision;
@@ -121,8 +120,9 @@ export class DepthFirst implements Search {
     const [timeline, configuration, entries] = [this.#timeline, this.#configuration, this.#entries];
     while (timeline.response !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
     const { position } = timeline;
-    if (timeline.response === NO_CALL && !this.#accounts.isAffordable(configuration.account)) {
-      this.#unaffordable = true;
+    if (timeline.response === NO_CALL && this.#accounts.overdrawn(configuration.account).length > 0) {
+      // This pass can refute nothing any more, and other searches are better at saving crashed calls.
+      this.#decision = 'undecided';
       return;
     }
     configuration.normalize();

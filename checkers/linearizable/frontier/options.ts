@@ -9,6 +9,8 @@ import type { TimelineOptions } from './timeline.ts';
 export interface FrontierOptions {
   /** Crashed calls may be used any number of times: a first pass that may end `undecided`. */
   readonly relaxed: boolean;
+  /** Classes of crashed calls that a relaxed pass counts exactly, by their indices. Default: none. */
+  readonly scarce?: readonly number[];
   /** Reductions to switch off. */
   readonly without: ReadonlySet<Reduction>;
 }

@@ -113,7 +113,11 @@ describe('Decider', () => {
       ...[1, 2].flatMap((value) => [...alone(0, 'write', value), ...alone(1, 'read', null, 7)]),
     ];
     for (const algorithm of ['frontier', 'stream'] as const) {
-      assert.deepEqual(verdict(plain, reads(1), algorithm), [algorithm, 'not-linearizable']);
+      const found = decided(plain, reads(1), { algorithm, without: new Set(['refinement']) });
+      assert.deepEqual(found.kind === 'search' && [found.by, found.decision], [
+        algorithm,
+        'not-linearizable',
+      ]);
       const relaxed = `${algorithm} (crashes relaxed)`;
       assert.deepEqual(verdict(plain, reads(2), algorithm), [relaxed, 'linearizable']);
     }

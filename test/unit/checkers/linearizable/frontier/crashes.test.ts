@@ -28,7 +28,7 @@ describe('ExactAccounts', () => {
     assert.equal(accounts.use(two, 1, 2), NOT_LEFT);
     assert.notEqual(accounts.use(two, 1, 3), NOT_LEFT);
     assert.notEqual(accounts.use(two, 0, 2), NOT_LEFT);
-    assert.equal(accounts.isAffordable(), true);
+    assert.deepEqual(accounts.overdrawn(), []);
   });
 
   it('should prefer the account with no more uses of any class', () => {
@@ -44,7 +44,7 @@ describe('RelaxedAccounts', () => {
   it('should allow any number of uses, and tell afterwards whether there were enough calls', () => {
     const accounts = new RelaxedAccounts();
     const affordable = (uses: readonly number[], invoked: number): boolean =>
-      accounts.isAffordable(after(accounts, uses, invoked));
+      accounts.overdrawn(after(accounts, uses, invoked)).length === 0;
     assert.equal(affordable([0, 1, 0], 1), false);
     assert.equal(affordable([0, 1, 0], 2), true);
     assert.equal(affordable([], 0), true);
@@ -53,9 +53,9 @@ describe('RelaxedAccounts', () => {
   it('should count for each use the calls that had been invoked by then', () => {
     const accounts = new RelaxedAccounts();
     const early = accounts.use(accounts.use(NONE_USED, 0, 1), 0, 1);
-    assert.equal(accounts.isAffordable(accounts.use(early, 0, 3)), false);
+    assert.deepEqual(accounts.overdrawn(accounts.use(early, 0, 3)), [0]);
     const late = accounts.use(accounts.use(NONE_USED, 0, 1), 0, 2);
-    assert.equal(accounts.isAffordable(accounts.use(late, 0, 3)), true);
+    assert.deepEqual(accounts.overdrawn(accounts.use(late, 0, 3)), []);
   });
 
   it('should prefer the account with fewer uses in total', () => {
