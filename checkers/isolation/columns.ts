@@ -32,8 +32,11 @@ export class Ints {
   }
 
   #grow(): void {
-    // The memory grows in place, if the system allows that.
-    this.#values = new Int32Array(this.#values.buffer.transfer(2 * this.#values.byteLength));
+    // Large steps copy less, and room takes no memory until it is used.
+    const full = this.#values;
+    this.#values = new Int32Array(4 * full.length);
+    this.#values.set(full);
+    release(full);
   }
 }
 
@@ -44,13 +47,59 @@ export interface Groups {
   readonly places: Int32Array;
 }
 
-/** Groups the indices of a column by their value, which is below `groups`. Takes linear time. */
+/** Groups the indices of a column by their value, which is below `groups`. Negative values are in no group. */
 export function groupBy(column: Int32Array, groups: number): Groups {
-  const starts = new Int32Array(groups + 1);
-  for (const group of column) starts[group + 1]++;
-  for (let group = 0; group < groups; group++) starts[group + 1] += starts[group];
+  const starts = startsOf(column, groups);
   const next = starts.slice(0, groups);
-  const places = new Int32Array(column.length);
-  for (let place = 0; place < column.length; place++) places[next[column[place]]++] = place;
+  const places = new Int32Array(starts[groups]);
+  for (let place = 0; place < column.length; place++) {
+    if (column[place] >= 0) places[next[column[place]]++] = place;
+  }
   return { starts, places };
+}
+
+/** Where each group would start if the column were sorted, followed by the end of the last group. */
+export function startsOf(column: Int32Array, groups: number): Int32Array {
+  const starts = new Int32Array(groups + 1);
+  for (let place = column.length - 1; place >= 0; place--)
+    if (column[place] >= 0) starts[column[place] + 1]++;
+  for (let group = 0; group < groups; group++) starts[group + 1] += starts[group];
+  return starts;
+}
+
+/**
+ * The values in the order of their groups. With few groups, this is much faster than looking each one up by `places`,
+ * because it reads the values in order.
+ */
+export function sortedBy(column: Int32Array, starts: Int32Array, values: Int32Array): Int32Array {
+  const next = starts.slice();
+  const sorted = new Int32Array(values.length);
+  for (let place = 0; place < column.length; place++) sorted[next[column[place]]++] = values[place];
+  return sorted;
+}
+
+/** The values at these places. */
+export function gather(values: Int32Array, places: Int32Array): Int32Array {
+  const found = new Int32Array(places.length);
+  for (let at = 0; at < places.length; at++) found[at] = values[places[at]];
+  return found;
+}
+
+/** The place of each number in a permutation. */
+export function inverse(permutation: Int32Array): Int32Array {
+  const places = new Int32Array(permutation.length);
+  for (let place = 0; place < permutation.length; place++) places[permutation[place]] = place;
+  return places;
+}
+
+/** The numbers from 0 up to the length. */
+export function counting(length: number): Int32Array {
+  const numbers = new Int32Array(length);
+  for (let number = 0; number < length; number++) numbers[number] = number;
+  return numbers;
+}
+
+/** Frees large columns at once. The garbage collector would leave them until the next ones are allocated too. */
+export function release(...columns: readonly Int32Array[]): void {
+  for (const { buffer } of columns) (buffer as ArrayBuffer).transfer(0);
 }

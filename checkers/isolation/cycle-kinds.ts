@@ -37,8 +37,8 @@ export interface FoundCycle extends CycleName {
 export interface Findings {
   /** The strongest order of transactions that the user asked about. */
   readonly asked: KnownOrder;
-  /** Whether a level is known to hold. If so, no cycle exists that it forbids. */
-  readonly holds: (level: Level) => boolean;
+  /** Whether to look for the cycles that a level forbids. There are none if it holds. */
+  readonly isWanted: (level: Level) => boolean;
   /** Pairs of transactions that lost an update (lost-updates.ts). Such a pair is a cycle too, and is left out here. */
   readonly lost: ReadonlySet<string>;
   /** The parts of the graph that still have cycles once phantom edges are removed (phantoms.ts). */
@@ -50,7 +50,7 @@ export interface Findings {
  * that need neither.
  */
 export function* findCycles(parts: CyclicParts, findings: Findings): Generator<FoundCycle, void> {
-  const { asked, holds, lost, withoutPhantoms } = findings;
+  const { asked, isWanted, lost, withoutPhantoms } = findings;
   /** Each cycle found so far, with all kinds that it implies. */
   const all: { readonly cycle: Cycle; readonly names: ReadonlySet<string> }[] = [];
   const excluded = new Set(lost.size > 0 ? LOST_UPDATE.flatMap(strongerThan) : []);
@@ -59,7 +59,7 @@ export function* findCycles(parts: CyclicParts, findings: Findings): Generator<F
     for (const { cycle, names } of all) known.add(cycle, names);
     for (const { kind, pattern, first, rest } of SEARCHES) {
       const level = FORBIDDEN_BY[kind][order];
-      if (holds(level) || (order !== 'none' && excluded.has(level))) continue;
+      if (!isWanted(level) || (order !== 'none' && excluded.has(level))) continue;
       for (const graph of new Set([withoutPhantoms, parts])) {
         const searched = graph.of(order);
         const hasPredicate = graph !== withoutPhantoms;

@@ -7,12 +7,17 @@
  * cycles may be hidden. The strongest level is checked first, because each answer settles other levels too.
  */
 import type { Validity } from '../../harness/history/checker.ts';
+import { concludeFromCausalPast } from './causal-past.ts';
+import { gather, Ints, inverse } from './columns.ts';
+import { sortNodes } from './graph/sorting.ts';
+import { dependencies } from './graph/dependencies.ts';
+import { cycleIn, unfoldedView, updateView, withLikelyOrder, type View } from './graph/views.ts';
 import { cyclicComponents } from './graph/components.ts';
 import { cyclicPart, wholePart, type Cycle, type CyclicPart } from './graph/cycles.ts';
 import { CyclicParts, SearchedPart } from './graph/cyclic-parts.ts';
 import type { Footprints } from './graph/footprints.ts';
 import { CONCLUDED, edgeOf, GraphBuilder, RW, WR, WW, WW_UNSURE, type Graph } from './graph/graph.ts';
-import { strongerThan, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
+import { levels, strongerThan, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
 import { rulesOf, type PathPattern } from './graph/rules.ts';
 import { allowsNoSingleMiss } from './version-orders/single-misses.ts';
 import type { Transactions } from './versions/transactions.ts';
@@ -23,15 +28,9 @@ import {
   type PosedProblem,
   type SearchedPattern,
 } from './unknown-orders.ts';
-import { findVersionOrders } from './version-orders/index.ts';
+import { findVersionOrders, SIZE_MAX } from './version-orders/index.ts';
 import type { Refutation } from './version-orders/problem.ts';
-import { NO_WRITER } from './versions/versions.ts';
-import {
-  concludeFromReads,
-  concludeFromSessions,
-  concludeFromCausalPast,
-  type Conclusion,
-} from './visibility.ts';
+import { concludeFromReads, concludeFromSessions, Conclusions, type Conclusion } from './visibility.ts';
 
 /** Why a level does not hold. */
 export type Evidence =
@@ -45,59 +44,57 @@ export interface Case {
   readonly transactions: Transactions;
   readonly footprints: Footprints;
   readonly graph: Graph;
+  /** Whether the graph has no anti-dependencies, so that it serves only the weak levels. */
+  readonly lacksMisses: boolean;
   readonly areLists: boolean;
   readonly scale: Scale;
-  readonly remainingMs: () => number;
-}
-
-export interface Decisions {
-  readonly levels: ReadonlyMap<Level, Validity>;
-  /** The evidence against each level that was checked itself. A level that fails because a weaker one does has none. */
-  readonly evidence: ReadonlyMap<Level, Evidence>;
-  /** The transactions on cycles. */
-  readonly parts: CyclicParts;
-}
-
-/** Decides each level. `excluded` has the levels that are already ruled out by wrong reads. */
-export function decideLevels(given: Case, excluded: Iterable<Level>): Decisions {
-  const { graph, transactions } = given;
-  const cyclic = cyclicComponents(graph, rulesOf('all', 'real-time'));
-  const part = cyclicPart(graph, cyclic, transactions.length);
-  const parts = new CyclicParts(part);
-  const verdicts = new Map<Level, Validity>();
-  for (const level of excluded) for (const one of strongerThan(level)) verdicts.set(one, false);
-  const judge = new Judge(given, part, parts);
-  for (const level of given.scale.levels.toReversed()) {
-    if (verdicts.has(level)) continue;
-    const valid = given.remainingMs() > 0 ? judge.isSatisfied(level) : 'unknown';
-    const settled = valid === true ? weakerThan(level) : valid === false ? strongerThan(level) : [level];
-    // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
-    for (const one of settled) if (verdicts.get(one) !== false) verdicts.set(one, valid);
-  }
-  return { levels: verdicts, evidence: judge.evidence, parts };
 }
 
 /** The fraction of the remaining time that one search for version orders may take. */
 const SHARE = 0.4;
 
-class Judge {
+export class Judge {
+  readonly verdicts = new Map<Level, Validity>();
+  /** The evidence against each level that was checked itself. A level that fails because a weaker one does has none. */
   readonly evidence = new Map<Level, Evidence>();
-  readonly #case: Case;
+  /** The transactions on known cycles. `#parts` also has those whose cycles may be hidden. */
+  readonly known: CyclicParts;
   readonly #parts: CyclicParts;
+  readonly #case: Case;
   /** Whether the order of some versions has to be searched for. */
   readonly #isOpen: boolean;
+  #remainingMs = (): number => 0;
 
-  constructor(given: Case, part: CyclicPart, parts: CyclicParts) {
+  /** `excluded` has the levels that are already ruled out by wrong reads. */
+  constructor(given: Case, excluded: readonly Level[]) {
+    const { graph, transactions } = given;
+    const part = cyclicPart(graph, cyclicComponents(graph, rulesOf('all', 'real-time')), transactions.length);
+    for (const level of excluded.flatMap(strongerThan)) this.verdicts.set(level, false);
     this.#case = given;
+    this.known = new CyclicParts(part);
     const { versions } = given.footprints;
     // The versions of registers may contradict each other without any known cycle.
-    const isWhole = !given.areLists && hasUnknownOrder(versions);
-    this.#parts = isWhole ? new CyclicParts(wholePart(given.graph, given.transactions.length), true) : parts;
+    const isWhole = given.lacksMisses || (!given.areLists && hasUnknownOrder(versions));
+    this.#parts = isWhole ? new CyclicParts(wholePart(graph, transactions.length), true) : this.known;
     this.#isOpen = isWhole || (given.areLists && hasUnknownOrderIn(part, versions));
   }
 
-  isSatisfied(level: Level): Validity {
-    const { forbids, order } = this.#case.scale.definitionOf(level);
+  /** Decides those of the levels that were not tried before. Returns whether all have a verdict. */
+  decide(wanted: readonly Level[], remainingMs: () => number): boolean {
+    const { verdicts } = this;
+    this.#remainingMs = remainingMs;
+    for (const level of levels.toReversed()) {
+      if (!wanted.includes(level) || verdicts.has(level)) continue;
+      const valid = remainingMs() > 0 ? this.#isSatisfied(level) : 'unknown';
+      const settled = valid === true ? weakerThan(level) : valid === false ? strongerThan(level) : [level];
+      // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
+      for (const one of settled) if (verdicts.get(one) !== false) verdicts.set(one, valid);
+    }
+    return wanted.every((level) => verdicts.get(level) !== 'unknown');
+  }
+
+  #isSatisfied(level: Level, definedAs = level): Validity {
+    const { forbids, order } = this.#case.scale.definitionOf(definedAs);
     if (this.#parts.of(order).part.nodes === 0) return true;
     switch (forbids) {
       case 'writes':
@@ -112,9 +109,15 @@ class Judge {
         return this.#search(level, forbids, order);
       case 'one-rw':
         return this.#hasNoSingle(level, order);
+      case 'one-later-rw':
+        return (
+          this.#missesNothing(level, 'seen-then-missed', order) && this.#fits(level, unfoldedView, order)
+        );
+      case 'one-reader':
+        return this.#hasNoCycle(level, 'no-rw', order) && this.#fits(level, updateView, order);
       // Lost updates were found earlier (lost-updates.ts), and exclude these levels.
       case 'lost-update':
-        return this.#hasNoCycle(level, 'no-rw', order);
+        return this.#isSatisfied(level, 'read-committed');
       case 'partly-seen-or-lost-update':
         return this.#missesNothing(level, 'partly-seen', order);
       case 'seen-then-missed':
@@ -126,7 +129,7 @@ class Judge {
 
   /** Whether the known dependencies close no cycle of this form. */
   #hasNoCycle(level: Level, pattern: PathPattern, order: KnownOrder): boolean {
-    const searched = this.#parts.of(order);
+    const searched = this.known.of(order);
     const component = searched.componentsOf(pattern, order).at(0);
     if (component === undefined) return true;
     for (const first of [RW, WR, WW, WW_UNSURE]) {
@@ -140,10 +143,18 @@ class Judge {
 
   /** Whether the versions of unknown order can be ordered so that no forbidden cycle arises. */
   #search(level: Level, forbids: SearchedPattern, order: KnownOrder): Validity {
+    if (this.#isTooLarge(order)) return 'unknown';
     const { problem, members, keys } = this.#pose(forbids, order);
     const found = findVersionOrders(problem, this.#limit());
     if (found.valid === false) this.evidence.set(level, { refutation: found.refutation, members, keys });
     return found.valid;
+  }
+
+  /** Posing a problem that the search would refuse takes gigabytes. */
+  #isTooLarge(order: KnownOrder): boolean {
+    const { areLists, footprints } = this.#case;
+    const { writer, reader } = footprints.versions;
+    return this.#parts.of(order).part.nodes + (areLists ? 0 : writer.length + reader.length) > SIZE_MAX;
   }
 
   #pose(forbids: SearchedPattern, order: KnownOrder): PosedProblem {
@@ -161,7 +172,7 @@ class Judge {
 
   /** The time that one search may take. */
   #limit(): () => number {
-    const limitMs = SHARE * this.#case.remainingMs();
+    const limitMs = SHARE * this.#remainingMs();
     const begun = performance.now();
     return () => limitMs - (performance.now() - begun);
   }
@@ -169,16 +180,27 @@ class Judge {
   /** Whether no cycle has exactly one anti-dependency. */
   #hasNoSingle(level: Level, order: KnownOrder): Validity {
     if (!this.#hasNoCycle(level, 'no-rw', order)) return false;
-    const searched = this.#parts.of(order);
-    for (const component of searched.componentsOf('separate-rw', order)) {
-      const rules = rulesOf('separate-rw', order);
-      const cycle = searched.search.in(component, rules, RW, rulesOf('no-rw', order));
-      if (cycle === undefined) continue;
-      this.evidence.set(level, { cycle });
-      return false;
-    }
-    if (searched.search.isExhausted) return 'unknown';
-    return !this.#isOpen || allowsNoSingleMiss(this.#pose('all', order).problem, this.#limit());
+    const known = this.#judge(level, this.known.of(order).singleMiss(order));
+    if (known !== true || !this.#isOpen) return known;
+    if (this.#isTooLarge(order)) return 'unknown';
+    return allowsNoSingleMiss(this.#pose('all', order).problem, this.#limit());
+  }
+
+  /** Whether the view has no forbidden cycle. `unknown` if it has one only in the likely order of the versions. */
+  #fits(level: Level, view: View, order: KnownOrder): Validity {
+    const known = this.#judge(level, cycleIn(view, this.#case, order));
+    if (known !== true || !this.#isOpen) return known;
+    const { transactions } = this.#case;
+    const edges = view === updateView ? updateView(this.#case) : this.#case.graph;
+    const footprints = withLikelyOrder(this.#case, edges, order);
+    const graph = dependencies(transactions, footprints, {}, false);
+    return cycleIn(view, { transactions, footprints, graph }, order) === undefined || 'unknown';
+  }
+
+  #judge(level: Level, cycle: Cycle | 'unknown' | undefined): Validity {
+    if (typeof cycle !== 'object') return cycle ?? true;
+    this.evidence.set(level, { cycle });
+    return false;
   }
 
   /** Whether each transaction reads the writes of all transactions that it sees, or later writes. */
@@ -189,26 +211,22 @@ class Judge {
   ): Validity {
     if (!this.#hasNoCycle(level, 'no-rw', order)) return false;
     const { transactions, footprints } = this.#case;
-    const members = [...this.#parts.of(order).part.original].filter(
-      (node) => node < transactions.length && transactions.tookEffect(node),
-    );
-    members.sort((one, other) => one - other);
-    const conclusions: Conclusion[] = [];
-    const conclude = (conclusion: Conclusion): void => void conclusions.push(conclusion);
+    const { part } = this.#parts.of(order);
+    const conclusions = new Conclusions(footprints);
     if (pattern === 'causal') {
-      if (!concludeFromCausalPast(transactions, footprints, members, conclude)) return 'unknown';
+      if (!concludeFromCausalPast(conclusions, part, order, this.#remainingMs)) return 'unknown';
     } else {
-      concludeFromReads(footprints, members, pattern === 'seen-then-missed', conclude);
-      if (pattern === 'partly-seen' && order === 'session') {
-        concludeFromSessions(transactions, footprints, members, conclude);
-      }
+      const members = membersOf(part, transactions);
+      concludeFromReads(conclusions, members, pattern === 'seen-then-missed');
+      if (pattern === 'partly-seen' && order === 'session')
+        concludeFromSessions(conclusions, transactions, members);
     }
-    const missed = conclusions.find(({ later }) => later === NO_WRITER);
+    const { missed } = conclusions;
     if (missed !== undefined) {
       this.#addMissed(level, missed, order);
       return false;
     }
-    return conclusions.length === 0 || this.#agree(level, conclusions, order);
+    return conclusions.read.length === 0 || this.#agree(level, conclusions, order);
   }
 
   /** Records that the reader missed a version written by a transaction that it saw. */
@@ -221,19 +239,34 @@ class Judge {
   }
 
   /** Whether the conclusions contradict neither each other nor the dependencies. */
-  #agree(level: Level, conclusions: readonly Conclusion[], order: KnownOrder): boolean {
+  #agree(level: Level, conclusions: Conclusions, order: KnownOrder): boolean {
     const whole = this.#parts.of(order).part;
-    const builder = GraphBuilder.from(whole);
-    // Only registers yield conclusions, and for them the part is the whole graph.
-    for (const { earlier, later } of conclusions) builder.add(earlier, later, CONCLUDED);
-    const graph = builder.end();
     const rules = rulesOf('no-rw', order);
+    const earlier = conclusions.earlier.values;
+    const later = gather(conclusions.footprints.reads.source, conclusions.read.values);
+    // Only registers yield conclusions, and for them the part is the whole graph. Often the first order fits them all.
+    const rank = inverse(sortNodes(whole, rules));
+    let fitting = 0;
+    while (fitting < later.length && rank[earlier[fitting]] < rank[later[fitting]]) fitting++;
+    if (fitting === later.length) return true;
+    const builder = GraphBuilder.from(whole, later.length);
+    for (let at = 0; at < later.length; at++) builder.add(earlier[at], later[at], CONCLUDED);
+    const graph = builder.end();
     const cyclic = cyclicComponents(graph, rules);
     if (cyclic.length === 0) return true;
     const part = cyclicPart(graph, cyclic.slice(0, 1), whole.transactions);
     const component = part.original.map((_, node) => node);
     const cycle = new SearchedPart(part).search.in(component, rules, CONCLUDED);
-    if (cycle !== undefined) this.evidence.set(level, { cycle, conclusions });
+    if (cycle !== undefined) this.evidence.set(level, { cycle, conclusions: conclusions.behind(cycle) });
     return false;
   }
+}
+
+/** The transactions of the part that took effect, in ascending order. */
+function membersOf({ original }: CyclicPart, transactions: Transactions): Int32Array {
+  const members = new Ints(original.length);
+  original.forEach((node) => {
+    if (node < transactions.length && transactions.tookEffect(node)) members.push(node);
+  });
+  return members.values.sort();
 }

@@ -1,6 +1,7 @@
 /** Reasons for the verdict `unknown` on a history that has none of the requested anomalies. */
 import { formatCount } from '../../harness/base/words.ts';
 import type { Examined } from '../../harness/history/checker.ts';
+import { isCycle } from './anomalies.ts';
 import { isOrder, kindOf, ONWARD, type Graph } from './graph/graph.ts';
 import { weakerThan } from './levels.ts';
 import type { Question } from './question.ts';
@@ -46,13 +47,23 @@ export function doubtOf(judged: Judged): string | null {
     : null;
 }
 
-function missingIn({ transactions: { returned }, examined, graph, question }: Judged): string | undefined {
+function missingIn({
+  transactions: { returned },
+  examined,
+  graph,
+  question,
+  anomalies,
+}: Judged): string | undefined {
   if (!returned.values.some((end) => end !== NEVER && end !== ABORTED)) return 'no transaction committed';
   if (examined.judged === 0) return 'no transaction read anything';
-  // Process order and real time alone tell us nothing about what transactions did.
-  const isDependency = (edge: number): boolean => !isOrder(kindOf(edge)) && kindOf(edge) !== ONWARD;
-  const isMissing = question.needsDependencies && !graph.edges.some(isDependency);
-  return isMissing ? 'no transaction depends on another one' : undefined;
+  // The intermediate read of a list is a cycle without any edge in the graph.
+  const areRelated = hasDependency(graph) || anomalies.some(({ name }) => isCycle(name));
+  return question.needsDependencies && !areRelated ? 'no transaction depends on another one' : undefined;
+}
+
+/** Process order and real time alone tell us nothing about what transactions did. */
+export function hasDependency({ edges }: Graph): boolean {
+  return edges.some((edge) => !isOrder(kindOf(edge)) && kindOf(edge) !== ONWARD);
 }
 
 /** Whether the history may hide a requested kind of cycle, because every order of some writes closes a cycle. */

@@ -5,26 +5,24 @@
  * reads tell how the transactions depend on each other, and each level forbids certain cycles of dependencies.
  *
  * A history passes through these files: recorder.ts records its transactions; lists.ts, registers.ts and predicates.ts
- * in versions/ find the versions of each key; graph/dependencies.ts builds the graph; decide.ts checks each level, and
- * version-orders/ searches for the order of versions where the reads do not tell it; cycle-kinds.ts looks for cycles to
- * show; and explain.ts puts them into words.
+ * in versions/ find the versions of each key; scope.ts chooses the work that the question needs; graph/dependencies.ts
+ * builds the graph; decide.ts checks each level, and version-orders/ searches for the order of versions where the reads
+ * do not tell it; cycle-kinds.ts looks for cycles to show; and explain.ts puts them into words.
  */
 import type { Examined, Validity } from '../../harness/history/checker.ts';
-import type { Operation } from '../../harness/history/operation.ts';
+import type { Operation, StepSink } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { findCycles } from './cycle-kinds.ts';
-import { decideLevels } from './decide.ts';
-import { dependencies } from './graph/dependencies.ts';
 import { doubtOf, examinedIn } from './doubts.ts';
 import { Explainer } from './explain.ts';
 import { Footprints } from './graph/footprints.ts';
 import { levels, strongestOf, TIMED, TIMELESS, weakestOf, type Level } from './levels.ts';
-import { findLostUpdates } from './lost-updates.ts';
 import { Phantoms } from './phantoms.ts';
-import { TransactionRecorder, type ObjectKind, type Recorded } from './recorder.ts';
+import { StepRecorder, TransactionRecorder, type ObjectKind, type Recorded } from './recorder.ts';
 import { questionOf } from './question.ts';
 import { AnomalyReport, type Anomaly, type Violation } from './report.ts';
+import { decideQuestion, findingsOf, levelsOf } from './scope.ts';
 import { summaryOf } from './summary.ts';
 import type { ContentOptions } from './versions/transactions.ts';
 
@@ -41,6 +39,11 @@ export interface IsolationOptions {
   readonly isTimed?: boolean;
   /** Default: one minute. */
   readonly timeoutMs?: number;
+  /**
+   * The time for the levels that `consistency` does not name; they may stay `unknown`. With 0, a weak level takes far
+   * less time and memory. Default: all the time that is left.
+   */
+  readonly othersMs?: number;
 }
 
 export interface IsolationResult {
@@ -87,43 +90,50 @@ export async function recordTransactions(
   return recorder.end();
 }
 
+/** Like `recordTransactions`, for a reader that gives single steps. */
+export async function recordSteps(
+  read: (sink: StepSink) => Promise<void>,
+  options: ContentOptions,
+): Promise<Recorded> {
+  const recorder = new StepRecorder(options);
+  await read(recorder);
+  return recorder;
+}
+
 /** Checks transactions that were recorded before. */
 export function judgeTransactions(
   { transactions, kind, contents }: Recorded,
   options: IsolationOptions,
 ): IsolationResult {
   const begun = performance.now();
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, isTimed = true, assume = {} } = options;
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, isTimed = true, assume = {}, othersMs = Infinity } = options;
   const scale = isTimed ? TIMED : TIMELESS;
   const question = questionOf(options, scale);
   const versions = contents.versions();
   const footprints = new Footprints(versions, transactions.length);
-  const lost = findLostUpdates(transactions, footprints);
   const areLists = kind === 'list-append';
-  const graph = dependencies(transactions, footprints, assume, isTimed);
-  const findings = transactions.findings.kinds.map((found) => {
-    return { ...found, excludes: found.excludes.map((level) => scale.nameOf(level) ?? level) };
-  });
   const remainingMs = (): number => timeoutMs - (performance.now() - begun);
-  const decisions = decideLevels(
-    { transactions, footprints, graph, areLists, scale, remainingMs },
-    findings.flatMap(({ excludes }) => excludes),
-  );
-  const phantoms = new Phantoms(transactions, footprints, decisions.parts);
+  const inquiry = { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs };
+  const { judge, graph, lost } = decideQuestion(inquiry);
+  const phantoms = new Phantoms(transactions, footprints, judge.known);
   const report = new AnomalyReport(
     new Explainer(transactions, footprints, contents, areLists),
     question.order,
     phantoms,
   );
-  for (const found of findings) report.addFindings(found);
-  const cycles = findCycles(decisions.parts, {
+  for (const found of findingsOf(inquiry)) report.addFindings(found);
+  const isAnswered =
+    othersMs === 0 &&
+    question.asked.length > 0 &&
+    question.asked.every((level) => judge.verdicts.get(level) === true);
+  const cycles = findCycles(judge.known, {
     asked: question.order,
-    holds: (level) => decisions.levels.get(scale.nameOf(level) ?? level) === true,
+    isWanted: (level) => !isAnswered && judge.verdicts.get(scale.nameOf(level) ?? level) !== true,
     lost,
     withoutPhantoms: phantoms.others,
   });
   for (const found of cycles) report.addCycle(found, found.cycle);
-  const decided = phantoms.allow(decisions.levels, scale);
+  const decided = phantoms.allow(judge.verdicts, scale);
   const verdicts = Object.fromEntries(
     levels.map((level) => {
       const verdict = decided.get(scale.nameOf(level) ?? level) ?? 'unknown';
@@ -131,11 +141,11 @@ export function judgeTransactions(
     }),
   ) as Record<Level, Validity>;
   const having = (valid: Validity): readonly Level[] =>
-    scale.levels.filter((level) => verdicts[level] === valid);
+    levelsOf(inquiry).filter((level) => verdicts[level] === valid);
   const { anomalies } = report;
   const valid = question.judge(verdicts, anomalies);
   const violated = weakestOf(having(false)).map((level) =>
-    report.violation(level, decisions.evidence.get(level)),
+    report.violation(level, judge.evidence.get(level)),
   );
   const examined = examinedIn(transactions);
   const why =

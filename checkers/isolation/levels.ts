@@ -33,8 +33,12 @@ export type Pattern =
   | 'partly-seen-or-lost-update'
   /** One rw, and otherwise wr and order. */
   | 'causal'
+  /** Exactly one rw, from a read after the step at which the cycle enters its transaction. */
+  | 'one-later-rw'
   /** Exactly one rw. */
   | 'one-rw'
+  /** At most one rw from a transaction that writes nothing. */
+  | 'one-reader'
   /** Each rw comes right after a wr or an order edge. */
   | 'prefix'
   /** No rw right after another one. */
@@ -63,12 +67,29 @@ export const LEVELS = {
   'cursor-stability': define('lost-update', 'none', 'read-committed'),
   'read-atomic': define('partly-seen', 'none', 'monotonic-atomic-view'),
   'update-atomic': define('partly-seen-or-lost-update', 'none', 'read-atomic', 'cursor-stability'),
-  'consistent-view': define('one-rw', 'none', 'cursor-stability'),
+  'causal-cerone': define('causal', 'none', 'read-atomic'),
+  'monotonic-view': define('one-later-rw', 'none', 'read-committed'),
+  'consistent-view': define('one-rw', 'none', 'cursor-stability', 'monotonic-view'),
+  // It differs from consistent view only by the start times that a database chooses, and no history shows these.
+  'forward-consistent-view': define('one-rw', 'none', 'consistent-view'),
+  'update-serializable': define('one-reader', 'none', 'forward-consistent-view'),
   'repeatable-read': define('all', 'none', 'cursor-stability', 'monotonic-atomic-view'),
-  'parallel-snapshot-isolation': define('one-rw', 'none', 'update-atomic', 'consistent-view'),
-  prefix: define('prefix', 'none', 'read-atomic'),
-  'snapshot-isolation': define('separate-rw', 'none', 'parallel-snapshot-isolation', 'prefix'),
-  serializable: define('all', 'none', 'repeatable-read', 'snapshot-isolation'),
+  'parallel-snapshot-isolation': define(
+    'one-rw',
+    'none',
+    'update-atomic',
+    'consistent-view',
+    'causal-cerone',
+  ),
+  prefix: define('prefix', 'none', 'causal-cerone'),
+  'snapshot-isolation': define(
+    'separate-rw',
+    'none',
+    'parallel-snapshot-isolation',
+    'prefix',
+    'forward-consistent-view',
+  ),
+  serializable: define('all', 'none', 'repeatable-read', 'snapshot-isolation', 'update-serializable'),
   'strong-session-read-uncommitted': define('writes', 'session', 'read-uncommitted'),
   'strong-session-read-committed': define(
     'no-rw',
@@ -76,7 +97,7 @@ export const LEVELS = {
     'read-committed',
     'strong-session-read-uncommitted',
   ),
-  causal: define('causal', 'session', 'strong-session-read-committed', 'read-atomic'),
+  causal: define('causal', 'session', 'strong-session-read-committed', 'causal-cerone'),
   'strong-session-snapshot-isolation': define('separate-rw', 'session', 'snapshot-isolation', 'causal'),
   'strong-session-serializable': define(
     'all',
@@ -109,11 +130,26 @@ export type Level = keyof typeof LEVELS;
 
 export const levels = Object.keys(LEVELS) as Level[];
 
+/** Few databases promise these levels, so they are decided only for a user who asks for them. */
+const RARE: readonly Level[] = [
+  'causal-cerone',
+  'monotonic-view',
+  'forward-consistent-view',
+  'update-serializable',
+];
+const usual = levels.filter((level) => !RARE.includes(level));
+
+const WEAKER = Object.fromEntries(
+  levels.map((level) => {
+    const found = new Set<Level>([level]);
+    for (const one of found) for (const implied of LEVELS[one].implies) found.add(implied as Level);
+    return [level, [...found]];
+  }),
+);
+
 /** The level, and all levels that it implies. */
 export function weakerThan(level: Level): readonly Level[] {
-  const found = new Set<Level>([level]);
-  for (const one of found) for (const implied of LEVELS[one].implies) found.add(implied as Level);
-  return [...found];
+  return WEAKER[level];
 }
 
 /** The level, and all levels that imply it. */
@@ -133,6 +169,7 @@ export function strongestOf(some: readonly Level[]): readonly Level[] {
 
 /** The levels that a kind of history can tell apart, and what each of them forbids in such a history. */
 export interface Scale {
+  /** The levels that a full answer covers. */
   readonly levels: readonly Level[];
   /** The level that is checked if the user names none. */
   readonly strongest: Level;
@@ -142,7 +179,7 @@ export interface Scale {
 }
 
 export const TIMED: Scale = {
-  levels,
+  levels: usual,
   strongest: 'strict-serializable',
   definitionOf: (level) => LEVELS[level],
   nameOf: (level) => level,
@@ -153,8 +190,8 @@ export const TIMED: Scale = {
  * session order at every level. What they call read committed is monotonic atomic view here.
  */
 export const TIMELESS: Scale = {
-  // Cursor stability is left out, because it does not imply this scale's read committed.
-  levels: levels.filter((level) => !/^(strong|strict|monotonic|cursor)-/.test(level)),
+  // These tools have no cursor stability. On request, it is this scale's read committed without lost updates.
+  levels: usual.filter((level) => !/^(strong|strict|monotonic|cursor)-/.test(level)),
   strongest: 'serializable',
   definitionOf: (level) => ({
     forbids: LEVELS[level === 'read-committed' ? 'monotonic-atomic-view' : level].forbids,
@@ -162,6 +199,7 @@ export const TIMELESS: Scale = {
   }),
   nameOf(level) {
     if (LEVELS[level].order === 'real-time') return undefined;
+    if (level === 'causal-cerone') return 'causal';
     return level === 'monotonic-atomic-view'
       ? 'read-committed'
       : (level.replace(/^strong-session-/, '') as Level);

@@ -44,7 +44,8 @@ function forEachLost(
 ): void {
   const { steps, keys } = transactions;
   const seenAt = new Int32Array(steps.key.length).fill(NONE);
-  for (const [read, step] of versions.readStep.entries()) seenAt[step] = versions.seen[read];
+  for (let read = 0; read < versions.seen.length; read++)
+    seenAt[versions.readStep[read]] = versions.seen[read];
   /** For each version, the first transaction that replaced it. */
   const replaced = new Int32Array(versions.writer.length).fill(NONE);
   /** For each key, the last transaction that used it, and the version that this transaction read before writing. */

@@ -3,7 +3,7 @@
  * write in the history tells the kind of object. Registers may turn out later to have predicate reads.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { type Operation, isClient, requireNumber } from '../../harness/history/operation.ts';
+import { type Operation, type StepSink, isClient, requireNumber } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import { Lists } from './versions/lists.ts';
@@ -106,12 +106,7 @@ export class TransactionRecorder {
   }
 
   #invoke(entry: Operation, process: number): void {
-    const { transactions } = this;
-    const transaction = transactions.process.push(process);
-    transactions.invoked.push(entry.index);
-    transactions.returned.push(NEVER);
-    transactions.firstStep.push(0);
-    transactions.endStep.push(0);
+    const transaction = this.transactions.add(process, entry.index, NEVER);
     const open = this.#open.get(process);
     if (open === undefined) this.#open.set(process, { transaction, entry });
     else [open.transaction, open.entry] = [transaction, entry];
@@ -168,6 +163,35 @@ export class TransactionRecorder {
         ? `operation ${index}: a transaction takes r, w and append, not ${show(f)}`
         : `operation ${index}: this history has transactions that write and others that append; check each kind alone`,
     );
+  }
+}
+
+/** Records transactions on registers that a reader gives step by step. */
+export class StepRecorder implements StepSink, Recorded {
+  readonly transactions = new Transactions();
+  readonly kind = 'rw-register';
+  readonly contents: Registers;
+  #transaction = 0;
+  #hasCommitted = false;
+
+  constructor(options: ContentOptions) {
+    this.contents = new Registers(this.transactions, options);
+  }
+
+  begin(process: number, hasCommitted: boolean): void {
+    const invoked = 2 * this.transactions.length;
+    this.#transaction = this.transactions.add(process, invoked, hasCommitted ? invoked + 1 : ABORTED);
+    this.#hasCommitted = hasCommitted;
+  }
+
+  step(isWrite: boolean, name: Json, value: Json): void {
+    const { transactions, contents } = this;
+    const transaction = this.#transaction;
+    const key = transactions.keys.idOf(name);
+    if (isWrite) contents.write(transaction, key, value);
+    else if (this.#hasCommitted) contents.read(transaction, key, value);
+    else transactions.addStep(transaction, key, ASKED, 0);
+    transactions.endStep.set(transaction, transactions.steps.key.length);
   }
 }
 

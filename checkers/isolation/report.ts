@@ -5,7 +5,7 @@ import type { Evidence } from './decide.ts';
 import type { DependencyEvidence, Explainer, Naming, TransactionEvidence } from './explain.ts';
 import { EXPLAINED, type FindingKind } from './findings.ts';
 import { CONCLUDED, isOrder, SESSION } from './graph/graph.ts';
-import { weakerThan, type KnownOrder, type Level } from './levels.ts';
+import { LEVELS, weakerThan, type KnownOrder, type Level } from './levels.ts';
 import type { Phantoms } from './phantoms.ts';
 import { ORDER, type Refutation } from './version-orders/problem.ts';
 import type { Conclusion } from './visibility.ts';
@@ -78,7 +78,7 @@ export class AnomalyReport {
     if (shown !== undefined) return { level, anomaly: shown.name, example: shown.examples[0] };
     if (evidence === undefined) return { level, anomaly: 'no-version-order', example: SINGLE_MISS };
     if ('conclusions' in evidence) {
-      const anomaly = level === 'causal' ? 'causality-violation' : 'fractured-read';
+      const anomaly = LEVELS[level].forbids === 'causal' ? 'causality-violation' : 'fractured-read';
       return { level, anomaly, example: this.#cycle(evidence.cycle, evidence.conclusions) };
     }
     if ('cycle' in evidence) {

@@ -25,7 +25,9 @@ export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
     return valid ? 'The history has none of these anomalies.' : `The history has ${listed(found)}.`;
   }
   const answer = valid ? `satisfies ${listed(asked)}` : `does not satisfy ${listed(asked, 'or')}`;
-  return `The history ${answer}.${othersOf(outcome)}`;
+  const named = [...outcome.strongest, ...outcome.violated.map(({ level }) => level)];
+  const isAll = !outcome.isComplete && named.every((level) => asked.includes(level));
+  return `The history ${answer}.${isAll ? '' : othersOf(outcome)}`;
 }
 
 /** Which other levels hold, and which do not. */

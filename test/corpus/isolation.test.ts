@@ -34,6 +34,17 @@ const GARBAGE: ReadonlySet<string> = new Set([
   'rw-register/scc-sort-bug.json',
 ]);
 
+/** Histories for which we report other names than the recorded ones, with the same verdict. */
+const OTHER_NAMES: Readonly<Record<string, string>> = {
+  // Elle reports the two transactions again as G2-item.
+  'list-append/lost-update.json': 'lost-update',
+  // Elle's search for this cycle times out.
+  'list-append/huge-scc.json': 'G-single-item-realtime',
+  // Only the exit code was recorded.
+  'list-append/paper-example.json': 'G-single-item',
+  'list-append/gh-30.json': 'G2-item',
+};
+
 /** Elle's remark on a history without dependencies. */
 const NO_GRAPH = 'empty-transaction-graph';
 /** Elle found that there is a cycle, but not which. Here it has a name. */
@@ -52,53 +63,56 @@ function argumentsFor(options: string): string[] {
 
 describe('splitbrain check of transactions', function () {
   this.timeout(60_000);
-  describeCorpus('the corpus', {
-    "should give Elle's verdicts and anomalies": async (directory) => {
-      const rows = expectedRows('elle');
-      assert.ok(rows.length > 0);
-      const place = join(directory, 'elle');
-      const results = await runCommandLines(
-        rows.map(({ file = '', options = '' }) => [
-          'check',
-          join(place, file),
-          '--json',
-          ...argumentsFor(options),
-        ]),
-      );
-      for (const [number, { file = '', options, elevalid = '', anomaly_types = '' }] of rows.entries()) {
-        const { code, stdout, stderr } = results[number];
-        const said = `${file} ${options}\n${stdout}${stderr}`;
-        const { anomalies } = JSON.parse(stdout).result;
-        const found = anomalies.filter(({ isForbidden }) => isForbidden).map(({ name }) => name);
-        const recorded = anomaly_types.split(',').filter((name) => name !== '' && name !== NO_GRAPH);
-        const isGarbage = GARBAGE.has(file);
-        assert.equal(code, isGarbage ? 1 : EXIT_CODES[elevalid], said);
-        const named = recorded.filter((name) => !isUnnamed(name));
-        if (isGarbage) named.push('garbage-read');
-        const others = found.filter((name) => !named.includes(name));
-        assert.deepEqual(
-          named.filter((name) => !found.includes(name)),
-          [],
-          said,
+  for (const folder of ['.', 'more'])
+    describeCorpus(join('corpus', folder), {
+      "should give Elle's verdicts and anomalies": async (directory) => {
+        const rows = expectedRows(join(folder, 'elle'));
+        assert.ok(rows.length > 0);
+        const place = join(directory, folder, 'elle');
+        const results = await runCommandLines(
+          rows.map(({ file = '', options = '' }) => [
+            'check',
+            join(place, file),
+            '--json',
+            ...argumentsFor(options),
+          ]),
         );
-        if (!isGarbage) assert.equal(others.length, recorded.length - named.length, said);
-      }
-    },
-    'should give the verdicts on weak and strong levels': async (directory) => {
-      const questions = expectedRows('transactions').flatMap(({ file = '', ...row }) =>
-        Object.entries(LEVELS)
-          .filter(([column]) => row[column] !== '?')
-          .map(([column, level]) => ({ file, level, code: EXIT_CODES[row[column] ?? ''] })),
-      );
-      assert.ok(questions.length > 0);
-      const place = join(directory, 'transactions');
-      const results = await runCommandLines(
-        questions.map(({ file, level }) => ['check', join(place, file), '--consistency', level]),
-      );
-      for (const [number, { file, level, code }] of questions.entries()) {
-        const { stdout = '', stderr = '', ...result } = results[number] ?? {};
-        assert.equal(result.code, code, `${file} ${level}\n${stdout}${stderr}`);
-      }
-    },
-  });
+        for (const [number, { file = '', options, elevalid = '', anomaly_types = '' }] of rows.entries()) {
+          const { code, stdout, stderr } = results[number];
+          const said = `${file} ${options}\n${stdout}${stderr}`;
+          const { anomalies } = JSON.parse(stdout).result;
+          const found = anomalies.filter(({ isForbidden }) => isForbidden).map(({ name }) => name);
+          const recorded = (OTHER_NAMES[file] ?? anomaly_types)
+            .split(',')
+            .filter((name) => name !== '' && name !== NO_GRAPH);
+          const isGarbage = GARBAGE.has(file);
+          assert.equal(code, isGarbage ? 1 : EXIT_CODES[elevalid], said);
+          const named = recorded.filter((name) => !isUnnamed(name));
+          if (isGarbage) named.push('garbage-read');
+          const others = found.filter((name) => !named.includes(name));
+          assert.deepEqual(
+            named.filter((name) => !found.includes(name)),
+            [],
+            said,
+          );
+          if (!isGarbage) assert.equal(others.length, recorded.length - named.length, said);
+        }
+      },
+      'should give the verdicts on weak and strong levels': async (directory) => {
+        const questions = expectedRows(join(folder, 'transactions')).flatMap(({ file = '', ...row }) =>
+          Object.entries(LEVELS)
+            .filter(([column]) => row[column] !== '?')
+            .map(([column, level]) => ({ file, level, code: EXIT_CODES[row[column] ?? ''] })),
+        );
+        assert.ok(questions.length > 0);
+        const place = join(directory, folder, 'transactions');
+        const results = await runCommandLines(
+          questions.map(({ file, level }) => ['check', join(place, file), '--consistency', level]),
+        );
+        for (const [number, { file, level, code }] of questions.entries()) {
+          const { stdout = '', stderr = '', ...result } = results[number] ?? {};
+          assert.equal(result.code, code, `${file} ${level}\n${stdout}${stderr}`);
+        }
+      },
+    });
 });

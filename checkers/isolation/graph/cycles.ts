@@ -3,7 +3,7 @@
  * from the edges that define the kind of cycle, such as its only anti-dependency.
  */
 import { follow, nodeOf, type Rules } from './components.ts';
-import { Ints } from '../columns.ts';
+import { counting, Ints } from '../columns.ts';
 import { edgeOf, kindOf, ONWARD, targetOf, type Graph } from './graph.ts';
 
 /** An edge between two transactions, with the junctions between them left out. */
@@ -74,7 +74,7 @@ export function cyclicPart(
 
 /** The whole graph, for histories in which a cycle may be hidden anywhere. */
 export function wholePart(graph: Graph, transactions: number): CyclicPart {
-  const original = Int32Array.from({ length: graph.nodes }, (_, node) => node);
+  const original = counting(graph.nodes);
   return { ...graph, original, component: new Int32Array(graph.nodes), components: 1, transactions };
 }
 

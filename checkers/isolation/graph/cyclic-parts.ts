@@ -3,7 +3,8 @@
  * cycles, so each part is cut out of the next larger one. Components are cached once they are found.
  */
 import { cyclicComponents } from './components.ts';
-import { CycleSearch, cyclicPart, type CyclicPart } from './cycles.ts';
+import { CycleSearch, cyclicPart, type Cycle, type CyclicPart } from './cycles.ts';
+import { RW } from './graph.ts';
 import type { KnownOrder } from '../levels.ts';
 import { rulesOf, type PathPattern } from './rules.ts';
 
@@ -29,6 +30,15 @@ export class SearchedPart {
     const known = this.#found.get(name) ?? cyclicComponents(this.part, rulesOf(pattern, order));
     this.#found.set(name, known);
     return known;
+  }
+
+  /** A cycle with exactly one anti-dependency. `unknown` if the search reached its limit. */
+  singleMiss(order: KnownOrder): Cycle | 'unknown' | undefined {
+    for (const component of this.componentsOf('separate-rw', order)) {
+      const cycle = this.search.in(component, rulesOf('separate-rw', order), RW, rulesOf('no-rw', order));
+      if (cycle !== undefined) return cycle;
+    }
+    return this.search.isExhausted ? 'unknown' : undefined;
   }
 }
 

@@ -28,6 +28,22 @@ export function dependencies(
   return graph.end();
 }
 
+/**
+ * The graph of registers for the weak levels, which forbid no cycle for its anti-dependencies alone. It leaves these
+ * out, because each reader of an initial value has one to every writer of that key.
+ */
+export function readsFrom(transactions: Transactions, { reads }: Footprints, isTimed: boolean): Graph {
+  const { starts, source } = reads;
+  const graph = new GraphBuilder(transactions.length, source.length + 4 * transactions.length);
+  for (let reader = 0, read = 0; reader < transactions.length; reader++) {
+    for (; read < starts[reader + 1]; read++)
+      if (source[read] !== NO_WRITER) graph.add(source[read], reader, WR);
+  }
+  addSessions(graph, transactions);
+  if (isTimed) addRealTime(graph, transactions);
+  return graph.end();
+}
+
 function addVersions(graph: GraphBuilder, transactions: Transactions, versions: Versions): void {
   const { keys, first, ordered, writer } = versions;
   /** For each version, the writer of the latest version up to it. `next` has the first writer after it. */

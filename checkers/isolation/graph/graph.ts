@@ -5,7 +5,7 @@
  * keep the number of edges linear, such edges meet in junctions: auxiliary nodes that are not transactions. The edge
  * into a junction has the relation's kind, and the edge out of it is `ONWARD`.
  */
-import { Ints } from '../columns.ts';
+import { Ints, release, sortedBy, startsOf } from '../columns.ts';
 
 /** One transaction wrote a version, and the other wrote a later one. */
 export const WW = 0;
@@ -60,8 +60,9 @@ export class GraphBuilder {
     this.#edges = new Ints(edges);
   }
 
-  static from({ nodes, starts, edges }: Graph): GraphBuilder {
-    const builder = new GraphBuilder(nodes, edges.length);
+  /** Begins with the edges of a graph, and with room for some more. */
+  static from({ nodes, starts, edges }: Graph, more: number): GraphBuilder {
+    const builder = new GraphBuilder(nodes, edges.length + more);
     for (let node = 0; node < nodes; node++) {
       for (let at = starts[node]; at < starts[node + 1]; at++) {
         builder.#from.push(node);
@@ -88,16 +89,13 @@ export class GraphBuilder {
     } else this.#join(from, to, kind);
   }
 
+  /** The builder cannot be used afterwards. */
   end(): Graph {
     const nodes = this.#nodes;
     const from = this.#from.values;
-    const given = this.#edges.values;
-    const starts = new Int32Array(nodes + 1);
-    for (const node of from) starts[node + 1]++;
-    for (let node = 0; node < nodes; node++) starts[node + 1] += starts[node];
-    const next = starts.slice(0, nodes);
-    const edges = new Int32Array(given.length);
-    for (let place = 0; place < given.length; place++) edges[next[from[place]]++] = given[place];
+    const starts = startsOf(from, nodes);
+    const edges = sortedBy(from, starts, this.#edges.values);
+    release(from, this.#edges.values);
     return { nodes, starts, edges };
   }
 

@@ -23,7 +23,7 @@ import { Search, type Outcome } from './search.ts';
 export * from './problem.ts';
 
 /** Largest number of nodes and edges in the graph. They take about a gigabyte. */
-const SIZE_MAX = 2 ** 24;
+export const SIZE_MAX = 2 ** 24;
 
 /** For each attempt, how far apart two transactions may be in the likely order and still be swapped. */
 const SLACKS = [128, 1024, 8192];

@@ -8,7 +8,7 @@
  */
 import { equal, type Json } from '../../../harness/base/json.ts';
 import type { Values } from '../../common/values.ts';
-import { groupBy, Ints, type Groups } from '../columns.ts';
+import { groupBy, Ints, sortedBy, type Groups } from '../columns.ts';
 import { ReadFindings } from './read-findings.ts';
 import { READ, WRITE, type Transactions } from './transactions.ts';
 import { NO_WRITER, VersionBuilder, type Versions } from './versions.ts';
@@ -89,10 +89,10 @@ class ListVersions {
     this.#findings = new ReadFindings(transactions, 'appended');
     const { key, f, transaction, argument } = transactions.steps;
     this.#groups = groupBy(key.values, transactions.keys.size);
-    const { places } = this.#groups;
-    this.#f = places.map((step) => f.at(step));
-    this.#by = places.map((step) => transaction.at(step));
-    this.#argument = places.map((step) => argument.at(step));
+    const { starts } = this.#groups;
+    this.#f = sortedBy(key.values, starts, f.values);
+    this.#by = sortedBy(key.values, starts, transaction.values);
+    this.#argument = sortedBy(key.values, starts, argument.values);
     this.#place = new Int32Array(transactions.steps.key.length);
     // Reads may show elements that no transaction appended. They need numbers too.
     for (const { longest, strays } of lists.states) {

@@ -37,6 +37,16 @@ export class ReadFindings {
     this.#transactions.findings.add('G1b', ['read-committed'], [reader, writer], () => {
       return `T1 read ${show(value)} from ${this.#name(key)} before T2, which ${this.#wrote} it, ${next}`;
     });
+    if (this.#wrote !== 'appended') return;
+    // As in Elle, each element counts as a version. So the reader comes both after the writer and before it.
+    this.#transactions.findings.add(
+      'G-single-item',
+      ['consistent-view', 'repeatable-read'],
+      [reader, writer],
+      () => {
+        return `T1 read the ${show(value)} that T2 appended to ${this.#name(key)}, but not the next element of T2`;
+      },
+    );
   }
 
   future(key: number, reader: number, value: Json): void {

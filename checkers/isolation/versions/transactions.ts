@@ -59,6 +59,15 @@ export class Transactions {
     return returned === NEVER ? this.#observed.has(transaction) : returned !== ABORTED;
   }
 
+  /** Adds a transaction without steps, and returns its number. */
+  add(process: number, invoked: number, returned: number): number {
+    this.invoked.push(invoked);
+    this.returned.push(returned);
+    this.firstStep.push(this.steps.key.length);
+    this.endStep.push(this.steps.key.length);
+    return this.process.push(process);
+  }
+
   /** Returns the step's index. */
   addStep(transaction: number, key: number, f: number, argument: number): number {
     const { steps } = this;

@@ -38,12 +38,12 @@ export class VersionBuilder {
   readonly #seen: Ints;
   readonly #step: Ints;
 
-  /** `steps` is the number of steps in the history. About half of them are reads. */
+  /** `steps` is the number of steps in the history. Room that stays unused takes no memory. */
   constructor(steps: number) {
-    this.#writer = new Ints(steps / 2);
-    this.#reader = new Ints(steps / 2);
-    this.#seen = new Ints(steps / 2);
-    this.#step = new Ints(steps / 2);
+    this.#writer = new Ints(steps);
+    this.#reader = new Ints(steps);
+    this.#seen = new Ints(steps);
+    this.#step = new Ints(steps);
   }
 
   /** Begins the next key and returns its initial version. */

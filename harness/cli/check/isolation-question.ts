@@ -4,12 +4,16 @@
  * recognised by its steps, and the question is strict serializability.
  */
 import { formatCount, plural } from '../../base/words.ts';
-import { judgeTransactions, recordTransactions, type IsolationResult } from '../../../checkers/index.ts';
+import type { IsolationResult } from '../../../checkers/isolation/index.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
 import { table, type Words } from './evidence.ts';
 import type { Answer, Question } from './question.ts';
+
+/** A history of up to this many steps is also checked for the levels that the user did not name, for a short time. */
+const SMALL_STEPS = 20_000;
+const OTHERS_MS = 2000;
 
 export const isolationQuestion: Question = {
   adjective: 'isolated as asked',
@@ -26,11 +30,18 @@ export const isolationQuestion: Question = {
   keepsTime: true,
   isAboutTransactions: true,
   async check(source, { levels, anomalies, assume, timeoutMs }) {
-    const { init } = source;
-    const recorded = await recordTransactions(source.operations, { init });
+    const { judgeTransactions, recordSteps, recordTransactions } =
+      await import('../../../checkers/isolation/index.ts');
+    const { readSteps, format } = source;
+    // Plume's 0 is read as nil.
+    const init = format === 'plume' && source.init === 0 ? null : source.init;
+    const recorded = await (readSteps === undefined
+      ? recordTransactions(source.operations, { init })
+      : recordSteps(readSteps, { init }));
+    const othersMs = recorded.transactions.steps.key.length > SMALL_STEPS ? 0 : OTHERS_MS;
     requireTransactions(assume?.transactionOrder ?? [], recorded.transactions.length);
     const result = judgeTransactions(recorded, {
-      ...(levels !== undefined && { consistency: levels }),
+      ...(levels !== undefined && { consistency: levels, othersMs }),
       ...(anomalies !== undefined && { anomalies }),
       ...(assume !== undefined && { assume }),
       // Known only after the first operation was read.

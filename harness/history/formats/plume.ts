@@ -11,99 +11,174 @@ import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
-import { pairCalls, type Call, type History } from '../operation.ts';
+import { pairCalls, type Call, type History, type StepSink } from '../operation.ts';
+import { ProcessNumbers } from './process-numbers.ts';
 import type { TextBlock } from './source.ts';
 
 const LINE = /^\s*([rw])\((-?\d+),\s*(-?\d+),\s*(\d+),\s*(-1|\d+)\)\s*$/;
-const ABORTED = '-1';
-const INITIAL = '0';
+const ABORTED = -1;
+const INITIAL = 0;
 
-type MicroOperation = readonly [f: 'r' | 'w', key: Json, value: Json];
+const [NEWLINE, SPACE, OPEN, CLOSE, COMMA, ZERO, LETTER_R, LETTER_W] = Buffer.from('\n (),0rw');
+/** Numbers with this many digits are always exact. */
+const DIGITS_MAX = 15;
+const NOT_PLAIN = -1;
 
-interface Transaction {
-  readonly session: number;
-  readonly txn: string;
-  readonly line: number;
-  readonly operations: MicroOperation[];
-}
+/** An integer, or its text if a number would round it and could make two different values equal. */
+type Integer = number | string;
 
-class PlumeParser implements HistoryParser {
+/** Reads the lines, and gives their steps to a sink. */
+class StepParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
+  readonly #sink: StepSink;
+  readonly #processOf: (session: Integer) => number;
+  /** The four numbers of the current line. */
+  readonly #fields = new Float64Array(4);
   /** The transaction that the next line may continue. */
-  #open: Transaction | undefined;
-  /** The first line of each transaction, by number. */
-  readonly #lines = new Map<string, number>();
-  #line = 0;
+  #session: Integer = -1;
+  #txn: Integer = ABORTED;
+  /** The number and the first line of each committed transaction. */
+  readonly #txns: Integer[] = [];
+  readonly #lines: number[] = [];
+  line = 0;
 
-  constructor(builder: HistoryBuilder) {
+  constructor(builder: HistoryBuilder, sink: StepSink) {
     this.#builder = builder;
+    this.#sink = sink;
+    const numbers = new ProcessNumbers(() => true);
+    this.#processOf = (session) => {
+      const process = numbers.of(session);
+      if (process !== session) builder.note('sessions with very large numbers were numbered anew');
+      return process;
+    };
   }
 
-  take({ text }: TextBlock): void {
-    for (const line of text.split('\n')) {
-      this.#line += 1;
-      if (line.trim() !== '') this.#parse(line);
+  take({ bytes }: TextBlock): void {
+    for (let start = 0; start <= bytes.length;) {
+      this.line += 1;
+      const end = this.#scan(bytes, start);
+      start = (end === NOT_PLAIN ? this.#match(bytes, start) : end) + 1;
     }
   }
 
+  /** Refuses a transaction whose lines are apart. Sorting finds one with far less memory than a set of all numbers. */
   end(): void {
-    if (this.#open !== undefined) this.#add(this.#open);
-  }
-
-  #parse(line: string): void {
-    const match = LINE.exec(line);
-    if (match === null) {
-      const got = line.slice(0, 60);
-      throw this.#malformed(`expected r(key,value,session,txn) or w(key,value,session,txn), got ${got}`);
+    const sorted = new Float64Array(this.#txns as number[]).sort();
+    const repeated = new Set<number>();
+    for (let at = 1; at < sorted.length; at++) if (sorted[at] === sorted[at - 1]) repeated.add(sorted[at]);
+    if (repeated.size === 0) return;
+    const begun = new Map<Integer, number>();
+    for (const [at, txn] of this.#txns.entries()) {
+      const earlier = begun.get(txn);
+      if (earlier !== undefined) {
+        throw this.#builder.source.malformed(
+          this.#lines[at],
+          `transaction ${txn} began on line ${earlier}: expected its lines one after another, in one session`,
+        );
+      }
+      if (repeated.has(Number(txn))) begun.set(txn, this.#lines[at]);
     }
-    const [, f, key, value, session, txn] = match;
-    const { operations } = this.#transaction(Number(session), txn);
-    operations.push([f === 'r' ? 'r' : 'w', exact(key), value === INITIAL ? null : exact(value)]);
   }
 
-  #transaction(session: number, txn: string): Transaction {
-    const open = this.#open;
-    if (open?.session === session && open.txn === txn) return open;
-    if (open !== undefined) this.#add(open);
-    const earlier = this.#lines.get(txn);
-    if (earlier !== undefined) {
-      throw this.#malformed(
-        `transaction ${txn} began on line ${earlier}: expected its lines one after another, in one session`,
+  /** Reads a line of four plain numbers straight from its bytes. Returns where it ends, or NOT_PLAIN. */
+  #scan(bytes: Buffer, start: number): number {
+    const { length } = bytes;
+    const fields = this.#fields;
+    let at = start + 2;
+    if (at >= length || bytes[start + 1] !== OPEN) return NOT_PLAIN;
+    for (let field = 0; field < 4; field++) {
+      if (field > 0 && at < length && bytes[at] === SPACE) at++;
+      const first = at;
+      let number = 0;
+      for (; at < length; at++) {
+        const digit = bytes[at] - ZERO;
+        if (digit < 0 || digit > 9) break;
+        number = 10 * number + digit;
+      }
+      if (at === first || at === length || at - first > DIGITS_MAX) return NOT_PLAIN;
+      if (bytes[at++] !== (field < 3 ? COMMA : CLOSE)) return NOT_PLAIN;
+      fields[field] = number;
+    }
+    const isWrite = bytes[start] === LETTER_W;
+    if ((!isWrite && bytes[start] !== LETTER_R) || (at < length && bytes[at] !== NEWLINE)) return NOT_PLAIN;
+    this.#enter(fields[2], fields[3]);
+    this.#sink.step(isWrite, fields[0], fields[1] === INITIAL ? null : fields[1]);
+    return at;
+  }
+
+  /** Reads any other line. Returns where it ends. */
+  #match(bytes: Buffer, start: number): number {
+    const newline = bytes.indexOf(NEWLINE, start);
+    const end = newline === -1 ? bytes.length : newline;
+    const text = bytes.toString('utf8', start, end);
+    if (text.trim() === '') return end;
+    const match = LINE.exec(text);
+    if (match === null) {
+      throw this.#builder.source.malformed(
+        this.line,
+        `expected r(key,value,session,txn) or w(key,value,session,txn), got ${text.slice(0, 60)}`,
       );
     }
-    if (txn !== ABORTED) this.#lines.set(txn, this.#line);
-    this.#open = { session, txn, line: this.#line, operations: [] };
-    return this.#open;
+    const value = exact(match[3]);
+    this.#enter(exact(match[4]), exact(match[5]));
+    this.#sink.step(match[1] === 'w', exact(match[2]), value === INITIAL ? null : value);
+    return end;
   }
 
-  #add({ session, txn, line, operations }: Transaction): void {
-    const asked = operations.map(([f, key, value]) => [f, key, f === 'r' ? null : value]);
-    this.#builder.add({ process: session, type: 'invoke', f: 'txn', value: asked }, line);
-    const type = txn === ABORTED ? 'fail' : 'ok';
-    this.#builder.add({ process: session, type, f: 'txn', value: operations }, line);
-  }
-
-  #malformed(message: string): UsageError {
-    return this.#builder.source.malformed(this.#line, message);
+  #enter(session: Integer, txn: Integer): void {
+    if (txn === this.#txn && session === this.#session) return;
+    this.#session = session;
+    this.#txn = txn;
+    this.#sink.begin(this.#processOf(session), txn !== ABORTED);
+    if (txn === ABORTED) return;
+    this.#txns.push(txn);
+    this.#lines.push(this.line);
   }
 }
 
-/** The integer, or its text if a number would round it and could make two different values equal. */
-function exact(digits: string): Json {
+function exact(digits: string): Integer {
   const number = Number(digits);
   return Number.isSafeInteger(number) ? number : digits;
+}
+
+type Step = readonly [f: 'r' | 'w', key: Json, value: Json];
+
+/** Makes an invocation and a completion of each transaction, for checks that take operations. */
+function entryParser(builder: HistoryBuilder): HistoryParser {
+  let open: { process: number; type: 'ok' | 'fail'; line: number; steps: Step[] } | undefined;
+  const add = (): void => {
+    if (open === undefined) return;
+    const { process, type, line, steps } = open;
+    const asked = steps.map(([f, key, value]) => [f, key, f === 'r' ? null : value]);
+    builder.add({ process, type: 'invoke', f: 'txn', value: asked }, line);
+    builder.add({ process, type, f: 'txn', value: steps }, line);
+  };
+  const parser: StepParser = new StepParser(builder, {
+    begin(process, hasCommitted) {
+      add();
+      open = { process, type: hasCommitted ? 'ok' : 'fail', line: parser.line, steps: [] };
+    },
+    step: (isWrite, key, value) => void open?.steps.push([isWrite ? 'w' : 'r', key, value]),
+  });
+  return {
+    take: (block) => parser.take(block),
+    end() {
+      parser.end();
+      add();
+    },
+  };
 }
 
 function write(history: History): string {
   let committed = 0;
   const lines = pairCalls(history).flatMap((call) => {
     const aborted = call.completion?.type === 'fail';
-    return linesOf(call, aborted ? ABORTED : String(committed++));
+    return linesOf(call, aborted ? ABORTED : committed++);
   });
   return lines.map((line) => `${line}\n`).join('');
 }
 
-function linesOf({ invoke, completion }: Call, txn: string): string[] {
+function linesOf({ invoke, completion }: Call, txn: number): string[] {
   const { index, process, f } = invoke;
   if (completion?.type !== 'ok' && completion?.type !== 'fail') {
     throw refused(`the outcome of operation ${index} is unknown`);
@@ -137,6 +212,7 @@ export const plume = {
   dialect: 'foreign',
   timeless: true,
   detect: (head) => /^\s*[rw]\(-?\d+,\s*-?\d+,\s*\d+,\s*(-1|\d+)\)\s*(\n|$)/.test(head),
-  parser: (builder): HistoryParser => new PlumeParser(builder),
+  parser: entryParser,
+  stepParser: (builder, sink): HistoryParser => new StepParser(builder, sink),
   write,
 } as const satisfies HistoryFormat;

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { type CliResult, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommandLines } from '../../support/e2e/command-lines.ts';
+import { serialPlume } from '../../unit/checkers/isolation/serial-plume.ts';
 
 /** An entry of a transaction: its process, its type and its steps in EDN. */
 type Entry = readonly [process: number, type: string, steps: string];
@@ -92,6 +93,12 @@ const readAll = (missed?: number): readonly Entry[] => {
   return txn(1, `[${KEYS.map((key) => `[:r ${key} nil]`).join(' ')}]`, `[${reads.join(' ')}]`);
 };
 
+const plume = (steps: string): string => `${steps.replaceAll(' ', '\n')}\n`;
+const SETUP = 'w(1,0,0,0) w(2,0,0,0)';
+const LARGE = [...serialPlume({ transactions: 3000, sessions: 10, keys: 500 })].join('');
+/** A session that misses its own write. */
+const FORGETFUL = plume('w(900,1,0,9000) r(900,0,0,9001)');
+
 /** Content, arguments, exit code, and part of the output. */
 type Case = readonly [content: string | Uint8Array, args: string, code: number, says?: RegExp];
 
@@ -130,6 +137,47 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     ],
     [edn(...SKEW), '--consistency serializable,linearizable', 254, /linearizable is no isolation level/],
   ],
+  "Elle's rarer levels, and speak of them only on request": [
+    [edn(...SKEW), '--consistency causal-cerone,monotonic-view,forward-consistent-view', 0],
+    [edn(...SKEW), '--consistency update-serializable', 1, /T1 read . without the 1 that T2 appended/],
+    [edn(...GOOD), '--consistency PL-3U', 0, /: update-serializable\n/],
+    [edn(...SKEW), '', 1, /the weakest one that does not is repeatable-read\./],
+  ],
+  'a large history, and decide only the requested level': [
+    [LARGE + FORGETFUL, '--consistency read-committed', 0, /satisfies read-committed\.\n/],
+    [
+      LARGE + FORGETFUL,
+      '--consistency causal',
+      1,
+      /not satisfy causal\.\n[^]*T1 read the initial nil from key 900/,
+    ],
+    [LARGE + FORGETFUL, '', 1, /strongest level that holds is read-committed/],
+    [LARGE, '--consistency causal', 0],
+    [LARGE, '', 0],
+  ],
+  'first transactions that write the initial values': [
+    [plume(`${SETUP} r(1,0,1,1) w(1,5,1,1) r(1,5,2,2) r(2,0,2,2)`), '', 0],
+    [plume(`${SETUP} r(1,0,1,1) w(1,5,1,1) r(1,0,2,2) w(1,6,2,2)`), '', 1, /lost-update/],
+    [plume('w(1,0,0,0) w(2,0,3,3) r(2,0,1,1) w(1,5,1,1) r(1,5,2,2)'), '--init 0', 0],
+    [plume('w(1,5,1,1) w(1,0,0,0) r(1,0,1,2)'), '', 2, /operation 2 wrote the initial value of key 1 again/],
+    [edn(...txn(2, '[[:w :x 0]]'), ...readOf('0'), ...WRITE, ...readOf('1')), '--init 0', 0],
+    [edn(...txn(2, '[[:w :x 0]]'), ...WRITE, ...readOf('0')), '--init 0', 1],
+    // It may have taken effect after the other write.
+    [edn([2, 'invoke', '[[:w :x 0]]'], ...WRITE, [2, 'ok', '[[:w :x 0]]'], ...readOf('0')), '--init 0', 2],
+  ],
+  "Plume's text alike, with or without options that change the entries": ['', '--ignore ping'].flatMap(
+    (args): readonly Case[] => [
+      [plume('w(1,1,0,-1) r(2,7,0,-1) r(1,1,1,1)'), args, 1, /G1a:[^]* 2–3 +r 1 → 1\n.* 0– +w 1 1, r 2\n/],
+      ['w(-1, 4294967297, 0, 0)\r\n\r\n  r(-1,4294967297,1,1)', args, 0],
+      [plume('w(1,4294967297,0,0) r(1,1,1,1)'), args, 1, /garbage-read/],
+      [plume('w(1,9007199254740993,0,0) r(1,9007199254740992,1,1)'), args, 1, /garbage-read/],
+      [plume('w(1,1,0,0) r(1,0,4294967296,1)'), args, 0, /numbered anew/],
+      [plume('w(1,1,4294967296,0) r(1,0,4294967296,1)'), args, 1],
+      [plume('w(1,1,0,9007199254740992) r(1,1,1,9007199254740993)'), args, 0],
+      [plume('w(1,1,0,7) r(1,1,1,2) w(2,1,0,7)'), args, 254, /x:3: transaction 7 began on line 1/],
+      [plume('w(1,1,0,0) r(1,1,1,1)x'), args, 254, /x:2: expected r\(key/],
+    ],
+  ),
   'a question about anomalies': [
     [edn(...SKEW), '--anomalies G1,lost-update', 0, /free of G1,lost-update/],
     [edn(...SKEW), '--anomalies G2', 1, /The history has G2-item\./],

@@ -6,7 +6,7 @@
  * Prints the smallest history of each disagreement. The exit code is 1 if there is one.
  */
 import { parseArgs } from 'node:util';
-import { compare } from '../../unit/checkers/isolation/agreement.ts';
+import { compare, oneLevel } from '../../unit/checkers/isolation/agreement.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -17,7 +17,8 @@ const { values: options } = parseArgs({
 
 let disagreements = 0;
 for (let number = 0; number < Number(options.histories); number++) {
-  const disagreement = await compare(`${options.seed}/${number}`);
+  const seed = `${options.seed}/${number}`;
+  const disagreement = (await compare(seed)) ?? (await compare(seed, oneLevel(seed)));
   if (disagreement === undefined) continue;
   disagreements++;
   process.stdout.write(`${disagreement}\n`);

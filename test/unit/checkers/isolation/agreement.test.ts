@@ -6,12 +6,13 @@ import assert from 'node:assert/strict';
 import { checkIsolation } from '../../../../checkers/isolation/index.ts';
 import { levels, strongerThan, weakestOf } from '../../../../checkers/isolation/levels.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { compare } from './agreement.ts';
+import { compare, oneLevel } from './agreement.ts';
 import { ANOMALIES } from './anomalies.ts';
 import { bruteForce } from './brute-force.ts';
 import { randomTransactions } from './random-transactions.ts';
 
 const RUNS = 4000;
+const ALONE_RUNS = 1500;
 const EQUAL_RUNS = 2000;
 const REASON_RUNS = 1500;
 
@@ -27,7 +28,7 @@ describe('checkIsolation', () => {
   for (const { name, forbiddenBy, history, wrong, right } of ANOMALIES) {
     it(`should find ${name}`, async () => {
       const failing = async (result) => {
-        const { levels: found } = await checkIsolation(history(result));
+        const { levels: found } = await checkIsolation(history(result), { consistency: levels });
         return levels.filter((level) => found[level] !== true);
       };
       const stronger = new Set(forbiddenBy.flatMap(strongerThan));
@@ -41,10 +42,17 @@ describe('checkIsolation', () => {
     for (let seed = 0; seed < RUNS; seed++) assert.equal(await compare(seed), undefined);
   });
 
+  it('should agree with brute force on one level alone, with and without times', async () => {
+    for (let seed = 0; seed < ALONE_RUNS; seed++)
+      assert.equal(await compare(seed, oneLevel(seed)), undefined);
+  });
+
   it('should give a reason for each of the weakest levels that fail', async () => {
     let failing = 0;
     for (let seed = 0; seed < REASON_RUNS; seed++) {
-      const { levels: found, violated } = await checkIsolation(randomTransactions(createRandom(seed)));
+      const { levels: found, violated } = await checkIsolation(randomTransactions(createRandom(seed)), {
+        consistency: levels,
+      });
       const weakest = weakestOf(levels.filter((level) => found[level] === false));
       assert.deepEqual(
         violated.map(({ level }) => level),

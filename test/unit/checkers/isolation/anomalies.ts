@@ -99,7 +99,7 @@ export const ANOMALIES: readonly Anomaly[] = [
   },
   {
     name: 'a read that misses a transaction which an earlier read saw',
-    forbiddenBy: ['monotonic-atomic-view', 'consistent-view'],
+    forbiddenBy: ['monotonic-atomic-view', 'monotonic-view'],
     history: (result) => concurrent([append('x', 1), append('y', 1)], [read('x', [1]), read('y', result)]),
     wrong: [],
     right: [1],
@@ -127,7 +127,7 @@ export const ANOMALIES: readonly Anomaly[] = [
   },
   {
     name: 'write skew',
-    forbiddenBy: ['repeatable-read'],
+    forbiddenBy: ['repeatable-read', 'update-serializable'],
     history: (result) => concurrent([read('x', null), write('y', 1)], [read('y', result), write('x', 1)]),
     wrong: null,
     right: 1,
@@ -147,9 +147,25 @@ export const ANOMALIES: readonly Anomaly[] = [
   },
   {
     name: 'an answer without its question',
-    forbiddenBy: ['causal', 'prefix', 'consistent-view', 'repeatable-read'],
+    forbiddenBy: ['causal-cerone', 'monotonic-view', 'repeatable-read'],
     history: (result) =>
       concurrent([append('x', 1)], [read('x', [1]), append('y', 1)], [read('y', [1]), read('x', result)]),
+    wrong: [],
+    right: [1],
+  },
+  {
+    name: 'a reader that sees an update without one that had to come before it',
+    forbiddenBy: ['update-serializable', 'repeatable-read'],
+    history: (result) =>
+      concurrent([read('x', null), write('y', 1)], [write('x', 1)], [read('x', 1), read('y', result)]),
+    wrong: null,
+    right: 1,
+  },
+  {
+    name: 'a read that misses a transaction whose write the reader replaced',
+    forbiddenBy: ['monotonic-view', 'repeatable-read'],
+    history: (result) =>
+      concurrent([append('x', 1), append('y', 1)], [append('x', 2), read('y', result)], [read('x', [1, 2])]),
     wrong: [],
     right: [1],
   },

@@ -33,7 +33,7 @@ describe('bruteForce on random histories', () => {
   const histories = Array.from({ length: RUNS }, (_, seed) => randomTransactions(createRandom(seed)));
   let verdicts;
   before(() => {
-    verdicts = histories.map(bruteForce);
+    verdicts = histories.map((one) => bruteForce(one));
   });
 
   for (const level of levels.filter((one) => LEVELS[one].implies.length > 0)) {

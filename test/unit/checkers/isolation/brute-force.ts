@@ -22,6 +22,11 @@ interface Placed {
   readonly met: Transactions;
   /** The earlier ones that wrote a key that it writes too. */
   readonly replaced: Transactions;
+  /** For each step, the others that write what the steps before it wrote. */
+  readonly rivalsBefore: readonly Transactions[];
+  /** Those that the known order has before it. */
+  readonly known: Transactions;
+  readonly isUpdate: boolean;
 }
 
 /** The union of what is given for each transaction of a set. */
@@ -51,6 +56,22 @@ const dependencies: Sight = (placed, { reader }) => past(placed, reader, (at) =>
 const consistentPrefix: Sight = (placed, { reader }) => prefix(placed, placed[reader].met);
 const snapshot: Sight = (placed, { reader }) => prefix(placed, placed[reader].met | placed[reader].replaced);
 const everything: Sight = (placed, { reader }) => placed[reader].earlier;
+const dependenciesSoFar: Sight = (placed, read) => {
+  const { earlier, rivalsBefore, known } = placed[read.reader];
+  const direct = known | readBefore(placed, read) | (rivalsBefore[read.at] & earlier);
+  return direct | union(direct, (reader) => dependencies(placed, { ...read, reader }));
+};
+/** The updates are serial. Others see what they depend on, and the updates that had to come before that. */
+const updates: Sight = (placed, read) => {
+  if (placed[read.reader].isUpdate) return everything(placed, read);
+  const missed = (at: Placed, by: number) =>
+    placed[by].isUpdate && placed[by].reads.some(({ rivals }) => (rivals >> placed.indexOf(at)) & 1);
+  return past(
+    placed,
+    read.reader,
+    (at) => at.met | at.replaced | union(at.earlier, (by) => (missed(at, by) ? 1 << by : 0)),
+  );
+};
 
 interface Definition {
   /** What the reads of each transaction must be by themselves. */
@@ -70,6 +91,10 @@ const DEFINITIONS: Record<string, Definition> = {
   'read-atomic': { reads: 'repeatable', sight: met },
   'update-atomic': { reads: 'repeatable', sight: met, keepsUpdates: true },
   'consistent-view': { reads: 'committed', sight: dependencies },
+  'forward-consistent-view': { reads: 'committed', sight: dependencies },
+  'monotonic-view': { reads: 'committed', sight: dependenciesSoFar },
+  'update-serializable': { reads: 'committed', sight: updates },
+  'causal-cerone': { reads: 'repeatable', sight: causes },
   'repeatable-read': { reads: 'withOwnWrites', sight: everything },
   'parallel-snapshot-isolation': { reads: 'repeatable', sight: dependencies },
   causal: { reads: 'repeatable', sight: causes },
@@ -97,6 +122,9 @@ function examine(transactions: readonly Transaction[]) {
     losesUpdate: evidence.losesUpdate(reads.flat()),
     listedBefore: evidence.listedBefore(lists, writes),
     longestBefore: evidence.listedBefore(evidence.longestOf(lists), writes),
+    rivalsBefore: transactions.map(({ steps }) =>
+      steps.map((_, at) => evidence.writersOf(writes, steps.slice(0, at))),
+    ),
     competitors: transactions.map(({ steps }) => evidence.writersOf(writes, steps)),
   };
 }
@@ -113,23 +141,34 @@ function hasLegalOrder(examined: Examined, { reads: demand, sight }: Definition,
     const reads = demand === 'any' ? [] : examined.reads[index].filter(({ writer }) => writer !== index + 1);
     const known = those(transactions, (other) => isKnownBefore(other, transaction, order));
     const met = reads.reduce((set, { writer }) => set | (1 << writer), known);
-    return { number: index + 1, reads, met, before: met | (listedBefore[index + 1] ?? 0) };
+    return { number: index + 1, reads, met, known, before: met | (listedBefore[index + 1] ?? 0) };
   });
-  const placed: Placed[] = [{ reads: [], earlier: 0, met: 0, replaced: 0 }];
+  const placed: Placed[] = [
+    { reads: [], earlier: 0, met: 0, replaced: 0, rivalsBefore: [], known: 0, isUpdate: false },
+  ];
   const isLegal = (read: Read) => (read.rivals & sight(placed, read) & ~placed[read.writer].earlier) === 0;
   /** Tries to place the others behind these. */
   const goesOn = (earlier: Transactions): boolean =>
     earlier === (2 << transactions.length) - 1 ||
-    waiting.some(({ number, reads, met, before }) => {
+    waiting.some(({ number, reads, met, known, before }) => {
       if ((earlier >> number) & 1 || before & ~earlier) return false;
-      placed[number] = { reads, earlier, met, replaced: competitors[number - 1] & earlier };
+      const [rivals, rivalsBefore] = [competitors[number - 1], examined.rivalsBefore[number - 1]];
+      placed[number] = {
+        reads,
+        earlier,
+        met,
+        replaced: rivals & earlier,
+        rivalsBefore,
+        known,
+        isUpdate: rivals !== 0,
+      };
       return reads.every(isLegal) && goesOn(earlier | (1 << number));
     });
   return goesOn(1);
 }
 
-/** Tells for each level whether a legal execution exists. */
-export function bruteForce(history: History): Record<Level, boolean> {
+/** Tells for each level whether a legal execution exists. With `order`, that order counts at every level. */
+export function bruteForce(history: History, order?: KnownOrder): Record<Level, boolean> {
   const transactions = committedIn(history);
   const examined = examine(transactions);
   // If uncommitted writes can be read, no read proves that a transaction with an unknown outcome committed.
@@ -139,7 +178,11 @@ export function bruteForce(history: History): Record<Level, boolean> {
     if (invents) return false;
     const definition = DEFINITIONS[level.replace(/^(strong-session|strong|strict)-/, '')];
     if (!examined.are[definition.reads] || (definition.keepsUpdates && examined.losesUpdate)) return false;
-    return hasLegalOrder(definition.reads === 'any' ? certain : examined, definition, LEVELS[level].order);
+    return hasLegalOrder(
+      definition.reads === 'any' ? certain : examined,
+      definition,
+      order ?? LEVELS[level].order,
+    );
   };
   return Object.fromEntries(levels.map((level) => [level, holds(level)])) as Record<Level, boolean>;
 }

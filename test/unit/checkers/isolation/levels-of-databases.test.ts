@@ -17,7 +17,9 @@ describe('checkIsolation on simulated databases', () => {
       const orderly = level === 'read-uncommitted' ? 'strong-read-uncommitted' : 'strong-read-committed';
       const promised = [level, orderly].flatMap(weakerThan);
       for (const seed of SEEDS) {
-        const { levels: found } = await checkIsolation(recordHistory({ level, seed }));
+        const { levels: found } = await checkIsolation(recordHistory({ level, seed }), {
+          consistency: levels,
+        });
         for (const one of levels) assert.equal(found[one], promised.includes(one), `${one}, seed ${seed}`);
       }
     });

@@ -44,7 +44,7 @@ describe('randomTransactions', () => {
   });
 
   it('should give histories for which each level holds, and others for which it fails', () => {
-    const lists = histories.filter(isList).map(bruteForce);
+    const lists = histories.filter(isList).map((one) => bruteForce(one));
     for (const level of levels) {
       const holding = lists.filter((holds) => holds[level]).length / lists.length;
       assert.ok(holding > 0.3 && holding < 0.99, `${level} holds for a share of ${holding}`);

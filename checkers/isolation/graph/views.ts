@@ -1,0 +1,150 @@
+/**
+ * Graphs for Adya's monotonic view and update serializability ("Weak Consistency", 1999). Each of these levels forbids
+ * the cycles with at most one anti-dependency, in a graph of its own.
+ *
+ * A cycle of known edges refutes a level. Where the order of some versions is unknown, one order without a cycle proves
+ * it, and `withLikelyOrder` guesses one.
+ */
+import { counting, gather, inverse } from '../columns.ts';
+import { WRITE, type Transactions } from '../versions/transactions.ts';
+import { NO_WRITER, type Versions } from '../versions/versions.ts';
+import { cyclicComponents } from './components.ts';
+import { cyclicPart, type Cycle } from './cycles.ts';
+import { SearchedPart } from './cyclic-parts.ts';
+import { Footprints } from './footprints.ts';
+import {
+  CONCLUDED,
+  edgeOf,
+  GraphBuilder,
+  kindOf,
+  ONWARD,
+  RW,
+  SESSION,
+  targetOf,
+  WR,
+  WW,
+  type Graph,
+} from './graph.ts';
+import { rulesOf } from './rules.ts';
+import { sortNodes } from './sorting.ts';
+import type { KnownOrder } from '../levels.ts';
+
+interface Dependencies {
+  readonly transactions: Transactions;
+  readonly footprints: Footprints;
+  readonly graph: Graph;
+}
+
+/** A graph, and the transaction or junction that each of its nodes belongs to. */
+export type View = (given: Dependencies) => Graph & { readonly owner: Int32Array };
+
+/** For update serializability: only the anti-dependencies of transactions that write nothing count as such. */
+export const updateView: View = ({ transactions, footprints, graph }) => {
+  const edges = graph.edges.slice();
+  for (let node = 0; node < transactions.length; node++) {
+    if (footprints.writesOf(node).length === 0) continue;
+    for (let at = graph.starts[node]; at < graph.starts[node + 1]; at++) {
+      if (kindOf(edges[at]) === RW) edges[at] = edgeOf(targetOf(edges[at]), CONCLUDED);
+    }
+  }
+  return { ...graph, edges, owner: counting(graph.nodes) };
+};
+
+/**
+ * For monotonic view: each step has a node, which leads to the next step and at last to its transaction. A dependency
+ * ends at the step that causes it. So a read may miss only what no earlier step depends on.
+ */
+export const unfoldedView: View = ({ transactions, footprints, graph }) => {
+  const { length, steps, firstStep, endStep } = transactions;
+  const builder = new GraphBuilder(length + steps.key.length);
+  /** The node of the step that began each version. */
+  const written = footprints.versions.writer.slice();
+  for (let node = 0; node < length; node++) {
+    for (let step = endStep.at(node) - 1; step >= firstStep.at(node); step--) {
+      builder.add(length + step, step + 1 < endStep.at(node) ? length + step + 1 : node, ONWARD);
+      const version = steps.f.at(step) === WRITE ? footprints.writeOf(node, steps.key.at(step)) : undefined;
+      if (version !== undefined) written[version] = length + step;
+    }
+    for (const edge of graph.edges.subarray(graph.starts[node], graph.starts[node + 1])) {
+      const to = targetOf(edge);
+      if (kindOf(edge) !== SESSION) continue;
+      builder.add(node, firstStep.at(to) < endStep.at(to) ? length + firstStep.at(to) : to, SESSION);
+    }
+  }
+  for (let key = 0; key < footprints.versions.keys; key++)
+    addKey(builder, footprints.versions, key, written, length);
+  const unfolded = builder.end();
+  const owner = counting(unfolded.nodes);
+  owner.set(steps.transaction.values, length);
+  return { ...unfolded, owner };
+};
+
+/** Every version but the first has a writer here, because a read of any other version rules out the level. */
+function addKey(
+  builder: GraphBuilder,
+  versions: Versions,
+  key: number,
+  written: Int32Array,
+  firstNode: number,
+): void {
+  const { first, ordered, writer, firstRead, seen, readStep } = versions;
+  /** Leads to the writers of all versions whose order is unknown. */
+  const later = builder.addJunction();
+  for (let version = first[key] + 1; version < first[key + 1]; version++) {
+    const before = writer[Math.min(version, ordered[key]) - 1];
+    if (writer[version] === NO_WRITER) continue;
+    if (before !== NO_WRITER && before !== writer[version]) builder.add(before, written[version], WW);
+    if (version >= ordered[key]) builder.add(later, writer[version], ONWARD);
+  }
+  for (let read = firstRead[key]; read < firstRead[key + 1]; read++) {
+    const [version, node] = [seen[read], firstNode + readStep[read]];
+    const isForeign = writer[version] !== NO_WRITER && writer[version] !== versions.reader[read];
+    if (isForeign) builder.add(writer[version], node, WR);
+    const next = version + 1 < ordered[key] ? writer[version + 1] : later;
+    if (version < ordered[key] && next !== NO_WRITER) builder.add(node, next, RW);
+  }
+}
+
+/** A cycle of transactions that the view forbids. `unknown` if the search reached its limit. */
+export function cycleIn(view: View, given: Dependencies, order: KnownOrder): Cycle | 'unknown' | undefined {
+  const graph = view(given);
+  const part = cyclicPart(graph, cyclicComponents(graph, rulesOf('all', order)), given.transactions.length);
+  const searched = new SearchedPart({ ...part, original: gather(graph.owner, part.original) });
+  const component = searched.componentsOf('no-rw', order).at(0);
+  const cycle =
+    component === undefined
+      ? searched.singleMiss(order)
+      : (searched.search.in(component, rulesOf('no-rw', order), CONCLUDED) ?? 'unknown');
+  if (typeof cycle !== 'object') return cycle;
+  return cycle
+    .filter(({ from, to }) => from !== to)
+    .map((edge) => (edge.kind === CONCLUDED ? { ...edge, kind: RW } : edge));
+}
+
+/**
+ * Puts all versions into the order in which their writers returned, as far as the graph's edges allow that.
+ * The graph must have no cycle without anti-dependencies.
+ */
+export function withLikelyOrder(
+  { transactions, footprints }: Dependencies,
+  graph: Graph,
+  order: KnownOrder,
+): Footprints {
+  const { versions } = footprints;
+  const { keys, first, ordered, writer } = versions;
+  const endOf = (node: number): number => (node < transactions.length ? transactions.returned.at(node) : 0);
+  const preferred = counting(graph.nodes).sort((one, other) => endOf(one) - endOf(other));
+  const rank = inverse(sortNodes(graph, rulesOf('no-rw', order), preferred));
+  const old = counting(writer.length);
+  for (let key = 0; key < keys; key++) {
+    old.subarray(ordered[key], first[key + 1]).sort((one, other) => rank[writer[one]] - rank[writer[other]]);
+  }
+  const sorted: Versions = {
+    ...versions,
+    ordered: first.subarray(1),
+    writer: gather(writer, old),
+    seen: gather(inverse(old), versions.seen),
+    valueOf: (version) => versions.valueOf(old[version]),
+  };
+  return new Footprints(sorted, transactions.length);
+}

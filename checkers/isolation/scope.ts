@@ -1,0 +1,105 @@
+/**
+ * Does no more work than the question needs. The requested levels are decided first, and the weak ones on a smaller
+ * graph. Other levels follow if there is time for them, or if they may settle a requested level that stayed undecided.
+ */
+import { Judge, type Case } from './decide.ts';
+import { hasDependency } from './doubts.ts';
+import type { FindingKind } from './findings.ts';
+import type { Assumptions } from './graph/assumptions.ts';
+import { dependencies, readsFrom } from './graph/dependencies.ts';
+import type { Graph } from './graph/graph.ts';
+import { levels, TIMED, weakerThan, type Level, type Pattern } from './levels.ts';
+import { findLostUpdates } from './lost-updates.ts';
+import type { Question } from './question.ts';
+import type { ObjectKind } from './recorder.ts';
+import { NO_WRITER } from './versions/versions.ts';
+
+/** The patterns that need neither anti-dependencies nor lost updates. */
+const WEAK: readonly Pattern[] = ['writes', 'no-rw', 'seen-then-missed', 'partly-seen', 'causal'];
+
+interface Inquiry extends Pick<Case, 'transactions' | 'footprints' | 'scale'> {
+  readonly remainingMs: () => number;
+  readonly question: Question;
+  readonly kind: ObjectKind;
+  readonly assume: Assumptions;
+  /** The time for the levels that were not requested. */
+  readonly othersMs: number;
+}
+
+interface Decided {
+  readonly judge: Judge;
+  readonly graph: Graph;
+  /** The pairs of transactions that lost an update. */
+  readonly lost: ReadonlySet<string>;
+}
+
+/** The levels that the answer speaks of, the weakest first. */
+export function levelsOf({ scale, question }: Pick<Inquiry, 'scale' | 'question'>): readonly Level[] {
+  return levels.filter((level) => scale.levels.includes(level) || question.asked.includes(level));
+}
+
+/** The findings so far, with the names that their levels have on the scale. */
+export function findingsOf({
+  transactions,
+  scale,
+}: Pick<Inquiry, 'transactions' | 'scale'>): readonly FindingKind[] {
+  return transactions.findings.kinds.map((found) => {
+    return { ...found, excludes: found.excludes.map((level) => scale.nameOf(level) ?? level) };
+  });
+}
+
+export function decideQuestion(inquiry: Inquiry): Decided {
+  return decideCheaply(inquiry) ?? decideAny(inquiry);
+}
+
+/** Undefined if the smaller graph does not answer the question. */
+function decideCheaply(inquiry: Inquiry): Decided | undefined {
+  const { transactions, footprints, scale, question, kind, assume, othersMs } = inquiry;
+  const { asked, order } = question;
+  if (kind !== 'rw-register' || Object.keys(assume).length > 0) return undefined;
+  const isWeak = (level: Level): boolean => WEAK.includes(scale.definitionOf(level).forbids);
+  const areWeak = othersMs === 0 && asked.length > 0 && asked.every(isWeak);
+  if (!areWeak && !isSerial(inquiry)) return undefined;
+  const graph = readsFrom(transactions, footprints, areWeak && order === 'real-time');
+  if (!hasDependency(graph)) return undefined;
+  const judge = judgeOf(inquiry, graph, true);
+  if (!areWeak) for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
+  const isSettled = judge.decide(asked, inquiry.remainingMs);
+  return isSettled || inquiry.remainingMs() <= 0 ? { judge, graph, lost: new Set() } : undefined;
+}
+
+/**
+ * Whether running the transactions one after another, in the order of their completions, explains every read of a
+ * register. Every level holds then. Steps and versions are numbered in that order.
+ */
+function isSerial({ transactions: { firstStep, findings }, footprints }: Inquiry): boolean {
+  if (findings.kinds.length > 0) return false;
+  const { reader, seen, writer } = footprints.versions;
+  for (let read = 0; read < seen.length; read++) {
+    const step = firstStep.at(reader[read]);
+    const source = writer[seen[read]];
+    // After the last version of a key comes the first of the next key, which has no writer.
+    const next = seen[read] + 1 < writer.length ? writer[seen[read] + 1] : NO_WRITER;
+    if (source !== NO_WRITER && firstStep.at(source) > step) return false;
+    if (next !== NO_WRITER && firstStep.at(next) < step) return false;
+  }
+  return true;
+}
+
+function decideAny(inquiry: Inquiry): Decided {
+  const { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs } = inquiry;
+  const lost = findLostUpdates(transactions, footprints);
+  const graph = dependencies(transactions, footprints, assume, scale === TIMED);
+  const judge = judgeOf(inquiry, graph, false);
+  // The answers about anomalies and about phantoms rest on all levels.
+  const needsAll = othersMs === Infinity || question.asked.length === 0 || kind === 'closed-predicate';
+  const isSettled = !needsAll && judge.decide(question.asked, remainingMs);
+  const spareMs = isSettled ? Math.max(0, remainingMs() - othersMs) : 0;
+  judge.decide(levelsOf(inquiry), () => remainingMs() - spareMs);
+  return { judge, graph, lost };
+}
+
+function judgeOf(inquiry: Inquiry, graph: Graph, lacksMisses: boolean): Judge {
+  const excluded = findingsOf(inquiry).flatMap(({ excludes }) => excludes);
+  return new Judge({ ...inquiry, graph, lacksMisses, areLists: inquiry.kind === 'list-append' }, excluded);
+}
