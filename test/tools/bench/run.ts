@@ -16,6 +16,7 @@ import { generator } from './generator.ts';
 import { growth } from './growth.ts';
 import { hashRing } from './hash-ring.ts';
 import { isolation } from './checkers/isolation.ts';
+import { weakIsolation } from './checkers/isolation-weak.ts';
 import { linearizable } from './checkers/linearizable.ts';
 import { links } from './links.ts';
 import { logWrites } from './log-writes.ts';
@@ -33,6 +34,7 @@ const benchmarks = [
   generator,
   ...linearizable,
   isolation,
+  weakIsolation,
   links,
   simulator,
   exploration,

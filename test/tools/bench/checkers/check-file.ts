@@ -1,35 +1,35 @@
 /** Runs `splitbrain check` on a large file, and measures time and memory of the whole process, reading included. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createWriteStream } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
+import { writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { formatLine } from '../../../../harness/history/formats/jsonl.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import type { Measurement } from '../benchmark.ts';
-import { PEAK_FILE } from '../report-peak.ts';
+import { packagedCommand, runCommand } from './commands.ts';
 
 const CHUNK = 1 << 20;
 
-const locate = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const CLI = locate('../../../../harness/cli/splitbrain.js');
-const REPORT_PEAK = locate('../report-peak.ts');
-
-/** Writes a history piece by piece. `play` calls back with each entry. */
-export async function writeHistory(
+/** Writes a text that may not fit into memory. `play` calls back with each piece. */
+export async function writePieces(
   path: string,
-  play: (take: (entry: Operation) => void) => void,
+  play: (take: (piece: string) => void) => void,
 ): Promise<void> {
-  const file = createWriteStream(path);
-  let piece = '';
-  play((entry) => {
-    piece += formatLine(entry);
-    if (piece.length < CHUNK) return;
-    file.write(piece);
-    piece = '';
+  const file = await open(path, 'w');
+  let text = '';
+  play((piece) => {
+    text += piece;
+    if (text.length < CHUNK) return;
+    writeFileSync(file.fd, text);
+    text = '';
   });
-  file.end(piece);
-  await once(file, 'finish');
+  writeFileSync(file.fd, text);
+  // Otherwise the disk would still be busy during the measurement.
+  await file.sync();
+  await file.close();
+}
+
+/** `play` calls back with each entry. */
+export function writeHistory(path: string, play: (take: (entry: Operation) => void) => void): Promise<void> {
+  return writePieces(path, (take) => play((entry) => take(formatLine(entry))));
 }
 
 export interface CheckedFile {
@@ -46,17 +46,10 @@ export interface CheckedFile {
   readonly onOneCore?: true;
 }
 
-export async function measureCheck(file: CheckedFile): Promise<Measurement> {
+export function measureCheck(file: CheckedFile): Measurement {
   const { name, path, args = [], operations, code: expected = 0, goalMs, goalMiB, onOneCore } = file;
-  const peak = `${path}.peak`;
-  const node = [process.execPath, '--import', REPORT_PEAK, CLI, 'check', path, ...args];
-  const [command = '', ...rest] =
-    onOneCore === true && process.platform === 'linux' ? ['taskset', '-c', '0', ...node] : node;
-  const begun = performance.now();
-  const child = spawn(command, rest, { stdio: 'ignore', env: { ...process.env, [PEAK_FILE]: peak } });
-  const [code] = (await once(child, 'exit')) as [number | null];
-  const ms = performance.now() - begun;
-  const peakMiB = Number(await readFile(peak, 'utf8'));
+  const pinned = onOneCore === true && process.platform === 'linux' ? ['taskset', '-c', '0'] : [];
+  const { ms, peakMiB, code } = runCommand([...pinned, ...packagedCommand(), 'check', path, ...args]);
   const wrong = [
     ...(code === expected ? [] : [`exit code ${String(code)}`]),
     ...(peakMiB > goalMiB ? [`more than ${goalMiB} MiB`] : []),

@@ -70,7 +70,7 @@ export const isolation: Benchmark = {
         await writeHistory(path, (take) => {
           for (const entry of historyOf(each)) take(entry);
         });
-        yield await measureCheck({
+        yield measureCheck({
           name: nameOf(each),
           path,
           operations: each.transactions,
