@@ -31,11 +31,17 @@ function transferOf({ argument }: ModelOperation): Transfer {
   );
 }
 
-function balancesOf(init: Json): Balances {
+/** In a list of balances, the accounts count from 0. */
+function byAccount(balances: Json): Json {
+  return Array.isArray(balances) ? Object.fromEntries((balances as readonly Json[]).entries()) : balances;
+}
+
+function balancesOf(given: Json): Balances {
+  const init = byAccount(given);
   const isBalances =
     isJsonObject(init) && Object.values(init).every((balance) => typeof balance === 'number');
   if (isBalances) return init as Balances;
-  throw new UsageError(`bank starts with its accounts such as {"a": 10, "b": 0}, not ${show(init)}`);
+  throw new UsageError(`bank starts with its accounts such as {"a": 10, "b": 0}, not ${show(given)}`);
 }
 
 function balance(balances: Balances, account: string): number {
@@ -53,19 +59,19 @@ function transferred(balances: Balances, { from, to, amount }: Transfer): Balanc
   return { ...debited, [to]: balance(debited, to) + amount };
 }
 
-/** The model of a bank. It needs `init`, an object from account to balance. */
+/** The model of a bank. It needs `init`, an object from account to balance or a list of balances. */
 export const bank = defineModel<Balances>({
   name: 'bank',
   summary: 'accounts that never become negative: transfer, and read all balances',
   operations: {
     transfer: 'takes {from, to, amount}; fails if the account has less',
-    read: 'gives all balances as an object',
+    read: 'gives all balances as an object or a list',
   },
   init: (value = null) => balancesOf(value),
   step(balances, operation) {
     const { f, result } = operation;
     if (f === 'transfer') return transferred(balances, transferOf(operation));
-    return result === undefined || equal(result, balances) ? balances : undefined;
+    return result === undefined || equal(byAccount(result), balances) ? balances : undefined;
   },
   pure: ({ f }) => f === 'read',
   commutes(a, b) {

@@ -1,7 +1,8 @@
 /**
  * A bank: `transfer` moves money between accounts, and `read` returns all balances. Transfers keep the total. So each
  * read must show the same total, whatever transfers crashed or failed. A read that shows half of a transfer violates
- * snapshot isolation. No balance may be negative, unless the bank gives credit.
+ * snapshot isolation. No balance may be negative, unless the bank gives credit. Balances are a map, or a list in which
+ * the accounts count from 0.
  *
  * The model `bank` also compares the balances with the transfers. It needs the balances at first, and more time.
  */
@@ -9,7 +10,7 @@ import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { isJsonObject, setElements, type JsonObject } from '../../harness/base/json.ts';
+import { isJsonObject, setElements, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
@@ -35,6 +36,8 @@ export interface BankOptions {
 /** A read of all balances. */
 interface Statement {
   readonly read: Answered;
+  /** Reads without any account agree with each other, and show nothing. */
+  readonly isEmpty: boolean;
   readonly total: number;
   /** The largest error that rounding can cause in the total. It is less than 1 if all balances are whole numbers. */
   readonly rounding: number;
@@ -45,12 +48,16 @@ interface Statement {
 
 function statementOf(read: Answered): Statement {
   const { index, value } = read.completion;
-  if (!isJsonObject(value) || setElements(value) !== undefined) {
+  if (
+    typeof value !== 'object' ||
+    value === null ||
+    (isJsonObject(value) && setElements(value) !== undefined)
+  ) {
     throw new UsageError(
       `operation ${index}: expected a read to return balances by account, got ${show(value)}`,
     );
   }
-  const entries = Object.entries(value);
+  const entries = Object.entries<Json>(value);
   let [total, size] = [0, 0];
   for (const [account, balance] of entries) {
     if (balance === null) continue;
@@ -63,6 +70,7 @@ function statementOf(read: Answered): Statement {
   }
   return {
     read,
+    isEmpty: entries.length === 0,
     total,
     rounding: entries.length * size * Number.EPSILON,
     blank: entries.find(([, balance]) => balance === null)?.[0],
@@ -166,7 +174,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
       })),
     ],
     { reads: statements.length, total },
-    readsExamined(statements.length),
+    readsExamined(statements.filter(({ isEmpty }) => !isEmpty).length),
   );
 }
 

@@ -37,14 +37,15 @@ import { workloadChecker, type WorkloadChecker } from '../common/known-functions
 
 export const FINAL_POLL = 'final-poll';
 const POLLS = ['poll', FINAL_POLL];
-const FUNCTIONS = ['send', ...POLLS, 'commit', 'list-committed'];
+export const FUNCTIONS = ['send', ...POLLS, 'commit', 'list-committed'];
 
 type Pair = readonly [offset: number, message: Json];
 
 const isOffset = (value: Json): value is number => Number.isSafeInteger(value);
 const isPair = (value: Json): value is Pair =>
   Array.isArray(value) && value.length === 2 && isOffset(value[0] as Json);
-const arePairs = (value: Json): value is readonly Pair[] => Array.isArray(value) && value.every(isPair);
+export const arePairs = (value: Json): value is readonly Pair[] =>
+  Array.isArray(value) && value.every(isPair);
 
 /** The rule that each kind of violation breaks. Causes come before their usual consequences. */
 const RULES = {
@@ -93,6 +94,7 @@ class Log {
   readonly #byOffset = new Map<number, Sighting>();
   readonly #lastSent = new Map<ProcessId, { readonly offset: number; readonly call: Call }>();
   #sorted: readonly Sighting[] | undefined;
+  #lastPolled: Sighting | undefined;
   #committed = -1;
 
   constructor(name: string) {
@@ -120,6 +122,7 @@ class Log {
       message.isPolled = true;
       message.isKept ||= call.invoke.f === FINAL_POLL;
       this.#place({ offset, message, call });
+      if (offset > (this.#lastPolled?.offset ?? -1)) this.#lastPolled = { offset, message, call };
       const why = message.whyAbsent(returnOf(call));
       if (why === undefined) continue;
       const did = `returned ${show(value)} at ${this.#at(offset)}, but ${why}`;
@@ -142,6 +145,17 @@ class Log {
       const { isPolled, value } = passed.message;
       const did = `passed over ${show(value)} at ${this.#at(passed.offset)}, and returned offset ${offset}`;
       this.#report(isPolled ? 'skipped message' : 'lost message', passed.offset, call, did, passed.call);
+    }
+  }
+
+  /** Reports the messages that no poll returned, though one returned a later message. Needs the whole history. */
+  judgeUnpolled(): void {
+    const last = this.#lastPolled;
+    if (last === undefined) return;
+    for (const { offset, message, call } of this.#byOffset.values()) {
+      if (message.isPolled || offset >= last.offset) continue;
+      const did = `returned offset ${last.offset}, but not ${show(message.value)} at ${this.#at(offset)}`;
+      this.#report('lost message', offset, last.call, did, call);
     }
   }
 
@@ -244,34 +258,33 @@ function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Pro
   };
 }
 
+function verdictOnLogs(logs: readonly Log[]): Verdict {
+  const found = Map.groupBy(
+    logs.flatMap(({ anomalies }) => [...anomalies.values()]),
+    ({ kind }): string => kind,
+  );
+  const messages = logs.flatMap((log) => log.messages.all());
+  const polled = messages.filter(({ isPolled }) => isPolled).length;
+  const unpolled = messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;
+  const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
+  return verdictOn(
+    `${plural(polled, 'polled message')} in ${plural(logs.length, 'log')}${rest}`,
+    Object.keys(RULES).map((kind) => finding(`${kind}s`, found.get(kind) ?? [], explain)),
+    { logs: logs.length, polled, unpolled },
+    {
+      judged: polled,
+      what: 'polled messages',
+      remedy: 'Let the test end with polls of each log from its beginning.',
+    },
+  );
+}
+
 /** `kafka`: false if a log breaks one of the rules. `unknown` if no poll returned a message. */
 export const kafka: WorkloadChecker = workloadChecker({
   name: 'kafka',
   prefixClosed: true,
   functions: FUNCTIONS,
-  judge(calls) {
-    const logs = judgeLogs(calls);
-    const found = Map.groupBy(
-      logs.flatMap(({ anomalies }) => [...anomalies.values()]),
-      ({ kind }): string => kind,
-    );
-    const messages = logs.flatMap((log) => log.messages.all());
-    const polled = messages.filter(({ isPolled }) => isPolled).length;
-    const unpolled = messages.filter(
-      ({ isPolled, confirmed }) => !isPolled && confirmed !== undefined,
-    ).length;
-    const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
-    return verdictOn(
-      `${plural(polled, 'polled message')} in ${plural(logs.length, 'log')}${rest}`,
-      Object.keys(RULES).map((kind) => finding(`${kind}s`, found.get(kind) ?? [], explain)),
-      { logs: logs.length, polled, unpolled },
-      {
-        judged: polled,
-        what: 'polled messages',
-        remedy: 'Let the test end with polls of each log from its beginning.',
-      },
-    );
-  },
+  judge: (calls) => verdictOnLogs(judgeLogs(calls)),
 });
 
 /** An acknowledged message that no final poll returned, though one reached the end of its log. */
@@ -294,10 +307,10 @@ function dropped({ value, log, send, end }: Dropped): Problem {
   };
 }
 
-function judgeKept(calls: readonly Call[]): Verdict {
+function judgeKept(logs: readonly Log[]): Verdict {
   const lost: Dropped[] = [];
   let [kept, unpolled] = [0, 0];
-  for (const log of judgeLogs(calls)) {
+  for (const log of logs) {
     const { end } = log;
     for (const { value, confirmed: send, isKept, isPolled } of log.messages.all()) {
       if (send === undefined) continue;
@@ -317,9 +330,23 @@ function judgeKept(calls: readonly Call[]): Verdict {
   return { ...undecided(title, remedy, verdict.details), examined };
 }
 
+/** The rules of `kafka` and `kafka-kept` together, for a history that has ended. */
+export function judgeEnded(calls: readonly Call[]): Verdict {
+  const logs = judgeLogs(calls);
+  for (const log of logs) log.judgeUnpolled();
+  const verdict = verdictOnLogs(logs);
+  if (verdict.valid === false) return verdict;
+  const kept = judgeKept(logs);
+  return kept.valid === true ? verdict : kept;
+}
+
 /** `kafka-kept`: false if the final polls lack an acknowledged message. `unknown` if they ended too early. */
 export const kafkaKept: Checker = {
-  ...workloadChecker({ name: 'kafka-kept', functions: FUNCTIONS, judge: judgeKept }),
+  ...workloadChecker({
+    name: 'kafka-kept',
+    functions: FUNCTIONS,
+    judge: (calls) => judgeKept(judgeLogs(calls)),
+  }),
   // Some stored runs have no final polls.
   applies: (history) => history.some(({ f }) => f === FINAL_POLL),
 };

@@ -10,7 +10,7 @@
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
-import { isTransaction } from '../../harness/history/formats/entry-fields.ts';
+import { isTransaction } from '../../harness/history/formats/fields/entry-fields.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';

@@ -2,21 +2,24 @@
  * Histories in the forms that people save them in. With a user's arguments, `splitbrain check` must end with the
  * recorded exit code.
  */
-import assert from 'node:assert/strict';
-import { join } from 'node:path';
-import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
+import { dirname, join } from 'node:path';
+import { describeCorpus, requireExitCodes, rowsWithMore } from './corpus.ts';
+
+/**
+ * The table passes these histories, but nothing in them could show a violation, so they are unknown. The counter is
+ * never read. The registers are read once, as nil, which Knossos's rule leaves out.
+ */
+const UNREAD = ['counter.edn.gz', 'nil-read-a.json', 'nil-read-b.json'];
 
 describe('splitbrain check', function () {
   this.timeout(300_000);
   describeCorpus('histories as they are saved', {
-    'should be checked with the recorded exit codes': async (directory) => {
-      const rows = expectedRows('formats');
-      assert.ok(rows.length > 0);
+    'should be checked with the recorded exit codes': async () => {
       await requireExitCodes(
-        rows.map(({ file, arguments: args, exit }) => ({
-          path: join(directory, 'formats', file),
-          args,
-          exit,
+        rowsWithMore('formats').map(({ file, path, arguments: args, exit }) => ({
+          path,
+          args: args.replace(/\S+\.ts\b/, (model) => `'${join(dirname(path), model)}'`),
+          exit: UNREAD.includes(file) ? '2' : exit,
         })),
       );
     },

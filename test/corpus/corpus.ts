@@ -26,6 +26,15 @@ export function expectedRows(folder: string): Record<string, string>[] {
   return rows.map((cells) => Object.fromEntries(names.map((name, column) => [name, cells[column] ?? ''])));
 }
 
+/** The rows of a folder and of its further files in `more`, each with the `path` of its file. */
+export function rowsWithMore(folder: string): Record<string, string>[] {
+  return [folder, join('more', folder)].flatMap((place) => {
+    const rows = expectedRows(place);
+    assert.ok(rows.length > 0, place);
+    return rows.map((row) => ({ ...row, path: join(PLACE, place, row.file) }));
+  });
+}
+
 /** Splits arguments like a shell. */
 function argumentsIn(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');

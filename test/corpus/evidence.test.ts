@@ -1,6 +1,6 @@
 /**
- * Ordinary and recorded histories on which a verdict without evidence goes wrong: final reads that disagree, nothing to
- * judge, functions that a checker leaves out. Each row has the arguments and the exit codes that are right.
+ * Ordinary and recorded histories: the files that people have, and those on which a verdict without evidence goes
+ * wrong. Each row has the arguments and the exit codes that are right.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -8,26 +8,14 @@ import { checkFile } from '../../harness/cli/check/questions.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
 
-const KINDS = [
-  'set-final-reads',
-  'nothing-checked',
-  'left-out-false-alarm',
-  'timeout-as-empty',
-  'blames-wrong-read',
-  'elle',
-  'control',
-];
-
 describe('splitbrain check', function () {
   this.timeout(300_000);
   describeCorpus('ordinary and recorded histories', {
     'should be checked with the recorded exit codes': async (directory) => {
-      const rows = ['ordinary', 'recorded']
-        .flatMap((folder) =>
-          expectedRows(folder).map((row) => ({ ...row, path: join(directory, folder, row.file) })),
-        )
-        .filter(({ kind }) => KINDS.includes(kind));
-      assert.deepEqual(new Set(rows.map(({ kind }) => kind)), new Set(KINDS));
+      const rows = ['ordinary', 'recorded'].flatMap((folder) =>
+        expectedRows(folder).map((row) => ({ ...row, path: join(directory, folder, row.file) })),
+      );
+      assert.ok(rows.length > 0);
       await requireExitCodes(rows);
     },
     'should blame the torn first read of a bank, and no other': async (directory) => {

@@ -7,13 +7,15 @@ import { join } from 'node:path';
 import { ketamaRing } from '../../targets/lib/rings/ketama.ts';
 import { describeCorpus } from './corpus.ts';
 
-const KEYS = 20_000;
+const KEYS = 40_000;
 
 /** Each line of the file is a key and its owner. */
 function assertOwners(ring, directory, file) {
-  const lines = readFileSync(join(directory, 'ketama', file), 'utf8')
-    .trim()
-    .split('\n');
+  const lines = ['ketama', 'more/ketama'].flatMap((folder) =>
+    readFileSync(join(directory, folder, file), 'utf8')
+      .trim()
+      .split('\n'),
+  );
   assert.equal(lines.length, KEYS);
   const different = lines.filter((line) => {
     const [key, owner] = line.split(' ');

@@ -3,9 +3,9 @@
  * the same, except where `DIFFERENT` says why not.
  */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { runCommandLines } from '../support/e2e/command-lines.ts';
-import { describeCorpus, expectedRows } from './corpus.ts';
+import { describeCorpus, rowsWithMore } from './corpus.ts';
 
 const EXIT_CODES: Readonly<Record<string, number>> = { true: 0, false: 1, unknown: 2 };
 
@@ -13,12 +13,18 @@ const EXIT_CODES: Readonly<Record<string, number>> = { true: 0, false: 1, unknow
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'elle-cli/bank.json': ['--total', '100'],
   'elle-cli/bank-tidb.json': ['--total', '100'],
+  // The entries name no process. One client reads while another one writes.
+  'elle-cli/comments.json': ['--field', 'process=f,f=f'],
   // The file's adds have values [key, element], and Jepsen's checker took these pairs for elements.
   'elle-cli/set_full.json': ['--key', 'field'],
 };
 
-/** Jepsen passes this history, which has 287 additions and no read. */
-const UNREAD = 'elle-cli/counter.json';
+const VERDICTS: Readonly<Record<string, string>> = {
+  // Jepsen passes this history, which has 287 additions and no read.
+  'elle-cli/counter.json': 'unknown',
+  // The table has no verdict, and its note names the violation.
+  'elle-cli/comments.json': 'false',
+};
 
 /** Further command lines on which the verdict differs on purpose, or must not depend on an option. */
 const DIFFERENT: readonly (readonly [file: string, args: string, code: number, why: string])[] = [
@@ -32,14 +38,14 @@ describe('splitbrain check', function () {
   this.timeout(60_000);
   describeCorpus("Jepsen's checkers", {
     'should give the recorded verdicts': async (directory) => {
-      const rows = expectedRows('jepsen-checkers').map(
-        ({ file = '', checker = '', jepsen_valid: valid = '' }) => {
-          const [name = '', ...group] = checker.split(' ');
+      const rows = rowsWithMore('jepsen-checkers').map(
+        ({ file = '', path, checker = '', jepsen_valid: valid = '' }) => {
+          const [name = '', ...group] = checker.replace(/.*\((.*)\)/, '$1').split(' ');
           const args = ['--checker', name, ...group.map((word) => word.replace('group', '--group'))];
           return {
-            file,
+            file: path,
             args: [...args, ...(OPTIONS[file] ?? [])],
-            code: EXIT_CODES[file === UNREAD ? 'unknown' : valid],
+            code: EXIT_CODES[VERDICTS[file] ?? valid],
             why: 'recorded',
           };
         },
@@ -49,7 +55,7 @@ describe('splitbrain check', function () {
       const all = [...rows, ...others];
       const place = join(directory, 'jepsen-checkers');
       const results = await runCommandLines(
-        all.map(({ file, args }) => ['check', join(place, file), ...args]),
+        all.map(({ file, args }) => ['check', resolve(place, file), ...args]),
       );
       for (const [number, { file, args, code, why }] of all.entries()) {
         const { stdout = '', stderr = '', ...result } = results[number] ?? {};

@@ -10,6 +10,7 @@ import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts
 import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT } from '../../base/errors.ts';
 import { worst } from '../../history/checker.ts';
+import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { formats } from '../../history/formats/read.ts';
 import { files, findJobs } from './files.ts';
 import { CheckProgress, runJobs, type CheckOutcome } from './jobs.ts';
@@ -19,12 +20,13 @@ import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from './quest
 import { requireModel } from './source.ts';
 import { atLength, briefly, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
 
-const EXAMPLES = `
+const examples = (): string => `
 Examples:
   splitbrain check etcd.log                                   the format tells the model
   splitbrain check history.edn --model cas-register --init 0  a register of Jepsen's that starts with 0
   splitbrain check history.json --model register --key tuple  independent registers, whose values are [key, value]
   splitbrain check log.json --model kv --order time           a log whose entries are not in the order of their times
+  splitbrain check calls.csv --model kv --field process=who   a row for each call, with the client in the column who
   splitbrain check kv.jsonl --model kv --only-key user-17     one key; the others take no memory
   splitbrain check store/latest                               a run of splitbrain, by its own checkers
   splitbrain check store/latest --model kv                    the history of that run, by this model alone
@@ -50,20 +52,21 @@ The last three work for registers (read and write, get and put) if no value is w
 stale the reads were.
 
 Isolation levels for --consistency, for transactions that read and append or read and write, the weakest first:
-${isolationLevels
-  .join(', ')
-  .replace(/(.{1,116})( |$)/g, '  $1\n')
-  .trimEnd()}
+${fold(`  ${isolationLevels.join(', ')}`, 118)}
 A history of transactions is recognised. Without --consistency, the question is whether it is strict-serializable, and
 the answer names the strongest level that holds.
 
 Checkers for workloads, for --checker:
 ${meaningsOf(checkers)}
 
+Fields for --field; their usual names are recognised without it:
+${fold(`  ${FIELDS.join(', ')}`, 118)}
+
 A pass says what was judged and left out. A history is undecided if nothing in it could have shown a violation, or if
 the check had to leave out operations that could change its answer.
 
 Files are recognised by content, gzip or not. In directories and patterns, files without a history are skipped.
+The directory of a run of Jepsen or Maelstrom is one history.
 
 Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecided, 254 bad usage or an unreadable file
             (the other files are checked nevertheless), 255 the harness failed.`;
@@ -108,6 +111,11 @@ export function checkCommand(): Command {
       ).choices(['field', 'tuple', 'none']),
     )
     .option(
+      '--field <field=name>',
+      'where entries keep a field, such as process=worker,key=request.id; repeatable',
+      collect,
+    )
+    .option(
       '--rename <old=new>',
       'read a function under another name, such as incr=add,get=read; repeatable',
       collect,
@@ -150,19 +158,20 @@ export function checkCommand(): Command {
     )
     .option('--timeout <duration>', 'time limit for one file; its verdict is unknown after that', '60s')
     .option('--json', 'print a JSON object a line for each file')
-    .addHelpText('after', EXAMPLES)
+    .addHelpText('after', examples)
     .action(check);
 }
 
 async function check(paths: readonly string[], given: CheckArguments): Promise<void> {
   const options = optionsOf(given);
-  const { model, rename, ignore, timeoutMs } = options;
+  const { model, rename, ignore, fields, timeoutMs } = options;
   const question = nameOf(options);
   if (model !== undefined) await requireModel(model);
   // Unless the user asks for something else, a run is checked by its own checkers.
   const asRuns =
-    (model ?? rename ?? ignore) === undefined && (question === undefined || question === 'linearizable');
-  const { jobs, skipped } = await findJobs(paths, asRuns);
+    (model ?? rename ?? ignore ?? fields) === undefined &&
+    (question === undefined || question === 'linearizable');
+  const { jobs, skipped } = await findJobs(paths, asRuns, fields);
   if (skipped > 0) process.stderr.write(`splitbrain: ${files(skipped)} without a history skipped\n`);
   const isJson = given.json === true;
   const isOne = jobs.length === 1;

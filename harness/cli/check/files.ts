@@ -3,12 +3,15 @@
  * directories or behind patterns that the shell did not expand.
  *
  * A named file is always checked, or the user learns why not. In a directory, files without a history are only
- * counted, because logs, verdicts and notes lie beside histories everywhere.
+ * counted, because logs, verdicts and notes lie beside histories everywhere. A run of Jepsen or Maelstrom keeps its
+ * history several times: as EDN, as text, in its log, and once more for each key. Only one of these is checked.
  */
-import type { Dirent, Stats } from 'node:fs';
+import { existsSync, type Dirent, type Stats } from 'node:fs';
 import { glob, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import type { FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { formats, holdsHistory } from '../../history/formats/read.ts';
 
@@ -32,8 +35,12 @@ const PATTERN = /[*?[{]/;
  * Finds what to check. `asRuns`: whether run directories are checked as runs; otherwise only their histories are.
  * Throws a UsageError for a directory or pattern without any history.
  */
-export async function findJobs(paths: readonly string[], asRuns: boolean): Promise<FoundJobs> {
-  const finder = new JobFinder(asRuns);
+export async function findJobs(
+  paths: readonly string[],
+  asRuns: boolean,
+  fields?: FieldNames,
+): Promise<FoundJobs> {
+  const finder = new JobFinder(asRuns, fields);
   for (const path of paths) await finder.add(path);
   return finder;
 }
@@ -42,8 +49,10 @@ class JobFinder implements FoundJobs {
   readonly jobs: CheckJob[] = [];
   skipped = 0;
   readonly #asRuns: boolean;
+  readonly #fields: FieldNames | undefined;
 
-  constructor(asRuns: boolean) {
+  constructor(asRuns: boolean, fields: FieldNames | undefined) {
+    this.#fields = fields;
     this.#asRuns = asRuns;
   }
 
@@ -66,12 +75,12 @@ class JobFinder implements FoundJobs {
   }
 
   async #addDirectory(directory: string): Promise<void> {
-    const own = await ownHistoryIn(directory);
-    if (own !== undefined) {
-      const history = await statOf(own);
+    const run = await runIn(directory);
+    if (run !== undefined) {
+      const history = await statOf(run.file);
       this.jobs.push({
         path: directory,
-        kind: this.#asRuns ? 'run' : 'history',
+        kind: this.#asRuns && run.of === 'splitbrain' ? 'run' : 'history',
         bytes: history?.size ?? 0,
       });
       return;
@@ -90,13 +99,14 @@ class JobFinder implements FoundJobs {
     for (const path of matches.sort()) {
       const found = await statOf(path);
       if (found?.isDirectory() === true) await this.#addDirectory(path);
+      else if (isJepsenTest(path)) await this.add(path);
       else if (found?.isFile() === true) await this.#addFile(path);
     }
   }
 
   async #addFile(path: string): Promise<void> {
     // An unreadable file may be a history. Keep it as a job, so that the check reports the error.
-    const holds = await holdsHistory(path).catch(() => true);
+    const holds = await holdsHistory(path, defined({ fields: this.#fields })).catch(() => true);
     if (holds) this.jobs.push({ path, kind: 'history', bytes: (await statOf(path))?.size ?? 0 });
     else this.skipped += 1;
   }
@@ -108,14 +118,56 @@ async function ownHistoryIn(directory: string): Promise<string | undefined> {
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
 
-/** The file that a job's path stands for, and whether one of our runs recorded it. */
-export async function historyAt(path: string): Promise<{ file: string; isOwn: boolean }> {
-  if ((await statOf(path))?.isDirectory() === true) {
-    const own = await ownHistoryIn(path);
-    return { file: own ?? join(path, 'history.jsonl'), isOwn: own !== undefined };
+/** A history, and the program whose run recorded it, if that is known. */
+export interface HistoryFile {
+  readonly file: string;
+  readonly of?: 'splitbrain' | 'jepsen' | 'etcd';
+}
+
+/** Jepsen's binary files with a whole test. */
+const JEPSEN_TESTS = ['test.jepsen', 'test.fressian'];
+const JEPSEN_SIGNS = [...JEPSEN_TESTS, 'results.edn', 'jepsen.log'];
+/** The copies of a history in a run of Jepsen, the most complete first. */
+const JEPSEN_HISTORIES = ['history.edn', 'history.edn.gz', 'history.txt', 'history.txt.gz'];
+
+const isJepsenTest = (path: string): boolean => JEPSEN_TESTS.includes(basename(path));
+
+/** The history of the run in this directory. Undefined if the directory is no run. */
+async function runIn(directory: string): Promise<HistoryFile | undefined> {
+  const own = await ownHistoryIn(directory);
+  if (own !== undefined) return { file: own, of: 'splitbrain' };
+  const names = (await entriesOf(directory)).map(({ name }) => name);
+  const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
+  const isJepsens =
+    JEPSEN_SIGNS.some((name) => names.includes(name)) ||
+    (copies.length > 1 && copies.length === names.length);
+  if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), of: 'jepsen' };
+  const isEtcds = names.some(
+    (name) => /^client-\d+$/.test(name) && existsSync(join(directory, name, 'operations.json')),
+  );
+  return isEtcds ? { file: join(directory, 'client-*', 'operations.json'), of: 'etcd' } : undefined;
+}
+
+/** The file that a job's path stands for. Throws a UsageError if the path is a run without one such file. */
+export async function historyAt(path: string): Promise<HistoryFile> {
+  const found = await statOf(path);
+  if (found?.isDirectory() === true) {
+    const run = (await runIn(path)) ?? { file: join(path, 'history.jsonl') };
+    if (run.of !== 'etcd') return run;
+    throw new UsageError(
+      `${path}: each client has a file of its own, and they only make sense together; ` +
+        `join them: cat ${run.file} | splitbrain check - --model <your model>`,
+    );
+  }
+  if (found !== undefined && isJepsenTest(path)) {
+    const run = await runIn(dirname(path));
+    if (run?.of === 'jepsen') return run;
+    throw new UsageError(
+      `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run beside it`,
+    );
   }
   const isOwn = basename(path).startsWith('history.') && (await ownHistoryIn(dirname(path))) === join(path);
-  return { file: path, isOwn };
+  return { file: path, ...(isOwn && { of: 'splitbrain' }) };
 }
 
 /** `1 file`, `12 files`. */

@@ -18,7 +18,7 @@ export interface NameOptions {
 const NAMED_MAX = 12;
 
 /** Users copy keywords from EDN, which are read without their colon. */
-const nameIn = (text: string): string => text.trim().replace(/^:/, '');
+export const nameIn = (text: string): string => text.trim().replace(/^:/, '');
 
 /** Reads the options, each of which may be repeated and may be a list. Throws a UsageError for a wrong one. */
 export function nameOptionsOf(renames: readonly string[] = [], ignored: readonly string[] = []): NameOptions {
@@ -70,7 +70,8 @@ export class FunctionNames implements Reading {
   }
 
   async *#convert(batches: Batches): Batches {
-    for await (const batch of batches) yield batch.flatMap((entry) => this.#take(entry) ?? []);
+    for await (const batch of batches)
+      yield batch.map((entry) => this.#take(entry)).filter((entry) => entry !== undefined);
     const absent = [...this.#given.keys()].find((f) => !this.#counts.has(f));
     if (absent === undefined) return;
     const all = [...this.#counts.keys()];
@@ -93,7 +94,10 @@ export class FunctionNames implements Reading {
 
 /** Suggests `--rename` and `--ignore` if a check refused a function. The checks themselves know no options. */
 export function nameHints(text: string): readonly string[] {
-  const f = /is a "(.+?)", which (?:the model|is neither)/.exec(text)?.[1];
+  const f = /is a "(.{1,200}?)", which (?:the model|is neither)/.exec(text)?.[1];
+  if (f !== undefined && /^\d+$/.test(f)) {
+    return ['if the file has numbers for functions, name them, as in --rename 0=get,1=put,2=append'];
+  }
   return f === undefined
     ? []
     : [`--rename ${f}=<name> gives the function another name, and --ignore ${f} leaves it out`];

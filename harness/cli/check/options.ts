@@ -6,9 +6,10 @@ import { levelNamed } from '../../../checkers/isolation/level-names.ts';
 import { levels as isolationLevels, type Level } from '../../../checkers/isolation/levels.ts';
 import { listWords } from '../../base/words.ts';
 import { didYouMean, UsageError } from '../../base/errors.ts';
+import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { formatNamed } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
-import { nameOptionsOf } from './function-names.ts';
+import { nameIn, nameOptionsOf } from './function-names.ts';
 import type { CheckOptions, QuestionName, SpecialOption } from './question.ts';
 import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from './questions.ts';
 import { requireWhole } from './source.ts';
@@ -28,6 +29,7 @@ type PlainOptions =
 export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
   readonly consistency?: string;
   readonly anomalies?: string;
+  readonly field?: readonly string[];
   readonly rename?: readonly string[];
   readonly ignore?: readonly string[];
   readonly wfrKeys?: boolean;
@@ -71,6 +73,7 @@ export function optionsOf(given: CheckArguments): CheckOptions {
       algorithm,
       witness,
     }),
+    ...(given.field !== undefined && { fields: fieldsIn(given.field) }),
     ...(format !== undefined && { format: formatNamed(format) }),
     ...(memory !== undefined && { memoryBytes: parseMemory(memory) }),
     ...(maxStaleness !== undefined && {
@@ -82,6 +85,30 @@ export function optionsOf(given: CheckArguments): CheckOptions {
     }),
     timeoutMs,
   };
+}
+
+/** Reads `--field`, which may be repeated and may be a list. */
+function fieldsIn(texts: readonly string[]): FieldNames {
+  const fields: Partial<Record<Field, string>> = {};
+  for (const item of texts.flatMap((text) => text.split(','))) {
+    const parts = item.split('=').map(nameIn);
+    if (parts.length !== 2) {
+      throw new UsageError(
+        `--field: "${item}" is no pair of names; expected a field and its name in the file, such as process=worker`,
+      );
+    }
+    const [wanted, name] = parts;
+    const field = FIELDS.find((known) => known === wanted);
+    if (field === undefined) {
+      throw new UsageError(
+        `--field: there is no field "${wanted}"${didYouMean(wanted, FIELDS)}; expected one of ${FIELDS.join(', ')}. ` +
+          'The name in the file comes second',
+      );
+    }
+    const earlier = (fields[field] ??= name);
+    if (earlier !== name) throw new UsageError(`--field: ${field} cannot be both "${earlier}" and "${name}"`);
+  }
+  return fields;
 }
 
 /** The requested check: a consistency model, isolation levels, or anomalies. Empty if it depends on the history. */

@@ -26,6 +26,7 @@ export type CheckerName =
   | 'bank'
   | 'long-fork'
   | 'causal-reverse'
+  | 'kafka'
   | 'durability';
 
 /** Names of the questions. `isolation` is about transactions, and has an answer for each isolation level. */
@@ -127,6 +128,8 @@ export interface Question {
   readonly models?: readonly string[];
   /** The check needs only the order of each client's own operations. Other checks need real-time order. */
   readonly isTimeless?: true;
+  /** The check needs the order of each client's operations as well as real-time order. */
+  readonly needsClients?: true;
   /** The history consists of transactions, and may lack invocations. */
   readonly isAboutTransactions?: true;
   /**

@@ -9,6 +9,7 @@
  *
  * Each question imports its checker when it is asked. Loading all checkers takes longer than most checks do.
  */
+import { statSync } from 'node:fs';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
@@ -30,8 +31,9 @@ import {
   type ReadFile,
   type TimedAnswer,
 } from './question.ts';
+import { JEPSENS } from './readings.ts';
 import { nameHints, withNameHint } from './function-names.ts';
-import { modelOf, withSource } from './source.ts';
+import { modelOf, withSource, type CheckSource } from './source.ts';
 import { isolationQuestion } from './isolation-question.ts';
 import { workloadQuestions } from './workload-questions.ts';
 
@@ -64,7 +66,12 @@ const promises: Readonly<Record<Consistency, Question>> = {
         split: options.key !== 'none',
         ...(onProgress !== undefined && { onProgress }),
       });
-      return { valid: result.valid, examined: result.examined, result };
+      return {
+        valid: result.valid,
+        examined: result.examined,
+        result,
+        notes: await knossosNotes(source, options, result),
+      };
     },
     words: ({ result }: Answer<LinearizableResult>) => linearizability(result),
   },
@@ -86,6 +93,7 @@ const promises: Readonly<Record<Consistency, Question>> = {
     meaning: 'each client reads its own writes, never goes back, and writes after what it wrote and read',
     accepts: ['--init', '--model'],
     models: REGISTERS,
+    needsClients: true,
     async check(source, _, listener) {
       const { checkSessions } = await import('../../../checkers/weaker/sessions.ts');
       return checkWhole(source, listener, (history) => checkSessions(history, source));
@@ -123,6 +131,34 @@ const promises: Readonly<Record<Consistency, Question>> = {
     words: timedWords(staleness),
   },
 };
+
+/** The least time for the second check of `knossosNotes`. */
+const RECHECK_MS_MIN = 1000;
+
+/**
+ * Says so if a violation rests on reads of nil alone, which Knossos allows in any state. Only a second check without
+ * these reads can show that, so there is no note for a pipe, or if that check takes much longer than the first.
+ */
+async function knossosNotes(
+  { path, format, model }: CheckSource,
+  options: CheckOptions,
+  { valid, keys, tookMs }: LinearizableResult,
+): Promise<readonly string[]> {
+  const isKnossos = JEPSENS.includes(format) && (model === 'register' || model === 'cas-register');
+  if (valid !== false || !isKnossos || options.explain === false) return [];
+  const blamesNil = keys.every(
+    (key) => key.valid !== false || [...key.core, ...key.stuck].some(({ text }) => text === 'read → nil'),
+  );
+  const timeoutMs = Math.min(options.timeoutMs - tookMs, Math.max(RECHECK_MS_MIN, 2 * tookMs));
+  const file = statSync(path, { throwIfNoEntry: false });
+  if (!blamesNil || timeoutMs <= 0 || file === undefined || !(file.isFile() || file.isDirectory())) return [];
+  const { result } = await checkFile(path, { ...options, timeoutMs, skipsNilReads: true, explain: false });
+  if ((result as LinearizableResult).valid !== true) return [];
+  return [
+    'without its reads of nil, the history is linearizable. Knossos lets a read of nil match any value, so it ' +
+      'does not see this violation. If nil means that a read got no answer, record that read as fail',
+  ];
+}
 
 export const QUESTIONS: Readonly<Record<QuestionName, Question>> = {
   ...promises,
@@ -180,7 +216,8 @@ export function checkFile(
   const mayBeTransactions =
     asked === undefined && [model, algorithm, witness].every((one) => one === undefined);
   const mayLackInvocations = mayBeTransactions || asked === 'isolation';
-  return withSource(path, { ...options, mayLackInvocations }, async (source) => {
+  const { isTimeless = false, needsClients = isTimeless } = QUESTIONS[asked ?? 'linearizable'];
+  return withSource(path, { ...options, mayLackInvocations, needsClients }, async (source) => {
     const isTransactional = mayBeTransactions && (await source.holdsTransactions());
     const name = isTransactional ? 'isolation' : (asked ?? 'linearizable');
     const question = QUESTIONS[name];

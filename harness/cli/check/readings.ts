@@ -4,9 +4,9 @@
  */
 import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
-import { isTransaction } from '../../history/formats/entry-fields.ts';
+import { isTransaction } from '../../history/formats/fields/entry-fields.ts';
 import { isClient, type Operation } from '../../history/operation.ts';
-import type { FormatName } from '../../history/formats/read.ts';
+import type { FormatName, HistoryStream } from '../../history/formats/read.ts';
 import type { Json } from '../../base/json.ts';
 
 /** Entries in batches, as they are read. */
@@ -58,24 +58,28 @@ export interface Reading {
   readonly leftOut?: readonly LeftOut[];
 }
 
-const JEPSENS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
+export const JEPSENS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
 
 /** The models that `SilentReads` applies to. Checks without a model (undefined) are about registers too. */
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', undefined];
 
 /**
  * Drops reads that returned nil from a register that has an initial value. Jepsen's clients return nil if they know no
- * value, and Knossos allows that in any state. If the register begins with nil, nil is an ordinary value.
+ * value, and Knossos allows that in any state. If the register begins with nil, nil is an ordinary value. So it is in
+ * the files of other programs, where a read of nil may show lost data.
  */
 export class SilentReads implements Reading {
-  readonly #init: Json | undefined;
+  readonly #init: Json;
   readonly #applies: boolean;
+  readonly #stream: HistoryStream;
   #count = 0;
 
-  constructor(format: FormatName, model: string | undefined, init: Json | undefined) {
+  /** @param isForced whether to drop the reads even if the register begins with nil */
+  constructor(stream: HistoryStream, model: string | undefined, init: Json = null, isForced = false) {
+    this.#stream = stream;
     this.#init = init;
     this.#applies =
-      JEPSENS.includes(format) && init !== undefined && init !== null && REGISTERS.includes(model);
+      JEPSENS.includes(stream.format) && (init !== null || isForced) && REGISTERS.includes(model);
   }
 
   of(batches: Batches): Batches {
@@ -84,7 +88,9 @@ export class SilentReads implements Reading {
 
   async *#filter(batches: Batches): Batches {
     for await (const batch of batches) {
-      const telling = batch.filter(({ type, f, value }) => type !== 'ok' || f !== 'read' || value !== null);
+      const telling = this.#stream.areJepsens
+        ? batch.filter(({ type, f, value }) => type !== 'ok' || f !== 'read' || value !== null)
+        : batch;
       this.#count += batch.length - telling.length;
       yield telling;
     }
@@ -185,7 +191,10 @@ export class Drains implements Reading {
   }
 
   async *#replace(batches: Batches): Batches {
-    for await (const batch of batches) yield batch.flatMap((entry) => this.#take(entry));
+    for await (const batch of batches) {
+      const isUntouched = this.#open.size === 0 && this.#added === 0 && batch.every(({ f }) => f !== 'drain');
+      yield isUntouched ? batch : batch.flatMap((entry) => this.#take(entry));
+    }
     for (const { invoked } of this.#open.values()) throw crashed(invoked);
   }
 

@@ -19,14 +19,14 @@ import {
   type HistoryStream,
   type ReadOptions,
 } from '../../history/formats/read.ts';
-import { canonical, type Json } from '../../base/json.ts';
-import { historyAt } from './files.ts';
+import { canonical, defined, type Json } from '../../base/json.ts';
+import { historyAt, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './readings.ts';
-import { HistoryHead } from './suspicions.ts';
+import { FailedWrites, HistoryHead } from './suspicions.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
-export interface SourceOptions extends NameOptions {
+export interface SourceOptions extends NameOptions, Pick<ReadOptions, 'fields' | 'needsClients'> {
   /** A built-in model's name, or a module of the user's own: `./model.ts`, `./model.ts#export`. */
   readonly model?: string;
   /** The name given with `--checker`, if any. Such a checker accepts operations that no model has. */
@@ -42,6 +42,8 @@ export interface SourceOptions extends NameOptions {
   readonly order?: 'file' | 'time';
   /** Whether a history of transactions may consist of completions only. */
   readonly mayLackInvocations?: boolean;
+  /** Whether to leave out a register's reads of nil, as Knossos does, even if the register begins with nil. */
+  readonly skipsNilReads?: boolean;
 }
 
 export interface CheckSource {
@@ -87,16 +89,18 @@ export async function withSource<T>(
   options: SourceOptions,
   use: (source: CheckSource) => Promise<T>,
 ): Promise<T> {
-  const { file, isOwn } = await historyAt(path);
-  return withHistory(file, readOptions(isOwn, options), (stream) => use(sourceOf(path, stream, options)));
+  const found = await historyAt(path);
+  return withHistory(found.file, readOptions(found.of === 'splitbrain', options), (stream) =>
+    use(sourceOf(path, found, stream, options)),
+  );
 }
 
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
 function readOptions(isOwn: boolean, options: SourceOptions): ReadOptions {
-  const { format, key, model, order, mayLackInvocations = false } = options;
+  const { format, key, model, order, fields, rename, needsClients, mayLackInvocations = false } = options;
   const found = format ?? (isOwn ? 'jsonl' : undefined);
   return {
-    ...(found !== undefined && { format: found }),
+    ...defined({ format: found, fields, rename, needsClients }),
     ...(order === 'time' && { order }),
     mayLackInvocations,
     ...(key !== undefined && { independent: key === 'tuple' }),
@@ -105,10 +109,17 @@ function readOptions(isOwn: boolean, options: SourceOptions): ReadOptions {
   };
 }
 
-function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): CheckSource {
+function sourceOf(
+  path: string,
+  { file, of }: HistoryFile,
+  stream: HistoryStream,
+  options: SourceOptions,
+): CheckSource {
   const { format } = stream;
   const { checker } = options;
-  const defaults = checker === undefined ? FORMAT_DEFAULTS[format] : undefined;
+  // A run of Jepsen gets the same model, whichever copy of its history is read.
+  const usual = FORMAT_DEFAULTS[format] ?? (of === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
+  const defaults = checker === undefined ? usual : undefined;
   const model = options.model ?? defaults?.model;
   const given = options.init === undefined ? undefined : typedValue(options.init, format);
   const init = given === undefined && model === defaults?.model ? defaults?.init : given;
@@ -122,16 +133,18 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
   });
   const readings: readonly Reading[] = [
     new FunctionNames(options, model),
-    ...(checker === undefined ? [new SilentReads(format, model, init)] : []),
+    ...(checker === undefined ? [new SilentReads(stream, model, init, options.skipsNilReads)] : []),
     new Transactions(model, checker),
     new Drains(model),
     beginning,
   ];
   const all = readings.reduce<Batches>((batches, reading) => reading.of(batches), stream.operations);
+  const writes = new FailedWrites();
   const operations = new Preview(
-    options.onlyKey === undefined ? all : onlyKey(path, options.onlyKey, format, all),
+    writes.of(options.onlyKey === undefined ? all : onlyKey(path, options.onlyKey, format, all)),
   );
-  const changesEntries = (options.rename ?? options.ignore ?? options.onlyKey ?? options.key) !== undefined;
+  const changesEntries =
+    (options.rename ?? options.ignore ?? options.onlyKey ?? options.key ?? options.fields) !== undefined;
   const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
   return {
     path,
@@ -148,6 +161,8 @@ function sourceOf(path: string, stream: HistoryStream, options: SourceOptions): 
     leftOut: () => readings.flatMap(({ leftOut = [] }) => leftOut),
     notes: (outcome, areTransactions = false) => [
       ...(outcome?.valid === false && !areTransactions ? beginning.suspicions() : []),
+      ...writes.notes,
+      ...(of === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
       ...stream.notes,
       ...clientNotes(stream.clients, outcome),
       ...readings.flatMap((reading) => reading.notes),
@@ -191,7 +206,7 @@ async function modelSource(text: string): Promise<ModelSource> {
 }
 
 /** Formats whose values are JSON. All others write EDN. */
-const JSON_FORMATS: readonly FormatName[] = ['jsonl', 'jepsen-json'];
+const JSON_FORMATS: readonly FormatName[] = ['jsonl', 'jepsen-json', 'csv'];
 /** The beginning of a list, an object, a set or a quoted text. */
 const COMPOSITE = /^(#?\{|[[("])/;
 
@@ -269,7 +284,7 @@ const CLIENTS_NAMED = 8;
 function clientNotes(clients: ReadonlyMap<number, string>, outcome: unknown): readonly string[] {
   if (clients.size === 0) return [];
   const isFew = clients.size <= CLIENTS_NAMED;
-  const named = (isFew ? [...clients.keys()] : [...processesIn(outcome)])
+  const named = (isFew ? [...clients.keys()] : [...new Set(processesIn(outcome))])
     .filter((process) => clients.has(process))
     .slice(0, CLIENTS_NAMED)
     .map((process) => `process ${process} is ${clients.get(process) ?? ''}`);

@@ -1,9 +1,13 @@
 /**
  * Finds mistakes in recording or reading a history that make a correct system look wrong. The search runs only after a
  * violation, and only on the first entries, which are enough to show each mistake.
+ *
+ * Also finds the mistake that makes a broken system look right: a test in which no write succeeded.
  */
 import { show } from '../../history/words.ts';
-import { isTransaction } from '../../history/formats/entry-fields.ts';
+import { isTransaction } from '../../history/formats/fields/entry-fields.ts';
+import { WRITING } from '../../history/formats/fields/vocabulary.ts';
+import { ASKING } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
@@ -24,6 +28,8 @@ type Suspicion = (calls: readonly Call[], read: ReadAs) => string | undefined;
 
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', 'kv', undefined];
 
+const HEAD_LENGTH = 10_000;
+
 /** Keeps the first entries of a history, and finds mistakes in them that may explain a violation. */
 export class HistoryHead implements Reading {
   readonly notes = [];
@@ -36,7 +42,7 @@ export class HistoryHead implements Reading {
 
   async *of(batches: Batches): Batches {
     for await (const batch of batches) {
-      if (this.#entries.length === 0) this.#entries = batch;
+      if (this.#entries.length === 0) this.#entries = batch.slice(0, HEAD_LENGTH);
       yield batch;
     }
   }
@@ -49,6 +55,41 @@ export class HistoryHead implements Reading {
         ? [otherInitialState, unsplitTuples, transactions, numbersAsTexts, silentReads, emptyReads]
         : [unsplitTuples, numbersAsTexts];
     return all.flatMap((suspicion) => suspicion(calls, this.#read) ?? []);
+  }
+}
+
+/** Notes that no write succeeded. It looks at entries only up to the first one that may have changed something. */
+export class FailedWrites implements Reading {
+  #invoked = 0;
+  #failed = 0;
+  #hasSucceeded = false;
+
+  async *of(batches: Batches): Batches {
+    for await (const batch of batches) {
+      for (let at = 0; at < batch.length && !this.#hasSucceeded; at++) this.#take(batch[at]);
+      yield batch;
+    }
+  }
+
+  get notes(): readonly string[] {
+    if (this.#hasSucceeded || this.#invoked === 0) return [];
+    const what =
+      this.#failed === this.#invoked
+        ? `every write failed (${this.#invoked})`
+        : `no write is known to have succeeded (${this.#failed} of ${this.#invoked} failed)`;
+    return [`${what}, so this history cannot show whether the system keeps what it acknowledges`];
+  }
+
+  #take({ process, type, f, value }: Operation): void {
+    if (process === 'nemesis' || ASKING.has(f)) return;
+    const steps = hasSteps(value) ? (value as readonly (readonly Json[])[]) : undefined;
+    if (steps?.every(([step]) => step === 'r') === true) return;
+    const isRefused = type === 'fail' || (type === 'ok' && f === 'cas' && value === false);
+    // An unknown function may be a write.
+    if (type === 'ok' && !isRefused) this.#hasSucceeded = true;
+    if (steps === undefined && !WRITING.has(f)) return;
+    if (type === 'invoke') this.#invoked += 1;
+    else if (isRefused) this.#failed += 1;
   }
 }
 
@@ -123,7 +164,7 @@ const unsplitTuples: Suspicion = (calls, { model, isKeyGiven }) => {
   if (model !== 'kv') return undefined;
   return (
     'no operation has a key, so all were checked as operations on one key; ' +
-    'put keys in the field "key", or write values as [key, value] and add --key tuple'
+    'name their field with --field key=<name>, or write values as [key, value] and add --key tuple'
   );
 };
 
@@ -164,7 +205,7 @@ const emptyReads: Suspicion = (calls) => {
   const found = calls.map(foundBy).filter((value) => value !== undefined);
   const isWritten = calls.some((call) => (leftBy(call) ?? null) !== null);
   if (!isWritten || found.length === 0 || found.some((value) => value !== null)) return undefined;
-  return 'every read found nil; if the reads had results, put these in the field "value"';
+  return 'every read found nil; if the reads had results, name their field with --field output=<name>';
 };
 
 /** The value in the form that a user types in a shell. */

@@ -99,6 +99,13 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
       return causalReverse({ unordered });
     },
   ),
+  kafka: {
+    ...asking('each message of a log has one offset, and polls pass over none', [], async () => {
+      const { recordedKafka } = await import('../../../checkers/workloads/kafka-recorded.ts');
+      return recordedKafka;
+    }),
+    needsClients: true,
+  },
   durability: asking(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',
     ['--siblings'],

@@ -1,14 +1,17 @@
 /**
  * Builds a history from the entries of a file. Each format has its own parser, and all parsers hand their entries
- * over in one shape. The builder sorts the entries if necessary, reads their fields (entry-fields.ts), and checks
- * them against the rules for processes (processes.ts).
+ * over in one shape. The builder translates other names and forms (fields/translation.ts), sorts the entries if
+ * necessary, reads their fields (fields/entry-fields.ts), and checks them against the rules for processes
+ * (processes.ts). Records of whole calls take a way of their own (fields/call-records.ts).
  */
 import { UsageError } from '../../base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
-import { EntryFields, isTransaction, withPlainNames } from './entry-fields.ts';
+import { CallRecords } from './fields/call-records.ts';
+import { Translation, type TranslationOptions } from './fields/translation.ts';
+import { EntryFields, isTransaction, withoutAnswers, type Entry } from './fields/entry-fields.ts';
 import { splitTuples, TupleSearch, type FormatOptions } from './independent.ts';
 import { isClient, type Draft, type Operation } from '../operation.ts';
-import { indexIn, OutOfOrder, sorted, type EntryOrder, type PlacedEntry } from './order.ts';
+import { indexIn, OutOfOrder, sorted, type EntryOrder, type PlacedEntry } from './fields/order.ts';
 import { ProcessNumbers } from './process-numbers.ts';
 import { Processes, type Violation } from '../processes.ts';
 import type { SourceName } from './source.ts';
@@ -24,7 +27,7 @@ import type { SourceName } from './source.ts';
  */
 export type Dialect = 'own' | 'alike' | 'foreign';
 
-export interface BuildOptions extends FormatOptions {
+export interface BuildOptions extends FormatOptions, TranslationOptions {
   /** Whether to find out from the entries if their values are independent tuples. */
   readonly findTuples?: boolean;
   /** The field to sort entries by. Without it, entries keep the file's order. */
@@ -34,6 +37,8 @@ export interface BuildOptions extends FormatOptions {
    * invocation just before it. So the order of the entries tells nothing about different processes.
    */
   readonly mayLackInvocations?: boolean;
+  /** Whether the check depends on the order of each client's operations. Checks of transactions always do. */
+  readonly needsClients?: boolean;
   readonly timeless?: boolean;
 }
 
@@ -44,6 +49,11 @@ export class HistoryBuilder {
   readonly #numbers: ProcessNumbers = new ProcessNumbers((process): boolean => this.#processes.has(process));
   readonly #processes: Processes = new Processes('line', (process) => this.#numbers.nameOf(process));
   readonly #fields: EntryFields;
+  readonly #options: BuildOptions;
+  readonly #translation: Translation;
+  /** Records of whole calls, and their entries once the file has ended. */
+  #calls: CallRecords | undefined;
+  #batches: Iterator<Operation[], undefined> | undefined;
   readonly #notes = new Set<string>();
   /** Entries that wait until the file ends, to be sorted. */
   #unsorted: PlacedEntry[] = [];
@@ -68,6 +78,8 @@ export class HistoryBuilder {
   constructor(source: SourceName, dialect: Dialect, options: BuildOptions) {
     this.source = source;
     this.#dialect = dialect;
+    this.#options = options;
+    this.#translation = new Translation(source, options);
     this.#isIndexed = dialect === 'alike';
     this.#order = options.order;
     this.#independent = options.independent ?? (options.findTuples === true ? undefined : false);
@@ -93,7 +105,18 @@ export class HistoryBuilder {
 
   /** The clients that were renumbered: their numbers here, with their names in the file. */
   get clients(): ReadonlyMap<number, string> {
-    return this.#numbers.renamed;
+    return (this.#calls?.numbers ?? this.#numbers).renamed;
+  }
+
+  /** Whether the entries are events with Jepsen's names. Known after the first one. */
+  get areJepsens(): boolean {
+    return this.#translation.areJepsens;
+  }
+
+  /** Whether an entry so far looked like an operation, even if it was refused. */
+  get hasOperations(): boolean {
+    const { f, type, start } = this.#translation.layout.paths;
+    return this.#count > 0 || (f !== undefined && (type ?? start) !== undefined);
   }
 
   get isTimed(): boolean {
@@ -122,7 +145,14 @@ export class HistoryBuilder {
         `expected an operation as a map, got ${JSON.stringify(given).slice(0, 60)}`,
       );
     }
-    const entry = this.#dialect === 'own' || 'type' in given ? given : withPlainNames(given);
+    let entry: Entry = given;
+    if (this.#dialect !== 'own' && this.#translation.see(given, line)) {
+      if (this.#translation.areCalls && this.#count === 0) {
+        this.#addCall(given, line);
+        return;
+      }
+      entry = this.#translation.event(given, line);
+    }
     if (this.#order === 'time' && (entry['time'] ?? null) === null) {
       throw this.source.malformedField(line, 'time', 'a time, by which --order time sorts', entry['time']);
     }
@@ -135,21 +165,31 @@ export class HistoryBuilder {
     const isPlain =
       operation.index === this.#count && this.#strayIndex === undefined && this.#order === undefined;
     const isMeant = this.#independent !== true && !this.#numbers.areChanged && !this.#fields.areConverted;
-    if (isPlain && isMeant) this.#take(operation, line);
+    if (isPlain && isMeant && this.#calls === undefined) this.#take(operation, line);
     else this.add({ ...operation }, line);
   }
 
-  /** Hands out the operations that were added since the last call. */
+  /** Hands out the operations that were added since the last call. After `end`, call it until it returns none. */
   take(): Operation[] {
+    if (this.#batches !== undefined) return this.#batches.next().value ?? [];
     if (this.#independent === undefined || this.#ready.length === 0) return [];
     const ready = this.#ready;
     this.#ready = [];
-    if (this.#fields.settleTimes(ready)) this.#completed = ready.at(-1)?.time ?? 0;
+    if (this.#fields.settleTimes(ready, this.#translation.layout.nameOf('time')))
+      this.#completed = ready.at(-1)?.time ?? 0;
     return ready;
   }
 
   /** Ends the history. Throws a UsageError if it has no entries. */
   end(): void {
+    this.#translation.end();
+    const { unused } = this.#translation;
+    if (unused.length > 0)
+      this.note(`fields without a known meaning: ${unused.join(', ')}; --field gives them one`);
+    if (this.#calls !== undefined && this.#calls.length > 0) {
+      this.#batches = this.#calls.batches();
+      return;
+    }
     if (this.#order !== undefined) {
       const entries = sorted(this.#unsorted, this.#order, (sentence) => this.note(sentence));
       this.#unsorted = [];
@@ -161,7 +201,33 @@ export class HistoryBuilder {
     throw new UsageError(`${this.source.name}: holds no operations${torn}; expected at least one`);
   }
 
-  #read(entry: JsonObject, line: number): void {
+  #addCall(entry: JsonObject, line: number): void {
+    const call = this.#translation.call(entry, line);
+    if (this.#independent === true) {
+      throw this.source.malformed(
+        line,
+        '--key tuple is for events; for whole calls, add --field key=value.0,value=value.1',
+      );
+    }
+    this.#calls ??= new CallRecords({
+      source: this.source,
+      layout: this.#translation.layout,
+      needsClients: this.#settleClients(call.argument, line),
+      note: (sentence) => this.note(sentence),
+    });
+    this.#calls.add(call, line);
+  }
+
+  /** Whether the check needs to know the clients, given the first value. Throws a UsageError if it cannot. */
+  #settleClients(value: Json | undefined, line: number): boolean {
+    const { needsClients = false, mayLackInvocations = false } = this.#options;
+    const needs = needsClients || (mayLackInvocations && isTransaction(value));
+    if (needs) this.#translation.requireClients(line);
+    return needs;
+  }
+
+  #read(entry: Entry, line: number): void {
+    if (this.#count === 0) this.#settleClients(entry['value'], line);
     this.#follow(entry, line);
     const operation = this.#fields.read(entry, line, this.#latest, this.#independent === true);
     if (isClient(operation)) {
@@ -209,6 +275,7 @@ export class HistoryBuilder {
 
   #remedyFor(kind: Violation['kind']): string {
     if (this.#dialect === 'own') return '';
+    if (this.#fields.areProcessless) return '; if there are several clients, add --field process=<name>';
     if (!this.#isIndexed && this.#fields.areTimed && this.#order === undefined) {
       return '; if the file is not in order, --order time sorts it';
     }
@@ -219,7 +286,7 @@ export class HistoryBuilder {
   }
 
   /** Checks that the entry's index follows the one before it. */
-  #follow({ index: given, type }: Partial<JsonObject>, line: number): void {
+  #follow({ index: given, type }: Entry, line: number): void {
     const position = this.#count;
     if (this.#dialect === 'own') {
       if (given === position) return;
@@ -268,12 +335,4 @@ export class HistoryBuilder {
       'values were read as [key, value], because reads name a key; --key field takes them as they are',
     );
   }
-}
-
-/** The steps of a transaction as it is invoked: with what it writes, and without what it read. */
-function withoutAnswers(steps: Json): Json {
-  if (!Array.isArray(steps)) return steps;
-  return (steps as readonly (readonly Json[])[]).map(([f, key, value = null]) => {
-    return [f, key, f === 'r' || f === 'read' ? null : value];
-  });
 }

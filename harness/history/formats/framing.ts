@@ -79,7 +79,7 @@ function prefixesOf(line: string): (readonly RegExp[])[] {
   const found: (readonly RegExp[])[] = [[]];
   for (let [rest, prefixes] = [line, [] as readonly RegExp[]]; ;) {
     const next = PREFIXES.find((prefix) => prefix.test(rest));
-    if (next === undefined) return found;
+    if (next === undefined || prefixes.length === PREFIXES.length) return found;
     rest = rest.replace(next, '');
     prefixes = [...prefixes, next];
     found.push(prefixes);
@@ -87,17 +87,19 @@ function prefixesOf(line: string): (readonly RegExp[])[] {
 }
 
 function without(prefixes: readonly RegExp[], line: string): string {
-  return prefixes.reduce((rest, prefix) => rest.replace(prefix, ''), line);
+  let rest = line;
+  for (const prefix of prefixes) rest = rest.replace(prefix, '');
+  return rest;
 }
 
 /** Markup lines: horizontal rules, code fences, and GitHub Actions markers. */
-const MARK = /^\s*(?:([=*#~_`-])\1{2,}\s*\w*\s*$|##\[)/;
+const MARK = /^\s*(?:([=*#~_`-])\1{2,200}(?!\1)\s*(?:\w+\s*)?$|##\[)/;
 
 /** Whether a line is markup or prose. Prose has none of the characters that formats use for data. */
 function isWords(line: string): boolean {
   if (MARK.test(line)) return true;
-  const words = line.replace(/\b(?:nil|null|true|false)\b/g, '');
-  return /(?:^|\s)\p{L}{3}/u.test(words) && !/[{}[\]"\\]|(?:^|\s):\w/.test(words);
+  if (/[{}[\]"\\]|(?:^|\s):\w/.test(line)) return false;
+  return /(?:^|\s)\p{L}{3}/u.test(line.replace(/\b(?:nil|null|true|false)\b/g, ''));
 }
 
 /** Removes the frame, and hands the rest to the format's own parser. Lines keep their numbers. */

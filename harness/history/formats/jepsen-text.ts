@@ -17,20 +17,28 @@ import type { Json, JsonObject } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import { EdnReader, onlyForm } from './edn/reader.ts';
 import { writeEdn, writeKeyword } from './edn/writer.ts';
+import { ValueScanner } from './entries/value-scanner.ts';
+import { isType } from './fields/vocabulary.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { writtenValue, type FormatOptions } from './independent.ts';
 import type { Operation } from '../operation.ts';
 import type { SourceName, TextBlock } from './source.ts';
 
-/** Process, type and the beginning of a function. */
-const BEGINNING = String.raw`(?:\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s+:`;
-const ALONE = new RegExp(String.raw`^\s*\[?${BEGINNING}`, 'm');
-const SECOND = new RegExp(String.raw`\s${BEGINNING}`);
+const TYPE = ':(?:invoke|ok|fail|info)';
+/** A process and its type. A keyword needs a tab behind it, because maps hold `:type :ok` too. */
+const BEGINNING = String.raw`(?:(?:[\w"][\w".:@/-]{0,80}|:nemesis)[ \t]+|:[\w.-]{1,80}\t)${TYPE}[ \t]+:`;
+const ALONE = new RegExp(String.raw`^[ \t]*\[?${BEGINNING}`, 'm');
+const WITHIN = new RegExp(String.raw`\s${BEGINNING}`);
+const SECOND = new RegExp(String.raw`\s(?:\d+|:nemesis)\s+${TYPE}\s+:|\t${TYPE}\t:`);
 
 /** Loggers of operations in old and new versions of Jepsen. Some forks add the time in brackets. */
 const LOGGER = /\bjepsen\.(?:util|print)(?: -|:)?\s+(?:\[ \d+ \] )?/;
-/** The prefix of any logger before an operation. */
-const ANY_LOGGER = new RegExp(String.raw`\b(?:DEBUG|INFO|WARN|ERROR)\b.*?\s(?=${BEGINNING})`);
+/** Any other logger is recognised by the level of its messages. */
+const LEVEL = /\b(?:DEBUG|INFO|WARN|ERROR)\b/;
+
+/** The loggers that the scanner of bytes knows. */
+const LOGGER_ENDS = ['jepsen.util - ', 'jepsen.util: ', 'jepsen.print ', 'jepsen.print: ', 'jepsen.util '];
+const [TAB, NEWLINE, SPACE, ZERO, COLON] = [0x09, 0x0a, 0x20, 0x30, 0x3a];
 
 /** Matches a line that looks like an operation, even an incomplete one. */
 const SIGNS = /\t:|^(?:(?:\d+|:nemesis)\s+(?:\S+\s+)?:|(?:\S+\s+)?:(?:invoke|ok|fail|info)(?:\s|$))/;
@@ -57,14 +65,14 @@ type Fields = Readonly<Partial<Record<'value' | 'error', Json>>>;
 
 /** Whether a line of the text holds an operation as Jepsen prints it, or Jepsen's log begins there. */
 function holdsJepsenText(text: string): boolean {
-  const logged = new RegExp(LOGGER.source + BEGINNING);
-  const begins = /^\s*\S.*\bjepsen test runner\b/;
-  return ALONE.test(text) || ANY_LOGGER.test(text) || logged.test(text) || begins.test(text);
+  if (ALONE.test(text) || /^\s*\S.*\bjepsen test runner\b/.test(text)) return true;
+  return WITHIN.test(text) && text.split('\n').some((line) => ALONE.test(partsOf(line).columns));
 }
 
 class JepsenTextParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
   readonly #source: SourceName;
+  readonly #scanner = new ValueScanner(true);
   #line = 0;
   /** Number of skipped lines. */
   #others = 0;
@@ -79,11 +87,17 @@ class JepsenTextParser implements HistoryParser {
     this.#source = builder.source;
   }
 
-  take({ text, torn }: TextBlock): void {
-    const lines = text.split('\n');
-    for (const [place, line] of lines.entries()) {
+  take({ bytes, torn }: TextBlock): void {
+    this.#scanner.bytes = bytes;
+    for (let start = 0; start <= bytes.length;) {
       this.#line += 1;
-      this.#read(line, torn && place === lines.length - 1);
+      const isCalm = this.#logged !== undefined && this.#report === 'none' && !this.#isTestOver;
+      const entry = isCalm ? scanLine(this.#scanner, start, this.#logged === true) : undefined;
+      const newline = entry === undefined ? bytes.indexOf(NEWLINE, start) : this.#scanner.position;
+      const end = newline === -1 ? bytes.length : newline;
+      if (entry === undefined) this.#read(bytes.toString('utf8', start, end), torn && newline === -1);
+      else this.#builder.add(entry, this.#line);
+      start = end + 1;
     }
   }
 
@@ -133,7 +147,7 @@ class JepsenTextParser implements HistoryParser {
     if (SECOND.test(rest)) {
       throw this.#source.malformed(this.#line, `expected one operation a line, got ${shown(line)}`);
     }
-    const name = process.startsWith(':') ? process.slice(1) : process;
+    const name = process.replaceAll(/^[:"]|"$/g, '');
     const fields: Record<string, Json> = {
       process: /^\d+$/.test(name) ? Number(name) : name,
       type,
@@ -158,6 +172,61 @@ class JepsenTextParser implements HistoryParser {
     if (NEXT_COLUMN.test(behind)) return { value, error: onlyForm(behind) ?? behind.trim() };
     throw this.#source.malformed(this.#line, `expected a value and perhaps an error, got ${shown(rest)}`);
   }
+}
+
+const isBlank = (code: number): boolean => code === SPACE || code === TAB;
+
+/**
+ * Reads an ordinary operation of a client from bytes, and stops at the end of its line. Undefined for any other line,
+ * which the parser then reads as text.
+ */
+function scanLine(scanner: ValueScanner, start: number, isLogged: boolean): JsonObject | undefined {
+  const { bytes } = scanner;
+  // The type is the first keyword of the line, and the process is the word before it.
+  let end = start;
+  for (; bytes[end] !== COLON || !isBlank(bytes[end - 1]); end++) {
+    if (end === bytes.length || bytes[end] === NEWLINE) return undefined;
+  }
+  while (isBlank(bytes[end - 1])) end--;
+  let from = end;
+  while (from > start && !isBlank(bytes[from - 1])) from--;
+  if (isLogged ? !followsLogger(bytes, from) : from > start) return undefined;
+  const process = clientIn(bytes, from, end);
+  scanner.position = end;
+  scanner.lines = 0;
+  const type = nextColumn(scanner) === COLON ? scanner.value(0, 0) : undefined;
+  if (process === undefined || !isType(type) || nextColumn(scanner) !== COLON) return undefined;
+  const f = scanner.value(0, 0);
+  if (f === undefined) return undefined;
+  const isError = nextColumn(scanner) === COLON && (type === 'fail' || type === 'info');
+  const value = scanner.value(0, 0);
+  if (value === undefined || bytes[scanner.position] !== NEWLINE || scanner.lines > 0) return undefined;
+  return isError ? { process, type, f, error: value } : { process, type, f, value };
+}
+
+function followsLogger(bytes: Buffer, position: number): boolean {
+  for (const logger of LOGGER_ENDS) {
+    let at = 0;
+    while (at < logger.length && bytes[position - logger.length + at] === logger.charCodeAt(at)) at++;
+    if (at === logger.length) return true;
+  }
+  return false;
+}
+
+function clientIn(bytes: Buffer, from: number, end: number): number | string | undefined {
+  let number = 0;
+  let at = from;
+  for (; at < end && bytes[at] >= ZERO && bytes[at] <= ZERO + 9; at++)
+    number = 10 * number + (bytes[at] - ZERO);
+  if (at === end) return at > from ? number : undefined;
+  const name = bytes.toString('latin1', from, end);
+  return /^(?!nemesis$)\w[\w-]*$/.test(name) ? name : undefined;
+}
+
+/** Skips blanks, and returns the byte behind them. */
+function nextColumn(scanner: ValueScanner): number {
+  while (isBlank(scanner.bytes[scanner.position])) scanner.position++;
+  return scanner.bytes[scanner.position];
 }
 
 /** The value, the error, or both, for an operation that failed or has an unknown outcome. */
@@ -185,11 +254,20 @@ function nemesisFields(rest: string): Fields {
 
 /** The part of the line that may be an operation, and whether the name of a logger comes before it. */
 function partsOf(line: string): { logged: boolean; columns: string } {
-  const logger = ALONE.test(line) ? null : (LOGGER.exec(line) ?? ANY_LOGGER.exec(line));
-  const columns = line.slice(logger === null ? 0 : logger.index + logger[0].length).trim();
+  const start = ALONE.test(line) ? 0 : loggerEnd(line);
+  const columns = line.slice(start).trim();
   // Some writers print each operation as a vector.
   const isVector = columns.startsWith('[') && columns.endsWith(']');
-  return { logged: logger !== null, columns: isVector ? columns.slice(1, -1) : columns };
+  return { logged: start > 0, columns: isVector ? columns.slice(1, -1) : columns };
+}
+
+/** The position behind the prefix of a logger, or 0 if the line has none. */
+function loggerEnd(line: string): number {
+  const logger = LOGGER.exec(line);
+  if (logger !== null) return logger.index + logger[0].length;
+  const level = line.search(LEVEL);
+  const blank = level === -1 ? -1 : line.slice(level).search(WITHIN);
+  return blank === -1 ? 0 : level + blank + 1;
 }
 
 function shown(text: string): string {

@@ -1,7 +1,7 @@
 /**
  * Logs of Porcupine's key-value test: `{:process 9, :type :invoke, :f :append, :key "0", :value "x 9 0 y"}`, one map
  * per line. The functions are get, put and append, and keys are strings. The `:ok` entry of a get holds the value it
- * found.
+ * found. A file whose first key is a number is not Porcupine's, and its keys need not begin as empty strings.
  *
  * The format has only invocations and successes. So the writer leaves out operations that failed, writes operations
  * with an unknown outcome without a completion, and leaves out the nemesis.
@@ -20,8 +20,8 @@ function add(entry: Json, line: number, builder: HistoryBuilder): void {
   if (isJsonObject(entry) && !FUNCTIONS.includes(entry.f)) {
     throw builder.source.malformedField(line, 'f', 'one of get, put, append', entry.f);
   }
-  if (isJsonObject(entry) && typeof entry.key !== 'string') {
-    throw builder.source.malformedField(line, 'key', 'a string', entry.key);
+  if (isJsonObject(entry) && typeof entry.key !== 'string' && typeof entry.key !== 'number') {
+    throw builder.source.malformedField(line, 'key', 'a string or a number', entry.key);
   }
   builder.add(entry, line);
 }
@@ -53,7 +53,7 @@ export const porcupineKv = {
   name: 'porcupine-kv',
   summary: "logs of Porcupine's key-value test: get, put, append, one EDN map a line",
   dialect: 'foreign',
-  detect: (head) => /^\s*\{:process \d+, :type :\w+, :f :(get|put|append), :key /.test(head),
+  detect: (head) => /^\s*\{:process \d+, :type :\w+, :f :(get|put|append), :key "/.test(head),
   parser: (builder): HistoryParser =>
     new EdnEntries(
       builder.source,

@@ -13,6 +13,7 @@ export class ProcessNumbers {
   readonly #names = new Map<number, number | string>();
   readonly #isUsed: (process: number) => boolean;
   #free = FREE_FROM;
+  #lowest = 0;
 
   /** @param isUsed whether a client already has this number, be it its own or an assigned one */
   constructor(isUsed: (process: number) => boolean) {
@@ -31,16 +32,23 @@ export class ProcessNumbers {
 
   /** The number of the client with this name in the file. */
   of(name: number | string): number {
+    const known = this.areChanged ? this.#numbers.get(name) : undefined;
+    if (known !== undefined) return known;
     const own = typeof name === 'string' && /^\d+$/.test(name) ? Number(name) : name;
     const isNumber = typeof own === 'number' && own >= 0 && own <= NUMBER_MAX;
     if (own === name && isNumber && (!this.areChanged || !this.#names.has(own))) return own;
-    const known = this.#numbers.get(name);
-    if (known !== undefined) return known;
     const wished = isNumber ? own : this.#numbers.size;
     const number = this.#names.has(wished) || this.#isUsed(wished) ? this.#free++ : wished;
     this.#numbers.set(name, number);
     this.#names.set(number, name);
     return number;
+  }
+
+  /** A further number for the client that has this one. All clients must be known by then. */
+  another(process: number): number {
+    while (this.#names.has(this.#lowest) || this.#isUsed(this.#lowest)) this.#lowest += 1;
+    this.#names.set(this.#lowest, this.#names.get(process) ?? process);
+    return this.#lowest;
   }
 
   /** The client's name in the file, as JSON. */

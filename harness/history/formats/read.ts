@@ -5,6 +5,7 @@
 import { stat } from 'node:fs/promises';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { HistoryBuilder, type BuildOptions } from './builder.ts';
+import { csv } from './csv.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { findFrame, FramedParser, unknownPrefix } from './framing.ts';
 import type { FormatOptions } from './independent.ts';
@@ -14,7 +15,7 @@ import { jepsenJson } from './jepsen-json.ts';
 import { etcdLog } from './jepsen-text.ts';
 import { jsonl } from './jsonl.ts';
 import type { History, Operation, StepSink } from '../operation.ts';
-import { OutOfOrder } from './order.ts';
+import { OutOfOrder } from './fields/order.ts';
 import { plume } from './plume.ts';
 import { porcupineKv } from './porcupine-kv.ts';
 import { HistorySource, SourceName, TextBlock } from './source.ts';
@@ -27,6 +28,7 @@ export const formats = [
   jepsenJson,
   etcdLog,
   plume,
+  csv,
 ] as const satisfies HistoryFormat[];
 
 type Format = (typeof formats)[number];
@@ -78,10 +80,12 @@ export interface HistoryStream {
   /** The clients that were renumbered: their numbers here, with their names in the file. */
   readonly clients: ReadonlyMap<number, string>;
   readonly isTimed: boolean;
+  /** Whether the entries are events with Jepsen's names. Known once the first operation is read. */
+  readonly areJepsens: boolean;
   /**
    * All operations in order, in batches of some thousand. Can be iterated once. Throws a UsageError with file, line,
    * field and the expected value if the file is malformed. Only the current batch is in memory, except for an entry
-   * that spans many lines.
+   * that spans many lines, and a file that has to be sorted.
    */
   readonly operations: AsyncIterable<readonly Operation[]>;
   /** Reads the whole history into the sink, in place of `operations`. Only formats with a `stepParser` have this. */
@@ -114,7 +118,7 @@ export async function openHistory(path: string, options: ReadOptions = {}): Prom
       }
       parser.end();
       builder.end();
-      yield builder.take();
+      for (let batch = builder.take(); batch.length > 0; batch = builder.take()) yield batch;
     } finally {
       await close();
     }
@@ -138,6 +142,9 @@ export async function openHistory(path: string, options: ReadOptions = {}): Prom
     },
     get isTimed() {
       return builder.isTimed;
+    },
+    get areJepsens() {
+      return builder.areJepsens;
     },
     operations: operations(),
     close,
@@ -203,7 +210,9 @@ export function parseHistory(
   const { format, builder, parser } = beginParsing(head, source, options);
   const history: Operation[] = [];
   const take = (): void => {
-    for (const operation of builder.take()) history.push(operation);
+    for (let batch = builder.take(); batch.length > 0; batch = builder.take()) {
+      for (const operation of batch) history.push(operation);
+    }
   };
   try {
     for (const block of source.blocks()) {
@@ -237,7 +246,7 @@ function beginParsing(text: string, source: SourceName, options: ReadOptions): P
   const candidates = options.format === undefined ? formats : [lookUp(options.format)];
   const recognises = (text: string): boolean => candidates.some((candidate) => candidate.detect(text));
   const frame = findFrame(head, recognises);
-  const format = options.format === undefined ? detect(frame.inner) : lookUp(options.format);
+  const format = formatOf(frame.inner, options);
   if (format === undefined) {
     const prefix = unknownPrefix(head, recognises);
     const expected = `expected one of ${names()}, or name the format`;
@@ -256,6 +265,13 @@ function beginParsing(text: string, source: SourceName, options: ReadOptions): P
     parser: framed(format.parser(builder)),
     stepParser: stepParser && ((sink) => framed(stepParser(builder, sink))),
   };
+}
+
+function formatOf(head: string, { format, fields }: ReadOptions): Format | undefined {
+  const found = format === undefined ? detect(head) : lookUp(format);
+  if (fields === undefined) return found;
+  // Our own parser knows only our names, and a table is recognised by the usual names of its columns.
+  return found === jsonl ? jepsenJson : (found ?? csv);
 }
 
 function detect(head: string): Format | undefined {
@@ -284,19 +300,22 @@ const CERTAIN: readonly HistoryFormat[] = [jsonl, porcupineKv, plume];
  * any log may quote Jepsen's, so for these formats the first entry must be an operation. Throws a UsageError if the
  * file cannot be read.
  */
-export async function holdsHistory(path: string): Promise<boolean> {
+export async function holdsHistory(
+  path: string,
+  options: Pick<ReadOptions, 'fields'> = {},
+): Promise<boolean> {
   const head = await readHead(path, HEAD_LENGTH);
   const frame = findFrame(head, (text) => detect(text) !== undefined);
-  const format = detect(frame.inner);
+  const format = formatOf(frame.inner, options);
   if (format === undefined || CERTAIN.includes(format)) return format !== undefined;
   const [firstLine] = frame.inner.split('\n', 1);
   if (format === etcdLog && !etcdLog.detect(firstLine)) return false;
-  const builder = new HistoryBuilder(new SourceName(path), format.dialect, {});
+  const builder = new HistoryBuilder(new SourceName(path), format.dialect, options);
   try {
     const parser = new FramedParser(frame, format.parser(builder), builder);
     parser.take(new TextBlock(Buffer.from(head), true));
   } catch {
     // If an operation came before the error, the file is a malformed history.
   }
-  return builder.take().length > 0;
+  return builder.hasOperations;
 }

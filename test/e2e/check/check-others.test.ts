@@ -134,14 +134,6 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       1,
     ],
   ],
-  'one entry for each operation, which is another format': [
-    [
-      json({ client: 0, op: 'write', value: 1, start: 1, end: 2 }),
-      '--model register',
-      254,
-      /:1: field "type": .*the entry has client, op, value, start, end/,
-    ],
-  ],
   'processes and times with a fraction of nothing': [
     [
       '{"process": 1.0, "type": "invoke", "f": "write", "value": 2.0, "time": 0.0}\n' +
@@ -374,7 +366,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       ),
       '--model register',
       1,
-      /every read found nil; .* in the field "value"/,
+      /every read found nil; .* --field output=/,
     ],
     [
       json(...WRITE_READ, { process: 1, type: 'invoke', f: 'read' }, { process: 1, type: 'ok', f: 'read' }),

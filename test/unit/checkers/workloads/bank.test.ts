@@ -53,7 +53,7 @@ describe('bank', () => {
 
   it('should be unknown without a read, and refuse what is no balance', () => {
     assert.equal(judged(bank(), ...alone(0, 'transfer', { from: 'a', to: 'b', amount: 1 })).valid, 'unknown');
-    assert.throws(() => valid({}, [1, 2]), {
+    assert.throws(() => valid({}, 3), {
       name: 'UsageError',
       message: /operation 1: .* balances by account/,
     });

@@ -30,6 +30,7 @@ const expressible: Readonly<Record<Exclude<FormatName, 'plume'>, Expressible>> =
   jsonl: everything,
   'jepsen-edn': everything,
   'jepsen-json': everything,
+  csv: everything,
   'etcd-log': {
     functions: ['read', 'write', 'cas'],
     values: scalars,
@@ -139,7 +140,8 @@ describe('history formats', () => {
     assert.throws(
       () => formatNamed('edn'),
       new UsageError(
-        'unknown history format "edn": expected one of jsonl, porcupine-kv, jepsen-edn, jepsen-json, etcd-log, plume',
+        'unknown history format "edn": ' +
+          'expected one of jsonl, porcupine-kv, jepsen-edn, jepsen-json, etcd-log, plume, csv',
       ),
     );
   });

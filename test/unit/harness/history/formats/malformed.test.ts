@@ -209,7 +209,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'no key in a porcupine log',
     '{:process 0, :type :invoke, :f :get, :value nil}',
     '{:process 0, :type :invoke, :f :get, :key "0", :value nil}',
-    /^h:1: field "key": expected a string, got nothing$/,
+    /^h:1: field "key": expected a string or a number, got nothing$/,
     { format: 'porcupine-kv' },
   ],
 ];

@@ -1,17 +1,20 @@
 /**
  * Reads the fields of one entry. Our recorder writes them in exactly one way. Other programs name clients by text,
- * count time from 1970, spell fields in the style of their language, and leave out fields that they do not need.
+ * count time from 1970, and leave out fields that they do not need. Other names for the fields are translated before
+ * (translation.ts).
  */
-import type { UsageError } from '../../base/errors.ts';
-import type { Json, JsonObject } from '../../base/json.ts';
-import { ASKING, splitTuple } from './independent.ts';
-import type { Draft, Operation, OperationType, ProcessId } from '../operation.ts';
-import type { ProcessNumbers } from './process-numbers.ts';
-import type { Processes } from '../processes.ts';
-import type { SourceName } from './source.ts';
-import { Times } from './times.ts';
+import type { UsageError } from '../../../base/errors.ts';
+import type { Json } from '../../../base/json.ts';
+import { ASKING, splitTuple } from '../independent.ts';
+import type { Draft, Operation, OperationType, ProcessId } from '../../operation.ts';
+import type { ProcessNumbers } from '../process-numbers.ts';
+import type { Processes } from '../../processes.ts';
+import type { SourceName } from '../source.ts';
+import { EXPECTED_TIME, Times, unitNamed } from './times.ts';
+import { isType } from './vocabulary.ts';
 
-type Entry = Readonly<Record<string, Json | undefined>>;
+/** An event with Jepsen's names for its fields. */
+export type Entry = Readonly<Record<string, Json | undefined>>;
 
 /** The state of the whole history that the fields of an entry depend on. */
 interface HistoryContext {
@@ -32,7 +35,8 @@ export class EntryFields {
   /** Whether the first entry has no time, so that positions serve as times. */
   #timeless = false;
   /** Whether any read succeeded with a value, and whether any succeeded without one. */
-  readonly #answered = { with: false, without: false };
+  #hasAnswers = false;
+  #hasBlanks = false;
   /** The first process that is neither a client nor named nemesis. */
   #stranger: string | undefined;
 
@@ -45,6 +49,10 @@ export class EntryFields {
     return !this.#timeless;
   }
 
+  get areProcessless(): boolean {
+    return this.#processless;
+  }
+
   /** Whether plain numbers as times mean something other than nanoseconds. */
   get areConverted(): boolean {
     return this.#times.areConverted;
@@ -52,15 +60,17 @@ export class EntryFields {
 
   /** Reads the operation that follows `latest`. With `independent`, clients' values are tuples of key and value. */
   read(entry: Entry, line: number, latest: Operation | undefined, independent: boolean): Draft {
-    const type = this.#type(entry, line);
+    const { type } = entry;
+    if (!isType(type)) throw this.#malformed(line, 'type', 'one of invoke, ok, fail, info', type);
     const operation: Draft = {
       index: latest === undefined ? 0 : latest.index + 1,
       time: this.#time(entry, line, latest),
       process: this.#process(entry, type, line, latest === undefined),
       type,
-      f: this.#function(entry, line),
+      f: '',
       value: null,
     };
+    operation.f = this.#function(entry, operation, line);
     this.#object(operation, entry, line, independent);
     const { error, node } = entry;
     if (error !== undefined && error !== null) operation.error = error;
@@ -70,11 +80,14 @@ export class EntryFields {
 
   /**
    * Converts the times of the first operations to nanoseconds: several entries are needed to recognise their unit.
-   * Returns whether any time changed.
+   * `name` is the name of their field in the file. Returns whether any time changed.
    */
-  settleTimes(operations: readonly Draft[]): boolean {
-    if (this.#own || this.#timeless) return false;
-    const note = this.#times.settle(operations);
+  settleTimes(operations: readonly Draft[], name: string): boolean {
+    if (this.#own || this.#timeless || this.#times.isSettled) return false;
+    const count = operations.length;
+    const [first, last] = [operations[0].time, operations[count - 1].time];
+    const note = this.#times.settle({ first, last, count, unit: unitNamed(name) });
+    for (const operation of operations) operation.time = this.#times.convert(operation.time) ?? 0;
     if (note === undefined) return false;
     this.#context.note(note);
     return this.#times.areConverted;
@@ -89,9 +102,7 @@ export class EntryFields {
     if (time !== undefined && time !== null) {
       const read = this.#times.read(time);
       if (read !== undefined) return read;
-      const expected =
-        'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit';
-      throw this.#malformed(line, 'time', expected, time);
+      throw this.#malformed(line, 'time', EXPECTED_TIME, time);
     }
     if (latest !== undefined) {
       this.#context.note('some entries have no time: they were given the time of the entry before');
@@ -134,23 +145,18 @@ export class EntryFields {
     throw this.#malformed(line, 'process', expected, process);
   }
 
-  #type(entry: Entry, line: number): OperationType {
-    const type = this.#own ? entry.type : (typeIn(entry.type) ?? entry.type);
-    if (isType(type)) return type;
-    const has = Object.keys(entry).join(', ');
-    const expected = `one of invoke, ok, fail, info${type === undefined ? ` (the entry has ${has})` : ''}`;
-    throw this.#malformed(line, 'type', expected, type);
-  }
-
-  #function({ f, value }: Entry, line: number): string {
+  #function({ f, value }: Entry, operation: Draft, line: number): string {
     if (typeof f === 'string' && f !== '') return this.#own || !f.startsWith(':') ? f : f.slice(1);
+    const invocation = f === undefined && !this.#own ? this.#invocationOf(operation) : undefined;
+    if (invocation !== undefined) return invocation.f;
     if (f === undefined && !this.#own && isTransaction(value)) {
       this.#context.note(
         'entries without a function were read as txn, because their values are lists of micro-operations',
       );
       return 'txn';
     }
-    throw this.#malformed(line, 'f', "the function's name", f);
+    const remedy = f === undefined && !this.#own ? ' (--field f=<name> says where it is)' : '';
+    throw this.#malformed(line, 'f', `the function's name${remedy}`, f);
   }
 
   /** Sets value and key: as given, split from a tuple, or copied from the invocation. */
@@ -169,7 +175,8 @@ export class EntryFields {
     } else {
       operation.value = value;
     }
-    if (operation.type === 'ok' && ASKING.has(operation.f)) this.#noteAnswer(value !== undefined);
+    const isNew = value === undefined ? !this.#hasBlanks : !this.#hasAnswers;
+    if (isNew && operation.type === 'ok' && ASKING.has(operation.f)) this.#noteAnswer(value !== undefined);
   }
 
   /**
@@ -177,8 +184,9 @@ export class EntryFields {
    * empty, and such a value looks like nil.
    */
   #noteAnswer(hasValue: boolean): void {
-    this.#answered[hasValue ? 'with' : 'without'] = true;
-    if (!this.#answered.with || !this.#answered.without) return;
+    if (hasValue) this.#hasAnswers = true;
+    else this.#hasBlanks = true;
+    if (!this.#hasAnswers || !this.#hasBlanks) return;
     this.#context.note('some reads succeeded without a value: they were read as having found nil');
   }
 
@@ -205,26 +213,12 @@ export class EntryFields {
   }
 }
 
-function isType(type: Json | undefined): type is OperationType {
-  return type === 'invoke' || type === 'ok' || type === 'fail' || type === 'info';
-}
-
-/** The operation type, also if it is written as `:ok` or `OK`. Undefined if it is not one. */
-export function typeIn(type: Json | undefined): OperationType | undefined {
-  const plain = typeof type === 'string' ? plainName(type) : type;
-  return isType(plain) ? plain : undefined;
-}
-
-/**
- * Renames fields such as `Type` and `:type` to `type`. Go programs write the former, and programs that convert EDN
- * keywords to text write the latter.
- */
-export function withPlainNames(entry: JsonObject): JsonObject {
-  return Object.fromEntries(Object.entries(entry).map(([name, value]) => [plainName(name), value]));
-}
-
-function plainName(name: string): string {
-  return name.trim().replace(/^:/, '').toLowerCase();
+/** The steps of a transaction as it is invoked: with what it writes, and without what it read. */
+export function withoutAnswers(steps: Json): Json {
+  if (!Array.isArray(steps)) return steps;
+  return (steps as readonly (readonly Json[])[]).map(([f, key, value = null]) => {
+    return [f, key, f === 'r' || f === 'read' ? null : value];
+  });
 }
 
 /** Whether the value looks like a list of micro-operations: `[["append", 4, 2], ["r", 5, null]]`. */

@@ -3,14 +3,14 @@
  * completed, or merged from several logs. Indices give the exact order. Times are only as good as the clocks, so they
  * are used only if the user asks for it.
  */
-import { UsageError } from '../../base/errors.ts';
-import type { Json, JsonObject } from '../../base/json.ts';
-import { typeIn } from './entry-fields.ts';
-import { Times } from './times.ts';
+import { UsageError } from '../../../base/errors.ts';
+import type { Json } from '../../../base/json.ts';
+import type { Entry } from './entry-fields.ts';
+import { sortedPlaces, Times } from './times.ts';
 
 /** An entry, with the line on which it begins. */
 export interface PlacedEntry {
-  readonly entry: JsonObject;
+  readonly entry: Entry;
   readonly line: number;
 }
 
@@ -42,31 +42,27 @@ export function sorted(
 }
 
 function byIndex(entries: readonly PlacedEntry[], note: (sentence: string) => void): readonly PlacedEntry[] {
-  const indexed = entries.map((placed) => ({ placed, index: indexIn(placed.entry['index']) ?? NaN }));
-  const indices = new Set(indexed.map(({ index }) => index));
-  if (indices.size < entries.length || indices.has(NaN)) return entries;
-  indexed.sort((a, b) => a.index - b.index);
-  const last = indexed.at(-1);
-  if (last !== undefined && last.index - indexed[0].index >= entries.length) {
+  const indices = entries.map(({ entry }) => indexIn(entry['index']) ?? NaN);
+  if (indices.includes(NaN)) return entries;
+  const places = sortedPlaces(indices);
+  if (places.some((place, at) => at > 0 && indices[place] === indices[places[at - 1]])) return entries;
+  if (indices[places[places.length - 1]] - indices[places[0]] >= entries.length) {
     note('entries were sorted by their indices, though some indices are missing');
   }
-  return indexed.map(({ placed }) => placed);
+  return places.map((place) => entries[place]);
 }
 
 /** Operations with equal times overlap. An invalid time is reported later, with its line. */
 function byTime(entries: readonly PlacedEntry[], note: (sentence: string) => void): readonly PlacedEntry[] {
-  const times = new Times();
-  const timed = entries.map((placed) => ({ placed, time: times.read(placed.entry['time']) ?? 0 }));
-  const moments = Map.groupBy(
-    timed.sort((a, b) => a.time - b.time),
-    ({ time }) => time,
-  );
-  return [...moments.values()].flatMap((moment) =>
-    overlapping(
-      moment.map(({ placed }) => placed),
-      note,
-    ),
-  );
+  const reader = new Times();
+  const times = entries.map(({ entry }) => reader.read(entry['time'] ?? null) ?? 0);
+  const places = sortedPlaces(times);
+  const all = places.map((place) => entries[place]);
+  for (let from = 0, to = 1; from < all.length; from = to++) {
+    while (to < all.length && times[places[to]] === times[places[from]]) to++;
+    if (to - from > 1) for (const placed of overlapping(all.slice(from, to), note)) all[from++] = placed;
+  }
+  return all;
 }
 
 /** Where an entry belongs among the entries with the same time. */
@@ -81,7 +77,6 @@ function overlapping(
   entries: readonly PlacedEntry[],
   note: (sentence: string) => void,
 ): readonly PlacedEntry[] {
-  if (entries.length === 1) return entries;
   const ranks = new Map<PlacedEntry, number>();
   let goingOn = 0;
   for (const own of Map.groupBy(entries, ({ entry }) => entry['process']).values()) {
@@ -102,5 +97,5 @@ function overlapping(
 }
 
 function isInvocation({ entry }: PlacedEntry): boolean {
-  return typeIn(entry['type']) === 'invoke';
+  return entry['type'] === 'invoke';
 }

@@ -1,0 +1,278 @@
+/**
+ * Turns records of whole calls, each with a start and an end, into invocations and completions. Records come in any
+ * order, so they wait in columns until the file ends.
+ *
+ * Calls of different clients overlap if one ends at the time at which the other starts, as in Porcupine. A client's own
+ * calls keep their order. No list of entries can say both if several clients end a call and start the next at one time.
+ * Then a check that needs the clients' order keeps that. For any other check, all but one of these clients continue as
+ * further processes, so that a coarse clock causes no false alarm.
+ */
+import type { Json } from '../../../base/json.ts';
+import { plural } from '../../../base/words.ts';
+import type { Draft, OperationType } from '../../operation.ts';
+import type { SourceName } from '../source.ts';
+import type { Layout } from './layout.ts';
+import { ProcessNumbers } from '../process-numbers.ts';
+import { EXPECTED_TIME, sortedPlaces, Times, unitNamed } from './times.ts';
+
+export interface CallRecord extends Readonly<
+  Record<'process' | 'start' | 'end' | 'key' | 'error' | 'node', Json | undefined>
+> {
+  readonly type: OperationType;
+  readonly f: string;
+  readonly argument: Json;
+  readonly result: Json;
+}
+
+interface Context {
+  readonly source: SourceName;
+  readonly layout: Layout;
+  readonly needsClients: boolean;
+  readonly note: (sentence: string) => void;
+}
+
+interface Client {
+  readonly process: number;
+  /** Its processes that have no open call. */
+  readonly idle: number[];
+  /** The call that it began last, or NONE. */
+  latest: number;
+}
+
+const NONE = -1;
+const BATCH_LENGTH = 2048;
+/** Ends of calls that never returned: the largest integers of 64 bits, infinity, and Go's unset date. */
+const NEVER = /^(?:922337203685477\d{4}$|1844674407370955\d{4}$|\+?inf|nan$|0001-01-01|-?$)/i;
+
+const PIECE_BITS = 12;
+
+/** A long list in pieces. A single array is copied whenever it grows, which takes several times its memory. */
+class Column<Item> {
+  readonly #pieces: Item[][] = [];
+  #length = 0;
+
+  push(item: Item): void {
+    const place = this.#length++ % (1 << PIECE_BITS);
+    if (place === 0) this.#pieces.push(new Array<Item>(1 << PIECE_BITS));
+    this.#pieces[this.#pieces.length - 1][place] = item;
+  }
+
+  at(call: number): Item {
+    return this.#pieces[call >> PIECE_BITS][call % (1 << PIECE_BITS)];
+  }
+}
+
+export class CallRecords {
+  readonly #clients = new Map<number, Client>();
+  readonly numbers = new ProcessNumbers((process) => this.#clients.has(process));
+  readonly #context: Context;
+  readonly #times = new Times();
+  readonly #client = new Column<Client>();
+  readonly #line = new Column<number>();
+  readonly #start: number[] = [];
+  /** Infinity if the call never returned. */
+  readonly #end: number[] = [];
+  readonly #type = new Column<OperationType>();
+  readonly #f = new Column<string>();
+  readonly #key = new Column<Json | undefined>();
+  readonly #argument = new Column<Json>();
+  /** The result of a call that succeeded, and the error of any other. */
+  readonly #answer = new Column<Json | undefined>();
+  readonly #node: (string | undefined)[] = [];
+  /** The process of each open call; NONE for all other calls. */
+  #open = new Int32Array(0);
+  /** Whether each client makes one call at a time. Porcupine ignores clients, so its users may give all the same id. */
+  #areSerial = true;
+  #batch: Draft[] = [];
+  #unknown = 0;
+  #index = 0;
+  #now = 0;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Throws a UsageError if the record has no valid client or times. */
+  add(call: CallRecord, line: number): void {
+    if (call.process === 'nemesis') {
+      this.#context.note('calls of the nemesis were left out');
+      return;
+    }
+    const start = this.#times.read(call.start ?? null);
+    if (start === undefined) throw this.#malformed(line, 'start', EXPECTED_TIME, call.start);
+    const end = isNever(call) ? Infinity : this.#times.read(call.end ?? null);
+    if (end === undefined) throw this.#malformed(line, 'end', EXPECTED_TIME, call.end);
+    if (end < start) throw this.#malformed(line, 'end', 'a time that is not before the start', call.end);
+    const type = end === Infinity && call.type === 'ok' ? 'info' : call.type;
+    const { node } = call;
+    if (typeof node === 'string' || typeof node === 'number') this.#node[this.length] = String(node);
+    if (type === 'info') this.#unknown += 1;
+    this.#client.push(this.#clientOf(call.process, line));
+    this.#line.push(line);
+    this.#start.push(start);
+    this.#end.push(end);
+    this.#type.push(type);
+    this.#f.push(call.f);
+    this.#key.push(call.key);
+    this.#argument.push(call.argument);
+    this.#answer.push(type === 'ok' ? call.result : call.error);
+  }
+
+  get length(): number {
+    return this.#start.length;
+  }
+
+  /** The entries in order of time, after the last `add`. Throws a UsageError if the calls cannot be ordered. */
+  *batches(): Generator<Draft[], undefined> {
+    const [start, end, count] = [this.#start, this.#end, this.length];
+    const byEnd = sortedPlaces(end);
+    const byStart = sortedPlaces(start, byEnd);
+    this.#settleTimes(start[byStart[0]], start[byStart[count - 1]]);
+    this.#findOverlap(byStart);
+    const unknown = this.#unknown;
+    if (unknown > 0) {
+      this.#context.note(
+        `${plural(unknown, 'call')} without a known outcome may or may not have taken effect`,
+      );
+    }
+    this.#open = new Int32Array(count).fill(NONE);
+    const waiting: number[] = [];
+    for (let started = 0, ended = 0; ended < count;) {
+      const time = Math.min(started < count ? start[byStart[started]] : Infinity, end[byEnd[ended]]);
+      if (time !== Infinity) this.#now = this.#times.convert(time) ?? this.#now;
+      for (; started < count && start[byStart[started]] === time; started++) {
+        const call = byStart[started];
+        if (this.#mustWait(call)) waiting.push(call);
+        else this.#follow(call);
+      }
+      if (waiting.length > 0) this.#goOn(waiting.splice(0));
+      for (; ended < count && end[byEnd[ended]] === time; ended++) this.#complete(byEnd[ended]);
+      if (this.#batch.length < BATCH_LENGTH && ended < count) continue;
+      yield this.#batch;
+      this.#batch = [];
+    }
+  }
+
+  #clientOf(name: Json | undefined, line: number): Client {
+    const { layout, needsClients } = this.#context;
+    const isNamed = typeof name === 'string' ? name !== '' : Number.isSafeInteger(name);
+    if (!isNamed && (name !== undefined || (needsClients && layout.paths.process !== undefined))) {
+      throw this.#malformed(line, 'process', "a client's number or name", name);
+    }
+    if (!isNamed && !needsClients) this.#areSerial = false;
+    const process = this.numbers.of(isNamed ? (name as number | string) : 0);
+    let client = this.#clients.get(process);
+    if (client === undefined)
+      this.#clients.set(process, (client = { process, idle: [process], latest: NONE }));
+    return client;
+  }
+
+  #settleTimes(first: number, last: number): void {
+    const { layout, source, note } = this.#context;
+    if (layout.paths.end === undefined) {
+      throw source.malformed(this.#line.at(0), 'no call has an end; --field end=<name> says where it is');
+    }
+    const [start, end] = [layout.nameOf('start'), layout.nameOf('end')];
+    const unit = unitNamed(start) ?? unitNamed(end);
+    if (unit !== (unitNamed(end) ?? unit)) {
+      throw source.malformed(this.#line.at(0), `expected "${start}" and "${end}" in the same unit`);
+    }
+    const sentence = this.#times.settle({ first, last, count: this.length, unit });
+    if (sentence !== undefined) note(sentence);
+  }
+
+  /** Looks for a client that starts a call while another one of its calls is on its way to succeed. */
+  #findOverlap(byStart: readonly number[]): void {
+    const { source, needsClients, note } = this.#context;
+    for (let place = 0; place < byStart.length && this.#areSerial; place++) {
+      const call = byStart[place];
+      const { latest, process } = this.#client.at(call);
+      this.#client.at(call).latest = call;
+      if (latest === NONE || this.#type.at(latest) !== 'ok' || this.#end[latest] <= this.#start[call])
+        continue;
+      const name = this.numbers.nameOf(process);
+      const overlap = `client ${name} starts a call during its call of line ${this.#line.at(latest)}`;
+      if (needsClients) {
+        const remedy = '--field process=<name> says which field tells the clients apart';
+        throw source.malformed(this.#line.at(call), `${overlap}, so its calls have no order; ${remedy}`);
+      }
+      note(`${overlap}: only the times were used to order calls`);
+      this.#areSerial = false;
+    }
+    for (const client of this.#clients.values()) client.latest = NONE;
+  }
+
+  /** Whether the client's latest call succeeds at the very time at which this one starts. */
+  #mustWait(call: number): boolean {
+    const { latest } = this.#client.at(call);
+    return (
+      this.#areSerial && latest !== NONE && this.#open[latest] !== NONE && this.#type.at(latest) === 'ok'
+    );
+  }
+
+  /** Starts the calls that had to wait. */
+  #goOn(waiting: readonly number[]): void {
+    const { needsClients, note } = this.#context;
+    const kept = this.#client.at(waiting[0]);
+    for (const call of waiting) {
+      if (this.#client.at(call) === kept) continue;
+      note(needsClients ? COARSE.ordered : COARSE.overlapping);
+      if (needsClients) this.#follow(call);
+      else this.#invoke(call);
+    }
+    for (const call of waiting) if (this.#client.at(call) === kept) this.#follow(call);
+  }
+
+  /** Starts a call after the latest one of its client. */
+  #follow(call: number): void {
+    const { latest } = this.#client.at(call);
+    if (this.#areSerial && latest !== NONE) this.#complete(latest);
+    this.#invoke(call);
+  }
+
+  #invoke(call: number): void {
+    const client = this.#client.at(call);
+    client.latest = call;
+    this.#open[call] = client.idle.pop() ?? this.numbers.another(client.process);
+    this.#emit(call, 'invoke', this.#argument.at(call));
+  }
+
+  #complete(call: number): void {
+    if (this.#open[call] === NONE) return;
+    const type = this.#type.at(call);
+    const answer = this.#answer.at(call);
+    const entry = this.#emit(call, type, type === 'ok' ? (answer ?? null) : this.#argument.at(call));
+    if (type !== 'ok' && answer !== undefined) entry.error = answer;
+    this.#client.at(call).idle.push(this.#open[call]);
+    this.#open[call] = NONE;
+  }
+
+  #emit(call: number, type: OperationType, value: Json): Draft {
+    const process = this.#open[call];
+    const entry: Draft = { index: this.#index++, time: this.#now, process, type, f: this.#f.at(call), value };
+    const key = this.#key.at(call);
+    const node = this.#node.at(call);
+    if (key !== undefined) entry.key = key;
+    if (node !== undefined) entry.node = node;
+    this.#batch.push(entry);
+    return entry;
+  }
+
+  #malformed(line: number, field: 'process' | 'start' | 'end', expected: string, got: unknown): Error {
+    const { source, layout } = this.#context;
+    return source.malformedField(line, layout.nameOf(field), expected, got);
+  }
+}
+
+const TIE = 'times are too coarse: several clients ended a call and began the next at the same time';
+const COARSE = {
+  ordered: `${TIE}; each client kept its order, and a violation of real-time order may come from that`,
+  overlapping: `${TIE}; such calls were taken to overlap, as in Porcupine, which can hide a violation`,
+};
+
+/** Whether the end says that the call never returned. */
+function isNever({ start, end = null }: CallRecord): boolean {
+  if (typeof end !== 'number') return end === null || (typeof end === 'string' && NEVER.test(end));
+  if (end === 0 || end === -1) return typeof start !== 'number' || start > end;
+  return end === Number.MAX_SAFE_INTEGER || end >= 2 ** 63;
+}

@@ -1,0 +1,184 @@
+/**
+ * Finds where the entries of a file keep each field: under a usual name (vocabulary.ts), or where `--field` says.
+ * Porcupine's users nest function, key and value in an input, and the result in an output.
+ *
+ * The first entry cannot settle all fields, because many writers leave out empty ones. So each name is settled once,
+ * when it first appears.
+ */
+import { didYouMean, UsageError } from '../../../base/errors.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../../base/json.ts';
+import type { SourceName } from '../source.ts';
+import { Times } from './times.ts';
+import { FIELDS, meaningOf, plainName, rankOf, type Field, type FieldNames } from './vocabulary.ts';
+
+/** The names that lead from an entry to a field. */
+export type Path = readonly string[];
+
+/** A field, or the value inside an input or output that is a map. */
+type Place = Field | 'argument' | 'result';
+
+/** The entry itself, its input or its output. */
+interface Level {
+  readonly places: readonly Place[];
+  /** The names so far, each with whether it stands for a field. */
+  readonly seen: Map<string, boolean>;
+}
+
+const IN_INPUT: readonly Place[] = ['f', 'key', 'argument', 'expected', 'next'];
+const IN_OUTPUT: readonly Place[] = ['result', 'outcome', 'unknown', 'found', 'matched', 'error'];
+const OWN: readonly Field[] = ['index', 'time', 'process', 'type', 'f', 'key', 'value', 'error', 'node'];
+/** The most names that a message lists. */
+const NAMED_MAX = 8;
+
+export class Layout {
+  readonly paths = Object.fromEntries(
+    [...FIELDS, 'argument', 'result'].map((place) => [place, undefined]),
+  ) as Record<Place, Path | undefined>;
+  /** The first names in the file that stand for no field. */
+  readonly unused: string[] = [];
+  readonly #source: SourceName;
+  readonly #given: FieldNames;
+  readonly #ranks = new Map<Place, number>();
+  /** The fields that the user named, and that no entry has had yet. */
+  #missing: readonly Field[];
+  readonly #entry: Level = { places: FIELDS, seen: new Map() };
+  readonly #input: Level = { places: IN_INPUT, seen: new Map() };
+  readonly #output: Level = { places: IN_OUTPUT, seen: new Map() };
+  /** Where the usual names put input and output, even if the user takes these fields from elsewhere. */
+  readonly #nests: Partial<Record<Place, Path>> = {};
+  #doubt: string | undefined;
+
+  constructor(source: SourceName, given: FieldNames) {
+    this.#source = source;
+    this.#given = given;
+    this.#missing = FIELDS.filter((field) => (given[field] ?? '') !== '');
+  }
+
+  /** Takes the fields of an operation from their own names only. Jepsen's tests add fields with any other name. */
+  keepOwnNames(): void {
+    for (const field of OWN) {
+      this.paths[field] = [field];
+      this.#ranks.set(field, -1);
+      this.#entry.seen.set(field, true);
+    }
+  }
+
+  /** The field's name in the file. */
+  nameOf(place: Place): string {
+    return this.paths[place]?.join('.') ?? place;
+  }
+
+  /** Whether a name inside the input or output stands for a field. */
+  isField(nest: 'input' | 'output', name: string): boolean {
+    return (nest === 'input' ? this.#input : this.#output).seen.get(name) === true;
+  }
+
+  /** Settles the new names of this entry. Throws a UsageError if two names may stand for one field. */
+  see(entry: JsonObject, line: number): void {
+    if (this.#missing.length > 0) this.#findGiven(entry);
+    if (hasNews(entry, this.#entry)) this.#settle(entry, this.#entry, []);
+    this.#seeInside(entry, this.#nests.input, this.#input);
+    this.#seeInside(entry, this.#nests.output, this.#output);
+    if (this.#doubt !== undefined) throw this.#source.malformed(line, this.#doubt);
+  }
+
+  /** Throws a UsageError if no entry had a field that the user named. */
+  requireGiven(fields: readonly Field[] = FIELDS): void {
+    const field = this.#missing.find((missing) => fields.includes(missing));
+    if (field === undefined) return;
+    const [name = '', names] = [this.#given[field], [...this.#entry.seen.keys()].slice(0, 2 * NAMED_MAX)];
+    throw new UsageError(
+      `${this.#source.name}: --field ${field}=${name}: found no "${name}"${didYouMean(name, names)}; ` +
+        `the entries have ${names.join(', ')}`,
+    );
+  }
+
+  #findGiven(entry: JsonObject): void {
+    for (const field of this.#missing) {
+      const name = this.#given[field] ?? '';
+      const path = Object.hasOwn(entry, name) ? [name] : name.split('.');
+      if (!Object.hasOwn(entry, name) && at(entry, path) === undefined) continue;
+      this.paths[field] = path;
+      this.#missing = this.#missing.filter((other) => other !== field);
+    }
+  }
+
+  #seeInside(entry: JsonObject, path: Path | undefined, level: Level): void {
+    if (path === undefined) return;
+    const inner = at(entry, path);
+    if (isJsonObject(inner) && hasNews(inner, level)) this.#settle(inner, level, path);
+  }
+
+  #settle(map: JsonObject, { places, seen }: Level, above: Path): void {
+    const given = Object.values(this.#given);
+    const names = Object.keys(map).filter((name) => !seen.has(name));
+    const free = new Map(names.map((name) => [name, plainName(name)]));
+    const whole = (name: string): string => [...above, name].join('.');
+    for (const name of names) {
+      seen.set(name, true);
+      if (given.includes(whole(name)) && !isJsonObject(map[name])) free.delete(name);
+    }
+    for (const place of places) {
+      const field = place === 'argument' || place === 'result' ? 'value' : place;
+      const candidates = [...free]
+        .map(([name, plain]) => ({ name, rank: rankOf(field, plain) }))
+        .filter(({ name, rank }) => rank >= 0 && fits(place, plainName(name), map[name]))
+        .sort((a, b) => a.rank - b.rank);
+      for (const { name, rank } of candidates)
+        if (this.#offer(place, [...above, name], rank)) free.delete(name);
+    }
+    for (const name of free.keys()) {
+      const isGiven = given.some((path) => `${path}.`.startsWith(`${whole(name)}.`));
+      seen.set(name, isGiven);
+      if (!isGiven && this.unused.length < NAMED_MAX) this.unused.push(whole(name));
+    }
+  }
+
+  /** Returns whether the place takes this path. */
+  #offer(place: Place, path: Path, rank: number): boolean {
+    const field = place === 'argument' ? 'input' : place === 'result' ? 'output' : place;
+    if (place === 'input' || place === 'output') this.#nests[place] ??= path;
+    if (this.#given[field] !== undefined) return false;
+    const held = this.paths[place];
+    if (held === undefined) {
+      this.paths[place] = path;
+      this.#ranks.set(place, rank);
+      return true;
+    }
+    // An input often repeats the function or key of its entry. Times of entries do not decide their order.
+    const isHarmless = held.length < path.length || place === 'time';
+    if (isHarmless || rank > (this.#ranks.get(place) ?? rank)) return false;
+    const [one, other] = [held.join('.'), path.join('.')];
+    this.#doubt ??=
+      `both "${one}" and "${other}" may be the field "${field}"; ` +
+      `choose with --field ${field}=${one} or --field ${field}=${other}`;
+    return false;
+  }
+}
+
+function hasNews(map: JsonObject, { seen }: Level): boolean {
+  for (const name in map) if (!seen.has(name)) return true;
+  return false;
+}
+
+/** Tells the meanings of a name apart by its first value: a `type` may be `ok` or `put`, a `timeout` true or 500. */
+function fits(place: Place, name: string, value: Json = null): boolean {
+  if (place === 'type') return meaningOf(value) !== undefined;
+  if (name === place) return true;
+  if (place === 'f' || place === 'process') return value === null || typeof value !== 'object';
+  if (place === 'unknown') return value === null || typeof value === 'boolean' || value === 0 || value === 1;
+  if (place === 'input') return rankOf('f', name) === -1 || isJsonObject(value);
+  const mayBeOther = place === 'time' || (place === 'end' && rankOf('output', name) >= 0);
+  return !mayBeOther || value === null || new Times().read(value) !== undefined;
+}
+
+/** The value at this path. Undefined if there is none. */
+export function at(entry: JsonObject, path: Path | undefined): Json | undefined {
+  if (path === undefined) return undefined;
+  let value: Json | undefined = entry[path[0]];
+  for (let depth = 1; depth < path.length; depth++) {
+    if (typeof value !== 'object' || value === null) return undefined;
+    value = (value as JsonObject)[path[depth]];
+  }
+  return value;
+}

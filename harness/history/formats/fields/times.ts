@@ -1,0 +1,155 @@
+/**
+ * Converts times of other programs to whole nanoseconds. They may be seconds with a fraction, dates, or clocks that
+ * count from 1970 in any unit. Nanoseconds since 1970 are too large for an exact number, so they are counted from the
+ * first entry.
+ *
+ * A single plain number does not show its unit. Python, for example, writes 0.5 seconds and then 1.0, which JSON
+ * reads as the integer 1. So the unit is found from the first entries together.
+ */
+import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../../base/time.ts';
+import type { Json } from '../../../base/json.ts';
+
+const NUMBER = /^[+-]?\d+(?:\.\d+)?(?:e-\d+)?$/;
+/** An integer that is too large for an exact number, such as nanoseconds since 1970. */
+const LONG = /^[+-]?[1-9]\d{16,22}$/;
+const DATE =
+  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d{1,9})\d*)?\s*(?:(Z|UTC)|([+-]\d\d):?(\d\d))?$/i;
+
+export const EXPECTED_TIME =
+  'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit';
+
+export interface Unit {
+  readonly name: string;
+  readonly nanos: number;
+}
+
+/** The times from which the unit is found. `unit`: what the name of their field says. */
+interface Sample {
+  readonly first: number;
+  readonly last: number;
+  readonly count: number;
+  readonly unit: Unit | undefined;
+}
+
+const NANOSECONDS: Unit = { name: 'nanoseconds', nanos: 1 };
+const SECONDS: Unit = { name: 'seconds', nanos: NANOS_PER_SECOND };
+const UNITS: readonly Unit[] = [
+  SECONDS,
+  { name: 'milliseconds', nanos: NANOS_PER_MS },
+  { name: 'microseconds', nanos: 1e3 },
+];
+/** The years 2001 and 2096 in nanoseconds since 1970. A time between them is taken to be a wall-clock time. */
+const [EPOCH_FROM, EPOCH_TO] = [1e18, 4e18];
+/**
+ * Whole numbers are taken as nanoseconds since the start of the test if they are on average at least GAP_MIN apart, and
+ * the first is below START_MAX.
+ */
+const GAP_MIN = 10_000;
+const START_MAX = 1e15;
+
+export class Times {
+  /** The first of the times that are too large for an exact number. */
+  #first: bigint | undefined;
+  /** Whether times are plain numbers; undefined before the first one. One history cannot mix both kinds. */
+  #arePlain: boolean | undefined;
+  #hasFractions = false;
+  #settled = false;
+  /** The plain number at which time begins, and the nanoseconds in one unit. */
+  #origin = 0;
+  #nanos = 1;
+
+  /** Whether plain numbers mean something other than nanoseconds since the start of the test. */
+  get areConverted(): boolean {
+    return this.#nanos !== 1;
+  }
+
+  /**
+   * Reads a time as a number that grows with it, or undefined if it is not a time. After `settle`, the number is in
+   * whole nanoseconds.
+   */
+  read(time: Json): number | undefined {
+    const read =
+      typeof time === 'string' && LONG.test(time) ? BigInt(time) : (plainNumber(time) ?? exactNanos(time));
+    if (read === undefined) return undefined;
+    const isPlain = typeof read === 'number';
+    this.#arePlain ??= isPlain;
+    if (this.#arePlain !== isPlain) return undefined;
+    if (isPlain && this.#settled) return this.convert(read);
+    if (isPlain) {
+      this.#hasFractions ||= !Number.isInteger(read);
+      return read;
+    }
+    this.#first ??= read;
+    const since = Number(read - this.#first) - this.#origin;
+    return Number.isSafeInteger(since) ? since : undefined;
+  }
+
+  get isSettled(): boolean {
+    return this.#settled;
+  }
+
+  /** Finds the unit of the times so far, which the caller must then `convert`. Returns a note for the user. */
+  settle(sample: Sample): string | undefined {
+    this.#settled = true;
+    const { first } = sample;
+    if (this.#first !== undefined) this.#origin = first;
+    if (this.#first !== undefined || (sample.unit === NANOSECONDS && !this.#hasFractions)) return undefined;
+    const epoch = UNITS.find((unit) => isEpoch(first, unit));
+    const isNanos = first < START_MAX && Math.abs(sample.last - first) >= GAP_MIN * sample.count;
+    const unit = sample.unit ?? (this.#hasFractions ? (epoch ?? SECONDS) : isNanos ? undefined : epoch);
+    if (unit === undefined) {
+      return (
+        epoch && `times were read as nanoseconds since the start of the test, not as ${epoch.name} since 1970`
+      );
+    }
+    this.#nanos = unit.nanos;
+    this.#origin = unit === epoch ? first : 0;
+    return `times were read as ${unit.name}${unit === epoch ? ' since 1970, and counted from the first entry' : ''}`;
+  }
+
+  /** Converts a time that was read before `settle`. Undefined if it does not fit the unit. */
+  convert(time: number): number | undefined {
+    if (this.#nanos === 1 && !this.#hasFractions)
+      return Number.isInteger(time) ? time - this.#origin : undefined;
+    return Math.round((time - this.#origin) * this.#nanos);
+  }
+}
+
+/** The number, if it is exact or has a fraction. */
+function plainNumber(time: Json): number | undefined {
+  const number = typeof time === 'string' && NUMBER.test(time) ? Number(time) : time;
+  if (typeof number !== 'number' || !Number.isFinite(number)) return undefined;
+  return Number.isSafeInteger(number) || !Number.isInteger(number) ? number : undefined;
+}
+
+/** Nanoseconds since the start of the clock, from an integer or a date. */
+function exactNanos(time: Json): bigint | undefined {
+  // The parsers keep a long integer as a number if that prints the same digits. Its binary value may be another.
+  const text = typeof time === 'number' ? String(time) : time;
+  if (typeof text !== 'string') return undefined;
+  if (/^[+-]?\d{1,23}$/.test(text)) return BigInt(text);
+  const parts: readonly (string | undefined)[] = DATE.exec(text) ?? [];
+  const [, date = '', clock = '', fraction = '', , hours, minutes = '00'] = parts;
+  const ms = Date.parse(`${date}T${clock}${hours === undefined ? 'Z' : `${hours}:${minutes}`}`);
+  return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, '0'));
+}
+
+/** The unit with which the name of a field ends, as in `start_ms`, `startMs` and `Start (ms)`. */
+export function unitNamed(name: string): Unit | undefined {
+  const words = name.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
+  const found = /[\s_(-](?:(s|secs?|seconds)|(ms|millis?)|(us|micros?)|(ns|nanos?))\)?$/.exec(words);
+  return [...UNITS, NANOSECONDS].find((_, place) => found?.[place + 1] !== undefined);
+}
+
+/** The positions of the numbers, from the smallest to the largest. Equal ones keep the order of `places`. */
+export function sortedPlaces(
+  numbers: readonly number[],
+  places = numbers.map((_, place) => place),
+): number[] {
+  // Histories are nearly in order, and the sort of arrays takes nearly linear time for those.
+  return places.toSorted((a, b) => (numbers[a] < numbers[b] ? -1 : numbers[a] > numbers[b] ? 1 : 0));
+}
+
+function isEpoch(time: number, { nanos }: Unit): boolean {
+  return time * nanos >= EPOCH_FROM && time * nanos <= EPOCH_TO;
+}

@@ -1,0 +1,357 @@
+/**
+ * Translates the entries of other programs into Jepsen's terms. An entry is either an event, which begins or ends an
+ * operation, or the record of a whole call. layout.ts finds its fields, and this file decides what they mean together.
+ *
+ * An error alone never counts as `fail`, because a call that timed out may have taken effect. Where a field has two
+ * usual meanings with different verdicts, the user must choose.
+ */
+import { UsageError } from '../../../base/errors.ts';
+import { equal, isJsonObject, type Json, type JsonObject } from '../../../base/json.ts';
+import type { OperationType } from '../../operation.ts';
+import { ASKING } from '../independent.ts';
+import type { SourceName } from '../source.ts';
+import type { CallRecord } from './call-records.ts';
+import { isTransaction, withoutAnswers, type Entry } from './entry-fields.ts';
+import { at, Layout, type Path } from './layout.ts';
+import { isType, meaningOf, plainName, rankOf, WRITING, type Field, type FieldNames } from './vocabulary.ts';
+
+export interface TranslationOptions {
+  readonly fields?: FieldNames;
+  /** The names under which the check will know the file's functions. They tell which calls are reads. */
+  readonly rename?: ReadonlyMap<string, string>;
+}
+
+/** A function of the file: its name in the history, and the name that tells what it does. */
+interface Named {
+  readonly f: string;
+  readonly does: string;
+  readonly asks: boolean;
+}
+
+type Outcome = Exclude<OperationType, 'invoke'> | 'absent';
+
+export class Translation {
+  readonly layout: Layout;
+  /** Whether each entry is a whole call. */
+  areCalls = false;
+  /** Whether the first entry has Jepsen's own fields, so that most entries need no translation. */
+  #isPlain = false;
+  #isBegun = false;
+  readonly #source: SourceName;
+  readonly #given: FieldNames;
+  readonly #rename: ReadonlyMap<string, string> | undefined;
+  readonly #functions = new Map<Json | undefined, Named>();
+  /** The latest function of each client, for completions that do not repeat it. */
+  readonly #invoked = new Map<Json | undefined, Named | undefined>();
+  /** Whether any successful read had a result, and the line of the first one that had none. */
+  #hasResults = false;
+  #blankLine: number | undefined;
+  /** The line of the first call that counted as a success because no field said otherwise. */
+  #assumedLine: number | undefined;
+  /** The same for a cas that counted as a match. */
+  #flaglessLine: number | undefined;
+
+  constructor(source: SourceName, { fields = {}, rename }: TranslationOptions) {
+    this.layout = new Layout(source, fields);
+    this.#source = source;
+    this.#given = fields;
+    this.#rename = rename;
+  }
+
+  /** Whether the entries are events with Jepsen's names, so that Jepsen's conventions may hold. */
+  get areJepsens(): boolean {
+    const isOwn = (field: Field): boolean => plainName(this.layout.nameOf(field)) === field;
+    return !this.areCalls && isOwn('process') && isOwn('type') && isOwn('f');
+  }
+
+  /** The names that stand for no field, if they may matter. */
+  get unused(): readonly string[] {
+    return this.#isPlain ? [] : this.layout.unused;
+  }
+
+  /** Looks at the next entry. Returns whether it needs `event` or `call`. */
+  see(entry: JsonObject, line: number): boolean {
+    if (!this.#isBegun) this.#begin(entry, line);
+    const { type, value, process } = entry as Entry;
+    const lacksNothing = value !== undefined || process === 'nemesis' || type === 'fail' || type === 'info';
+    if (this.#isPlain && isType(type) && lacksNothing) return false;
+    this.layout.see(entry, line);
+    return true;
+  }
+
+  #begin(entry: JsonObject, line: number): void {
+    this.#isBegun = true;
+    const { layout } = this;
+    const { type, process } = entry as Entry;
+    const isOwn = isType(type) && process !== undefined && 'f' in entry && 'value' in entry;
+    const has = (field: Field): boolean =>
+      Object.keys(entry).some((name) => rankOf(field, plainName(name)) >= 0);
+    this.#isPlain =
+      Object.keys(this.#given).length === 0 && isOwn && (type === 'invoke' || !has('start') || !has('end'));
+    if (this.#isPlain) {
+      layout.keepOwnNames();
+      return;
+    }
+    layout.see(entry, line);
+    layout.requireGiven(['process', 'type', 'f', 'start']);
+    this.areCalls = layout.paths.start !== undefined && meaningOf(at(entry, layout.paths.type)) !== 'invoke';
+  }
+
+  event(entry: JsonObject, line: number): Entry {
+    const { paths } = this.layout;
+    const word = at(entry, paths.type) ?? (entry as Entry).type;
+    const meaning = meaningOf(word);
+    if (meaning === undefined) throw this.#typeless(entry, word, line);
+    const process = at(entry, paths.process);
+    const named =
+      this.#function(entry, line) ?? (meaning === 'invoke' ? undefined : this.#invoked.get(process));
+    if (meaning === 'invoke') this.#invoked.set(process, named);
+    const outcome = meaning === 'return' ? this.#outcome(entry, line) : meaning;
+    const type = typeOf(outcome, named);
+    let value = at(entry, paths.value);
+    if (type === 'invoke') value = this.#argument(entry, named, value);
+    else if (type === 'ok') value = outcome === 'absent' ? null : this.#result(entry, named, value, line);
+    return {
+      index: at(entry, paths.index),
+      time: at(entry, paths.time),
+      process,
+      type,
+      f: named?.f,
+      key: at(entry, paths.key),
+      value,
+      error: this.#error(entry),
+      node: at(entry, paths.node),
+    };
+  }
+
+  call(entry: JsonObject, line: number): CallRecord {
+    const { paths } = this.layout;
+    const named = this.#function(entry, line);
+    const value = at(entry, paths.value);
+    const argument = this.#argument(entry, named, named?.asks === true ? null : value) ?? null;
+    const hasSteps = (named === undefined || named.does === 'txn') && isTransaction(argument);
+    if (named === undefined && !hasSteps) {
+      throw this.#malformed(line, 'f', "the function's name (--field f=<name> says where it is)", undefined);
+    }
+    const outcome = this.#outcome(entry, line);
+    const result = outcome === 'ok' ? this.#result(entry, named, value, line) : undefined;
+    return {
+      process: at(entry, paths.process),
+      start: at(entry, paths.start),
+      end: at(entry, paths.end),
+      type: typeOf(outcome, named),
+      f: named?.f ?? 'txn',
+      key: at(entry, paths.key),
+      argument: hasSteps ? withoutAnswers(argument) : argument,
+      result: result === undefined && named?.asks !== true ? argument : (result ?? null),
+      error: this.#error(entry),
+      node: at(entry, paths.node),
+    };
+  }
+
+  /** Throws a UsageError if a field is missing from all entries. */
+  end(): void {
+    this.layout.requireGiven();
+    const isChosen = (this.#given.output ?? this.#given.value) !== undefined;
+    if (this.#blankLine === undefined || this.#hasResults || this.unused.length === 0 || isChosen) return;
+    throw this.#source.malformed(
+      this.#blankLine,
+      `no read has a result, and these fields were not used: ${this.unused.join(', ')}; name the right one with ` +
+        '--field value=<name> or --field output=<name>, or add --field output= if every read found nil',
+    );
+  }
+
+  /** Throws a UsageError if the entries name no client, and one of their other fields may do so. */
+  requireClients(line: number): void {
+    const { paths, unused } = this.layout;
+    if (paths.process !== undefined || this.#given.process !== undefined) return;
+    const others = [...unused, ...(paths.node ?? [])];
+    if (others.length === 0 && !this.areCalls) return;
+    const listed = others.length === 0 ? '' : ` (perhaps ${others.join(', ')})`;
+    throw this.#source.malformed(
+      line,
+      `the verdict depends on the order of each client's operations, but no field names the client; add ` +
+        `--field process=<name>${listed}, or --field process= if there was only one client`,
+    );
+  }
+
+  #function(entry: JsonObject, line: number): Named | undefined {
+    const given = at(entry, this.layout.paths.f);
+    const known = this.#functions.get(given);
+    if (known !== undefined || given === undefined) return known;
+    if (typeof given !== 'number' && (typeof given !== 'string' || given === '')) {
+      throw this.#malformed(line, 'f', "the function's name", given);
+    }
+    const name = String(given).replace(/^:/, '');
+    const lower = name.toLowerCase();
+    const isUsual = (ASKING.has(lower) || WRITING.has(lower)) && !this.areJepsens;
+    const f = isUsual && this.#rename?.has(name) !== true ? lower : name;
+    const does = this.#rename?.get(f) ?? f;
+    const named = { f, does, asks: ASKING.has(does) };
+    this.#functions.set(given, named);
+    return named;
+  }
+
+  #argument(entry: JsonObject, named: Named | undefined, value: Json | undefined): Json | undefined {
+    const { paths } = this.layout;
+    const input = this.#unwrapped(entry, 'input', paths.argument) ?? value;
+    if (named?.asks === true) return isEmpty(input) ? null : input;
+    if (named?.does !== 'cas' || (paths.expected ?? paths.next) === undefined) return input;
+    const [expected, next] = [at(entry, paths.expected), at(entry, paths.next)];
+    return [(paths.expected === undefined ? input : expected) ?? null, next ?? input ?? null];
+  }
+
+  #result(
+    entry: JsonObject,
+    named: Named | undefined,
+    value: Json | undefined,
+    line: number,
+  ): Json | undefined {
+    const { paths } = this.layout;
+    const output = this.#unwrapped(entry, 'output', paths.result);
+    const isGuessed = output !== undefined && this.#given.output === undefined;
+    if (named?.asks !== true) {
+      if (named?.does === 'cas' && this.#denies(entry, 'matched')) return false;
+      if (named?.does === 'cas') this.#noteMatch(line);
+      if (isGuessed && named !== undefined) this.#requirePlainOutput(named, output, line);
+      return output === undefined ? value : output;
+    }
+    if (isEmpty(output ?? value) ? this.#denies(entry, 'found') : isNo(at(entry, paths.found))) return null;
+    if (isGuessed && !isEmpty(value) && !equal(output, value ?? null)) throw this.#outputOrOutcome(line);
+    const result = output === undefined ? value : output;
+    if (result === undefined) this.#blankLine ??= line;
+    else this.#hasResults = true;
+    return result;
+  }
+
+  /** Throws a UsageError if the output of a write may say that the write did not happen. Models ignore outputs. */
+  #requirePlainOutput({ does }: Named, output: Json, line: number): void {
+    if (!WRITING.has(does) || output === '') return;
+    const meaning = meaningOf(output);
+    if (meaning === 'fail' || meaning === 'info') throw this.#outputOrOutcome(line);
+    const isClear = meaning === 'ok' || typeof output === 'boolean' || typeof output === 'object';
+    if (does !== 'cas' || isClear || (this.layout.paths.matched ?? this.layout.paths.outcome) !== undefined)
+      return;
+    const name = this.#outputName;
+    throw this.#source.malformed(
+      line,
+      `a cas returned ${JSON.stringify(output)}, not true or false; add --field output=${name} if every cas ` +
+        `matched, and also --field matched=${name} if 0 means that it did not`,
+    );
+  }
+
+  /** Throws a UsageError if the flag `matched` appears only after a cas was taken to match without it. */
+  #noteMatch(line: number): void {
+    if (this.layout.paths.matched === undefined) this.#flaglessLine ??= line;
+    else if (this.#flaglessLine !== undefined) {
+      const name = this.layout.nameOf('matched');
+      const message = `this cas has no "${name}"; add --field matched=${name} if that means that it did not match`;
+      throw this.#source.malformed(this.#flaglessLine, message);
+    }
+  }
+
+  get #outputName(): string {
+    return this.layout.nameOf(this.layout.paths.result === undefined ? 'output' : 'result');
+  }
+
+  /** The value in an input or output. A map without one is the value itself, unless it only holds other fields. */
+  #unwrapped(entry: JsonObject, field: 'input' | 'output', inner: Path | undefined): Json | undefined {
+    const { paths } = this.layout;
+    const outer = at(entry, paths[field]);
+    if (!isJsonObject(outer) || this.#given[field] !== undefined) return outer;
+    const value = at(entry, inner);
+    if (value !== undefined) return value;
+    if (field === 'output' && (inner ?? paths.argument) !== undefined) return undefined;
+    for (const name in outer) if (!this.layout.isField(field, name)) return outer;
+    return undefined;
+  }
+
+  /** Whether a flag is false. Writers may leave out a false flag, so one that is known and missing counts as false. */
+  #denies(entry: JsonObject, flag: 'found' | 'matched'): boolean {
+    const path = this.layout.paths[flag];
+    return (path !== undefined || Boolean(this.#given[flag])) && isEmpty(at(entry, path));
+  }
+
+  /** How a call ended. */
+  #outcome(entry: JsonObject, line: number): Outcome {
+    const { paths } = this.layout;
+    if (!isEmpty(at(entry, paths.unknown))) return 'info';
+    const error = this.#error(entry);
+    const byError = error === undefined ? 'ok' : meaningOf(error) === 'absent' ? 'absent' : 'info';
+    const isChosen = Boolean(this.#given.outcome);
+    const field = isChosen || paths.outcome !== undefined ? 'outcome' : 'type';
+    const word = at(entry, paths[field]) ?? '';
+    const meaning = word === true || word === 1 ? 'ok' : meaningOf(word);
+    const isPlainReturn = error === undefined && !(this.areCalls && isEmpty(at(entry, paths.end)));
+    if (meaning === 'return' || (paths[field] === undefined && !isChosen)) {
+      if (isPlainReturn) this.#assumedLine ??= line;
+      return byError;
+    }
+    // The field appears only in calls that succeeded, so the earlier ones did not.
+    if (meaning === 'ok' && field === 'outcome' && this.#assumedLine !== undefined) {
+      throw this.#unclearOutcome(field, '', this.#assumedLine);
+    }
+    if (meaning !== undefined && meaning !== 'invoke') return meaning;
+    if (error !== undefined) return byError;
+    if (!isEmpty(word)) {
+      throw this.#malformed(line, field, `ok, fail or unknown (--field ${field}= ignores the field)`, word);
+    }
+    if (isPlainReturn && !isChosen) throw this.#unclearOutcome(field, word, line);
+    return 'info';
+  }
+
+  #unclearOutcome(field: Field, word: Json, line: number): UsageError {
+    const name = this.layout.nameOf(field);
+    const success =
+      word === '' ? `error=${name} if only failed calls have it` : 'outcome= if the call succeeded';
+    return this.#source.malformed(
+      line,
+      `"${name}" is ${word === '' ? 'missing' : JSON.stringify(word)} without an error; add --field outcome=${name} ` +
+        `if the outcome is then unknown, --field found=${name} if a read found nothing, --field matched=${name} if a ` +
+        `cas did not match, or --field ${success}`,
+    );
+  }
+
+  #error(entry: JsonObject): Json | undefined {
+    const error = at(entry, this.layout.paths.error);
+    // Go prints a missing error as <nil>.
+    return isEmpty(error) || error === '<nil>' || meaningOf(error) === 'ok' ? undefined : error;
+  }
+
+  #outputOrOutcome(line: number): UsageError {
+    const name = this.#outputName;
+    return this.#source.malformed(
+      line,
+      `"${name}" may be what the call returned, or whether it succeeded; ` +
+        `choose with --field output=${name} or --field outcome=${name}`,
+    );
+  }
+
+  #typeless(entry: JsonObject, word: Json | undefined, line: number): UsageError {
+    const has = word === undefined ? ` (the entry has ${Object.keys(entry).slice(0, 20).join(', ')})` : '';
+    const error = this.#malformed(line, 'type', `one of invoke, ok, fail, info${has}`, word);
+    if (word !== undefined && this.layout.paths.f?.[0] !== 'type') return error;
+    return new UsageError(
+      `${error.message}; add --field type=<name>, or --field start=<name>,end=<name> if an entry is a whole call`,
+    );
+  }
+
+  #malformed(line: number, field: Field, expected: string, got: unknown): UsageError {
+    return this.#source.malformedField(line, this.layout.nameOf(field), expected, got);
+  }
+}
+
+/** A read that found no key has succeeded. Any other call that found none has changed nothing. */
+function typeOf(outcome: Outcome | 'invoke', named: Named | undefined): OperationType {
+  if (outcome !== 'absent') return outcome;
+  return named?.asks === true ? 'ok' : 'fail';
+}
+
+function isNo(value: Json | undefined): boolean {
+  return value === false || value === 0;
+}
+
+/** Whether a field is missing, or has the value that Go gives to an unset one. */
+function isEmpty(value: Json | undefined): boolean {
+  return value === undefined || value === null || value === '' || isNo(value);
+}
