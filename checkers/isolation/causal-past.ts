@@ -7,7 +7,7 @@
  * component of the clocks at a time, in one pass for each chain.
  */
 import { lowerBound } from '../../harness/base/searching.ts';
-import { groupBy, Ints, type Groups } from './columns.ts';
+import { gather, groupBy, Ints, type Groups } from './columns.ts';
 import type { CyclicPart } from './graph/cycles.ts';
 import { kindOf, SESSION, targetOf } from './graph/graph.ts';
 import { rulesOf } from './graph/rules.ts';
@@ -41,33 +41,39 @@ export function concludeFromCausalPast(
   return true;
 }
 
-/** What the transaction at each position saw directly. */
+/**
+ * What the transaction at each position saw directly. Its first read here stands for its session: the source is the
+ * transaction before it, and the key is one that no transaction writes.
+ */
 interface Past {
   readonly transaction: Int32Array;
-  /** The position of the one before it in its session. */
-  readonly previous: Int32Array;
-  /** Where its reads begin in `key` and `source`. */
+  /** Where its reads begin in the other columns. */
   readonly starts: Int32Array;
+  readonly reader: Int32Array;
   readonly key: Int32Array;
   readonly source: Int32Array;
 }
 
-function pastOf({ footprints: { reads } }: Conclusions, part: CyclicPart, order: KnownOrder): Past {
+function pastOf({ footprints: { reads, versions } }: Conclusions, part: CyclicPart, order: KnownOrder): Past {
   const { original, transactions, edges } = part;
   const position = new Int32Array(transactions);
   const before = new Int32Array(part.nodes);
-  const [transaction, previous, starts] = [0, 1, 2].map(() => new Ints(part.nodes + 2));
-  const [key, source] = [new Ints(reads.key.length), new Ints(reads.key.length)];
-  for (const column of [transaction, previous, starts]) column.push(NOWHERE);
+  const [transaction, starts] = [new Ints(part.nodes + 1), new Ints(part.nodes + 2)];
+  const [reader, key, source] = [0, 1, 2].map(() => new Ints(reads.key.length + part.nodes));
+  const add = (readKey: number, from: number): void => {
+    reader.push(transaction.length);
+    key.push(readKey);
+    source.push(from);
+  };
+  for (const column of [transaction, starts]) column.push(NOWHERE);
   sortNodes(part, rulesOf('visibility', order)).forEach((node) => {
     const member = original[node];
     if (member >= transactions) return;
-    previous.push(before[node]);
     starts.push(key.length);
+    add(versions.keys, before[node]);
     for (let read = reads.starts[member]; read < reads.starts[member + 1]; read++) {
-      key.push(reads.key[read]);
       // A source without a position lies on no cycle with its reader.
-      source.push(reads.source[read] === NO_WRITER ? NOWHERE : position[reads.source[read]]);
+      add(reads.key[read], reads.source[read] === NO_WRITER ? NOWHERE : position[reads.source[read]]);
     }
     position[member] = transaction.push(member);
     for (let at = part.starts[node]; order !== 'none' && at < part.starts[node + 1]; at++) {
@@ -77,15 +83,16 @@ function pastOf({ footprints: { reads } }: Conclusions, part: CyclicPart, order:
   starts.push(key.length);
   return {
     transaction: transaction.values,
-    previous: previous.values,
     starts: starts.values,
+    reader: reader.values,
     key: key.values,
     source: source.values,
   };
 }
 
 /** The positions of each chain. Where a session has ended, a transaction that read from its end continues its chain. */
-function chainsOf({ previous, starts, source }: Past): Groups {
+function chainsOf({ starts, source }: Past): Groups {
+  const previous = gather(source, starts.subarray(0, -1));
   /** The position that follows each one in its chain. */
   const next = new Int32Array(previous.length);
   for (let at = 1; at < previous.length; at++) next[previous[at]] = at;
@@ -113,20 +120,24 @@ class ChainPass {
   readonly #end: Int32Array;
   /** For each key, the last of them. */
   readonly #latest: Int32Array;
+  /** Reads whose key the chain wrote after all that their source saw. */
+  readonly #suspects: Int32Array;
 
   constructor(conclusions: Conclusions, past: Past) {
     const { keys, first } = conclusions.footprints.versions;
     this.#conclusions = conclusions;
     this.#past = past;
-    this.#clock = new Int32Array(past.previous.length);
+    this.#clock = new Int32Array(past.transaction.length);
     this.#writers = new Int32Array(first[keys]);
+    this.#suspects = new Int32Array(past.key.length);
     this.#end = first.slice();
-    this.#latest = new Int32Array(keys);
+    this.#latest = new Int32Array(keys + 1);
   }
 
   follow(chain: Int32Array): void {
     const { writes, versions } = this.#conclusions.footprints;
     const written: number[] = [];
+    this.#clock.fill(NOWHERE, chain[0]);
     for (let place = 0; place < chain.length; place++) {
       const at = chain[place];
       const member = this.#past.transaction[at];
@@ -136,7 +147,11 @@ class ChainPass {
         if (this.#latest[key] === NOWHERE) written.push(key);
         this.#latest[key] = this.#writers[this.#end[key]++] = at;
       }
-      this.#advance(at + 1, place + 1 < chain.length ? chain[place + 1] + 1 : this.#clock.length);
+      const suspects = this.#advance(
+        at + 1,
+        place + 1 < chain.length ? chain[place + 1] + 1 : this.#clock.length,
+      );
+      for (let suspect = 0; suspect < suspects; suspect++) this.#conclude(this.#suspects[suspect]);
     }
     for (const key of written) {
       this.#latest[key] = NOWHERE;
@@ -144,43 +159,35 @@ class ChainPass {
     }
   }
 
-  /** The loop that takes nearly all the time. Its arithmetic stands for branches that no processor could predict. */
-  #advance(from: number, to: number): void {
-    const { previous, starts, key, source } = this.#past;
+  /**
+   * Computes the clocks of these positions, and returns the number of suspects among their reads. This loop takes most
+   * of the time. Its arithmetic takes a maximum without a branch, which no processor could predict.
+   */
+  #advance(from: number, to: number): number {
+    const { starts, reader, key, source } = this.#past;
     const clock = this.#clock;
     const latest = this.#latest;
-    for (let at = from, read = starts[from]; at < to; at++) {
-      let seen = clock[previous[at]];
-      /** Negative if the chain wrote a key after all that the key's source saw. */
-      let news = 0;
-      for (const end = starts[at + 1]; read < end; read++) {
-        const known = clock[source[read]];
-        const lead = (seen - known) | 0;
-        seen = (seen - (lead & (lead >> 31))) | 0;
-        news |= known - latest[key[read]];
-      }
-      clock[at] = seen;
-      if (news < 0) this.#conclude(at);
+    const suspects = this.#suspects;
+    let count = 0;
+    for (let read = starts[from], end = starts[to]; read < end; read++) {
+      const known = clock[source[read]];
+      const gain = (known - clock[reader[read]]) | 0;
+      clock[reader[read]] = known - (gain & (gain >> 31));
+      if (latest[key[read]] > known) suspects[count++] = read;
     }
+    return count;
   }
 
-  #conclude(at: number): void {
-    const { transaction, starts, key, source } = this.#past;
+  #conclude(read: number): void {
+    const { transaction, starts, reader, source } = this.#past;
     const { footprints } = this.#conclusions;
-    const { reads, versions } = footprints;
-    const seen = this.#clock[at];
-    for (let read = starts[at]; read < starts[at + 1]; read++) {
-      const known = this.#clock[source[read]];
-      let writer = this.#latest[key[read]];
-      if (writer <= known || seen === known) continue;
-      if (writer > seen) {
-        const first = versions.first[key[read]];
-        const end = lowerBound(this.#writers, seen + 1, first, this.#end[key[read]]);
-        writer = end === first ? NOWHERE : this.#writers[end - 1];
-      }
-      if (writer <= known) continue;
-      const written = footprints.writeOf(transaction[writer], key[read]) as number;
-      this.#conclusions.draw(reads.starts[transaction[at]] + read - starts[at], transaction[writer], written);
-    }
+    const at = reader[read];
+    const key = this.#past.key[read];
+    const first = footprints.versions.first[key];
+    const end = lowerBound(this.#writers, this.#clock[at] + 1, first, this.#end[key]);
+    if (end === first || this.#writers[end - 1] <= this.#clock[source[read]]) return;
+    const writer = transaction[this.#writers[end - 1]];
+    const own = footprints.reads.starts[transaction[at]] + read - starts[at] - 1;
+    this.#conclusions.draw(own, writer, footprints.writeOf(writer, key) as number);
   }
 }

@@ -152,7 +152,14 @@ export function judgeTransactions(
     valid === false ? null : doubtOf({ transactions, examined, graph, question, anomalies, violated });
   const outcome = {
     valid: why === null ? valid : 'unknown',
-    why: why ?? (valid === 'unknown' ? limitOf(remainingMs()) : null),
+    why:
+      why ??
+      (valid === 'unknown'
+        ? limitOf(
+            remainingMs(),
+            question.asked.filter((level) => verdicts[level] === 'unknown'),
+          )
+        : null),
     strongest: strongestOf(having(true)),
     violated,
     anomalies: anomalies.map((anomaly) => ({ ...anomaly, isForbidden: question.forbids(anomaly) })),
@@ -172,7 +179,10 @@ export function judgeTransactions(
   };
 }
 
-/** Why levels are undecided although the history leaves no doubt: a limit on time or memory. */
-function limitOf(remainingMs: number): string {
-  return remainingMs <= 0 ? 'the time was up' : 'the search would take too long or too much memory';
+/** Why these levels are undecided although the history leaves no doubt. */
+function limitOf(remainingMs: number, undecided: readonly Level[]): string {
+  if (remainingMs <= 0) return 'the time was up';
+  return undecided.some((level) => level === 'monotonic-view' || level === 'update-serializable')
+    ? 'the likely order of the writes does not prove the level, and other orders were not tried'
+    : 'the search would take too long or too much memory';
 }

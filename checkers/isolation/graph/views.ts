@@ -57,13 +57,17 @@ export const updateView: View = ({ transactions, footprints, graph }) => {
 export const unfoldedView: View = ({ transactions, footprints, graph }) => {
   const { length, steps, firstStep, endStep } = transactions;
   const builder = new GraphBuilder(length + steps.key.length);
-  /** The node of the step that began each version. */
+  /** For each version, the node of its writer's first write to that key. */
   const written = footprints.versions.writer.slice();
   for (let node = 0; node < length; node++) {
     for (let step = endStep.at(node) - 1; step >= firstStep.at(node); step--) {
       builder.add(length + step, step + 1 < endStep.at(node) ? length + step + 1 : node, ONWARD);
       const version = steps.f.at(step) === WRITE ? footprints.writeOf(node, steps.key.at(step)) : undefined;
       if (version !== undefined) written[version] = length + step;
+    }
+    // A list has two versions by one writer if reads show only the first of its elements.
+    for (const version of footprints.writesOf(node)) {
+      written[version] = written[footprints.writeOf(node, footprints.keyOf[version]) as number];
     }
     for (const edge of graph.edges.subarray(graph.starts[node], graph.starts[node + 1])) {
       const to = targetOf(edge);

@@ -170,6 +170,17 @@ export const ANOMALIES: readonly Anomaly[] = [
     right: [1],
   },
   {
+    name: 'such a read, if only the reader shows the order of the writes',
+    forbiddenBy: ['monotonic-view', 'read-atomic', 'repeatable-read'],
+    history: (result) =>
+      concurrent(
+        [append('x', 1), append('y', 1)],
+        [append('x', 2), read('y', result), read('x', [1, 2]), append('x', 3)],
+      ),
+    wrong: [],
+    right: [1],
+  },
+  {
     name: 'a stale read in a session',
     forbiddenBy: ['causal'],
     history: (result) => inTurn(run(0, [write('x', 1)]), run(0, [read('x', result)])),
