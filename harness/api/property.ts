@@ -9,6 +9,7 @@ import { faults as stockFaults } from '../../nemesis/index.ts';
 import { ableKinds, type FaultFamily } from '../cluster/fault.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { importUserModule } from '../base/entry-points.ts';
+import { LIMITS, within } from '../base/limits.ts';
 import { UsageError } from '../base/errors.ts';
 import { rate, timeLimit } from '../generator/index.ts';
 import { perfectOutcomes, simulate } from '../generator/simulate.ts';
@@ -208,6 +209,13 @@ function drawing(
   const workload = findWorkload(target, options.workload);
   const timeLimitMs = durationOf('timeLimit', options.timeLimit ?? '5s');
   const perSecond = options.rate ?? 50;
+  within(LIMITS.nodes, 'clusterProperty: nodes', nodes);
+  within(LIMITS.clients, 'clusterProperty: concurrency', concurrency);
+  within(
+    LIMITS.operations,
+    'clusterProperty: rate and timeLimit',
+    Math.ceil((perSecond * timeLimitMs) / 1000),
+  );
   const space: SearchSpace = {
     target: module === undefined ? target.name : fileURLToPath(module),
     ...(variant === undefined ? {} : { variant }),
@@ -234,6 +242,7 @@ function drawing(
 
 function durationOf(option: string, text: string): number {
   const ms = parseDuration(text);
-  if (ms !== undefined && ms > 0) return ms;
+  if (ms !== undefined && ms > 0)
+    return within(LIMITS.duration, `clusterProperty: ${option}`, ms, `"${text}"`);
   throw new UsageError(`clusterProperty: ${option}: expected a duration such as 500ms or 5s, got "${text}"`);
 }

@@ -1,25 +1,56 @@
 /** Reads JSON files that people keep and edit, however their editor has saved them. */
 import { readFileSync } from 'node:fs';
 import { UsageError, messageOf } from './errors.ts';
-import { Utf8Converter } from './encoding.ts';
+import { encodingFault, Utf8Converter } from './encoding.ts';
+import type { Json } from './json.ts';
+import { LIMITS, within } from './limits.ts';
+import { plural } from './words.ts';
 
-/** The text of a file in UTF-8 or UTF-16, without a byte order mark. Throws a UsageError that names the file. */
-export function readText(file: string): string {
-  const converter = new Utf8Converter(file);
+/** The text of a file in UTF-8 or UTF-16, without a byte order mark. Throws a UsageError that begins with `name`. */
+export function readText(file: string, name = file): string {
+  return readUtf8(file, name).toString();
+}
+
+function readUtf8(file: string, name: string): Buffer {
+  const converter = new Utf8Converter(name);
   try {
-    return Buffer.concat([converter.take(readFileSync(file)), converter.rest()]).toString();
+    const bytes = readFileSync(file);
+    within(LIMITS.text, name, bytes.length, plural(bytes.length, 'byte'));
+    return Buffer.concat([converter.take(bytes), converter.rest()]);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new UsageError(`${file}: cannot be read: ${messageOf(error)}`, { cause: error });
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    const why = isMissing ? 'there is no such file' : `cannot be read: ${messageOf(error)}`;
+    throw new UsageError(`${name}: ${why}`, { cause: error });
   }
 }
 
-/** Throws a UsageError that names the file. */
-export function readJson(file: string): unknown {
-  const text = readText(file);
+/** Throws a UsageError that begins with `name`. */
+export function readJson(file: string, name = file): unknown {
+  const bytes = readUtf8(file, name);
+  const fault = encodingFault(bytes, false);
+  if (fault !== undefined) throw new UsageError(`${name}:${fault.line}: ${fault.message}`);
+  return parseJson(bytes.toString(), name, (error) => {
+    throw new UsageError(`${name}: is no JSON: ${messageOf(error)}`, { cause: error });
+  });
+}
+
+/**
+ * The value of a user's text, or the result of `otherwise` if the text is no JSON. Throws a UsageError if the value is
+ * nested so deeply that it would overflow the stack of the code that uses it.
+ */
+export function parseJson(text: string, name: string, otherwise: (error: unknown) => Json): Json {
+  let value: Json;
   try {
-    return JSON.parse(text);
+    value = JSON.parse(text) as Json;
   } catch (error) {
-    throw new UsageError(`${file}: is no JSON: ${messageOf(error)}`, { cause: error });
+    return otherwise(error);
   }
+  const descend = (part: unknown, depth: number): void => {
+    if (typeof part !== 'object' || part === null) return;
+    within(LIMITS.nesting, name, depth, 'more');
+    for (const inner of Object.values(part)) descend(inner, depth + 1);
+  };
+  descend(value, 1);
+  return value;
 }

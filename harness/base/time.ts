@@ -6,8 +6,9 @@ import { performance } from 'node:perf_hooks';
 
 export const NANOS_PER_MS = 1e6;
 export const NANOS_PER_SECOND = 1e9;
-/** Longest delay that `setTimeout` supports. A longer one would fire at once. */
-const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+
+/** Shortens a delay to the 24 days that `setTimeout` supports. A longer one would fire at once. */
+export const timerMs = (ms: number): number => Math.min(ms, 2 ** 31 - 1);
 
 /** A signal that can end a wait early: an AbortSignal or a `Bell`. */
 export interface Interruption {
@@ -93,10 +94,10 @@ export function startTimer(ms: number, run: () => void): () => void {
   const check = (): void => {
     const remainingMs = deadline - performance.now();
     // setTimeout uses a coarser clock in whole milliseconds and can fire early. In that case, wait again.
-    if (remainingMs > 0) timer = setTimeout(check, Math.min(Math.ceil(remainingMs), TIMEOUT_MS_MAX));
+    if (remainingMs > 0) timer = setTimeout(check, timerMs(Math.ceil(remainingMs)));
     else run();
   };
-  let timer = setTimeout(check, Math.min(ms, TIMEOUT_MS_MAX));
+  let timer = setTimeout(check, timerMs(ms));
   return () => clearTimeout(timer);
 }
 

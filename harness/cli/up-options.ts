@@ -1,5 +1,6 @@
 /** `up --option name=value`: settings of a target's nodes. A name that the target does not list is a mistake. */
 import { didYouMean, UsageError } from '../base/errors.ts';
+import { parseJson } from '../base/json-file.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { Target } from '../run/target.ts';
 
@@ -22,17 +23,9 @@ export function upOptionsOf(target: Target, changes: readonly string[] = []): Js
 /** The value has the type of the usual one. A text needs no quotes, and all else is JSON. */
 function valueOf(name: string, text: string, usual: Json): Json {
   if (typeof usual === 'string') return text;
-  const value = parsed(text);
+  const value = parseJson(text, `--option ${name}`, () => text);
   if (usual === null || typeOf(value) === typeOf(usual)) return value;
   throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(usual)}, got "${text}"`);
-}
-
-function parsed(text: string): Json {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return text;
-  }
 }
 
 function typeOf(value: Json): string {

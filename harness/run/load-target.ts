@@ -10,6 +10,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../base/entry-points.ts';
+import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
@@ -80,7 +81,10 @@ const shape = z.object({
     .regex(/^\w[\w.-]*$/, 'expected letters, digits, ".", "_" and "-", for it names directories'),
   summary: z.string(),
   nodeModule: z.string(),
-  nodes: z.int().min(1),
+  nodes: z
+    .int()
+    .min(1)
+    .max(...atMost(LIMITS.nodes)),
   nemesis: z.string("expected a text as after --nemesis, such as 'partition,kill'").optional(),
   workloads: z
     .array(

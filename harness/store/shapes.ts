@@ -5,7 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { UsageError, messageOf } from '../base/errors.ts';
+import { UsageError } from '../base/errors.ts';
+import { readJson } from '../base/json-file.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { Habits } from '../history/habits.ts';
 import type { FieldShapes } from './field-shapes.ts';
@@ -16,12 +17,12 @@ import type { RunFacts } from './running.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {
-  return readJson<TestPlan>(join(directory, RUN_FILES.plan), planShape);
+  return readShaped<TestPlan>(join(directory, RUN_FILES.plan), planShape);
 }
 
 /** Throws like `readPlan`, but never because of a malformed problem. */
 export function readResults(directory: string): RunResults {
-  const results = readJson<RunResults>(join(directory, RUN_FILES.results), resultsShape);
+  const results = readShaped<RunResults>(join(directory, RUN_FILES.results), resultsShape);
   const checks = results.checks.map((check) => ({ ...check, problems: check.problems.map(wellFormed) }));
   return { ...results, checks, harnessProblems: results.harnessProblems.map(wellFormed) };
 }
@@ -52,13 +53,8 @@ export function parseLine<T>(line: string, isEntry: (value: unknown) => value is
 }
 
 /** Reads a JSON file and checks its shape. Keeps fields that the shape does not mention. */
-function readJson<T>(path: string, shape: z.ZodType & { readonly shape: FieldShapes<T> }): T {
-  let value: unknown;
-  try {
-    value = JSON.parse(readFileSync(path, 'utf8'));
-  } catch (error) {
-    throw new UsageError(`${path}: not readable as JSON: ${messageOf(error)}`, { cause: error });
-  }
+function readShaped<T>(path: string, shape: z.ZodType & { readonly shape: FieldShapes<T> }): T {
+  const value = readJson(path);
   const issue = shape.safeParse(value).error?.issues[0];
   if (issue === undefined) return value as T;
   const field = issue.path.length === 0 ? 'the whole' : issue.path.join('.');
@@ -68,7 +64,7 @@ function readJson<T>(path: string, shape: z.ZodType & { readonly shape: FieldSha
 }
 
 /**
- * Accepts anything, also a missing field; `readJson` does not use the default. `scenarioOf` checks such fields of a
+ * Accepts anything, also a missing field; `readShaped` does not use the default. `scenarioOf` checks such fields of a
  * plan later, and `wellFormed` checks problems.
  */
 const unchecked = z.any().default(null);

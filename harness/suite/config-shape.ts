@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { z } from 'zod';
 import { importUserModule, whyNotLoaded } from '../base/entry-points.ts';
+import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { isFatal } from '../explore/evaluate/pool.ts';
 import { only } from '../outside/shape.ts';
@@ -15,7 +16,6 @@ import { parseDuration } from '../base/time.ts';
 import type { KnownFailure, Profile, SuiteConfig, SuiteTest } from './config.ts';
 
 export const DEFAULT_PROFILE = 'default';
-export const RUNS_MAX = 10_000_000;
 
 const FILES = ['ts', 'mts', 'js', 'mjs'].map((extension) => `splitbrain.config.${extension}`);
 
@@ -46,11 +46,14 @@ const TEXT = kind('a text', isText);
 const TEXTS = each('a text', isText);
 const COUNTS = each('a whole number', isCount);
 const DURATIONS = each(A_DURATION, isDuration);
-const LIMITS = each(`0 or ${A_DURATION}`, (value) => value === 0 || value === '0' || isDuration(value));
+const DURATIONS_OR_0 = each(
+  `0 or ${A_DURATION}`,
+  (value) => value === 0 || value === '0' || isDuration(value),
+);
 const FLAG = kind('true or false', (value) => typeof value === 'boolean');
 const RUNS = kind(
-  `a whole number from 1 to ${RUNS_MAX}`,
-  (value) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= RUNS_MAX,
+  `a whole number from 1 to ${LIMITS.runs.most}`,
+  (value) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= LIMITS.runs.most,
 );
 
 /** Makes all fields optional. `Field` lists those of an interface in config.ts, so a missing one does not compile. */
@@ -82,8 +85,8 @@ const TEST = only({
     rate: COUNTS,
     timeLimit: DURATIONS,
     operationTimeout: DURATIONS,
-    progressLimit: LIMITS,
-    recoveryLimit: LIMITS,
+    progressLimit: DURATIONS_OR_0,
+    recoveryLimit: DURATIONS_OR_0,
     finalTimeout: DURATIONS,
     checkLimit: DURATIONS,
     sim: TEXTS,

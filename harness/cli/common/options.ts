@@ -4,18 +4,38 @@ import { accessSync, constants } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { LIMITS, type Limit, within } from '../../base/limits.ts';
 import { parseDuration } from '../../base/time.ts';
 import { makeDirectory } from '../../store/directory.ts';
 
+/** An option has the same limit in every command. */
+const LIMIT_OF: Readonly<Record<string, Limit | undefined>> = {
+  '--concurrency': LIMITS.clients,
+  '--jobs': LIMITS.jobs,
+  '--key-count': LIMITS.keys,
+  '--latency': LIMITS.duration,
+  '--max-txn-length': LIMITS.steps,
+  '--node-count': LIMITS.nodes,
+  '--nodes': LIMITS.nodes,
+  '--rate': LIMITS.rate,
+  '--runs': LIMITS.runs,
+  '--spares': LIMITS.nodes,
+  '--test-count': LIMITS.runs,
+  '--times': LIMITS.runs,
+  '--workers': LIMITS.nodes,
+};
+
 export function wholeNumber(option: string, text: string, least: number): number {
   const value = Number(text);
-  if (Number.isInteger(value) && value >= least && text.trim() !== '') return value;
-  throw new UsageError(`${option}: expected a whole number of at least ${least}, got "${text}"`);
+  if (!Number.isInteger(value) || value < least || text.trim() === '')
+    throw new UsageError(`${option}: expected a whole number of at least ${least}, got "${text}"`);
+  const limit = LIMIT_OF[option];
+  return limit === undefined ? value : within(limit, option, value, `"${text}"`);
 }
 
 export function duration(option: string, text: string): number {
   const ms = parseDuration(text);
-  if (ms !== undefined && ms > 0) return ms;
+  if (ms !== undefined && ms > 0) return within(LIMITS.duration, option, ms, `"${text}"`);
   throw new UsageError(`${option}: expected a duration such as 500ms, 30s or 2m, got "${text}"`);
 }
 
@@ -24,7 +44,7 @@ export function concurrencyOf(text: string, nodes: number): number {
   const perNode = /^(\d+)n$/.exec(text);
   return perNode === null
     ? wholeNumber('--concurrency', text, 1)
-    : wholeNumber('--concurrency', perNode[1], 1) * nodes;
+    : within(LIMITS.clients, '--concurrency', wholeNumber('--concurrency', perNode[1], 1) * nodes);
 }
 
 /** The directory that `--out` names. It is made before anything that takes time. */

@@ -218,12 +218,16 @@ async function faultsOf(
     nemesis: text = environment.target.nemesis ?? environment.runtime.nemesis ?? USUAL_NEMESIS,
     schedule,
   } = options;
-  if (schedule === undefined) return { nemesis: parseNemesis(text, environment), text };
+  const limitMs = duration('--time-limit', options.timeLimit);
+  if (schedule === undefined) {
+    const { requireDrawable } = await import('../../run/faults/schedule.ts');
+    const nemesis = parseNemesis(text, environment);
+    const intervalMs = duration('--interval', options.interval);
+    requireDrawable('--time-limit and --interval', nemesis, { limitMs, intervalMs });
+    return { nemesis, text };
+  }
   const { partsOf, readSchedule } = await import('../../run/faults/schedule-file.ts');
-  const faults = readSchedule(schedule, {
-    ...environment,
-    timeLimitMs: duration('--time-limit', options.timeLimit),
-  });
+  const faults = readSchedule(schedule, { ...environment, timeLimitMs: limitMs });
   const nemesis = partsOf(faults, environment.families);
   return { nemesis, faults, text: nemesis.map(({ family }) => family.name).join(',') || 'none' };
 }

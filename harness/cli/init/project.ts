@@ -8,6 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { readJson } from '../../base/json-file.ts';
 import { quoted } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
 
@@ -93,7 +94,7 @@ function sourceIn(project: string): string | undefined {
   const file = join(project, 'package.json');
   if (!existsSync(file)) return undefined;
   try {
-    const { dependencies, devDependencies } = Manifest.parse(JSON.parse(readFileSync(file, 'utf8')));
+    const { dependencies, devDependencies } = Manifest.parse(readJson(file));
     return (devDependencies?.splitbrain ?? dependencies?.splitbrain)?.trim();
   } catch (error) {
     const why = error instanceof z.ZodError ? z.prettifyError(error) : messageOf(error);

@@ -7,6 +7,7 @@ import { basename, resolve } from 'node:path';
 import { requireLevel } from '../../../checkers/isolation/level-names.ts';
 import type * as workloads from '../../../targets/maelstrom/index.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { LIMITS, within } from '../../base/limits.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
 import { anchored, requireNodeNames } from '../../outside/maelstrom/runtime.ts';
@@ -133,7 +134,7 @@ function nemesisOf(text: string | undefined, nodes: number): string {
 
 function rateOf(text: string): number {
   const rate = Number(text);
-  if (Number.isFinite(rate) && rate > 0) return rate;
+  if (Number.isFinite(rate) && rate > 0) return within(LIMITS.rate, '--rate', rate, `"${text}"`);
   const reason = rate === 0 ? '; a test without operations shows nothing, so use a low rate such as 0.1' : '';
   throw new UsageError(`--rate: expected a number above 0, got "${text}"${reason}`);
 }

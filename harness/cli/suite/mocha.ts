@@ -3,7 +3,7 @@ import { UsageError } from '../../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../../run/checks/check-run.ts';
 import { usualRecoveryMs } from '../../run/recovery.ts';
 import { type Entry, entriesOf } from '../../suite/entries.ts';
-import { parseDuration } from '../../base/time.ts';
+import { timerMs, parseDuration } from '../../base/time.ts';
 import { Simulators } from './run.ts';
 import { type VerifyOptions, assertGreen, verificationOf } from './verify.ts';
 
@@ -18,8 +18,6 @@ interface Mocha {
 
 /** Extra time to build an image, start a cluster, and report and shrink a failure. */
 const AROUND_MS = 600_000;
-/** A longer timer fires at once. */
-const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
  * Defines a mocha test for each combination of the options. A test fails with the summary and the path of the report.
@@ -72,5 +70,5 @@ function timeoutOf({
   const msOf = (text: string | 0 | undefined): number | undefined => parseDuration(String(text));
   const recoveryMs = msOf(recoveryLimit) ?? usualRecoveryMs(msOf(operationTimeout) ?? 0);
   const runMs = 3 * (msOf(timeLimit) ?? 0) + 2 * recoveryMs + (msOf(checkLimit) ?? CHECK_LIMIT_MS);
-  return Math.min(TIMER_MAX_MS, AROUND_MS + runs * runMs);
+  return timerMs(AROUND_MS + runs * runMs);
 }

@@ -6,10 +6,11 @@ import { createHash, randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { UsageError, didYouMean } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { isPath } from '../../run/load-target.ts';
 import { fromHere } from '../../base/shell.ts';
 import { entriesOf as filesIn } from '../../store/list.ts';
-import { DEFAULT_PROFILE, type Place, RUNS_MAX, requireProfile } from '../../suite/config-shape.ts';
+import { DEFAULT_PROFILE, type Place, requireProfile } from '../../suite/config-shape.ts';
 import type { Profile, SuiteConfig } from '../../suite/config.ts';
 import { type Entry, entriesOf } from '../../suite/entries.ts';
 import { type Revision, revisionAt } from '../../suite/git.ts';
@@ -147,8 +148,8 @@ function testsIn({ config, home, place }: SuiteSource, profile: string, { scale 
         throw new UsageError(
           `${at([])}: "${name}" is in tests[${String(places.get(name))}] already; remove one, or give it a name`,
         );
-      if (runs > RUNS_MAX)
-        throw new UsageError(`${at(['runs'])}: scaled, they exceed ${RUNS_MAX}; lower the scale`);
+      if (runs > LIMITS.runs.most)
+        throw new UsageError(`${at(['runs'])}: scaled, they exceed ${LIMITS.runs.most}; lower the scale`);
       places.set(name, index);
       const files = [targetHere(home, target), schedule && resolve(home, schedule)].map(contentOf);
       return { name, content: [entry, files], plan: (seed: string) => planAt(at, entry, home, seed) };

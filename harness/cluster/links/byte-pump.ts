@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Parcel } from './message-shaper.ts';
 import type { Reservation, TokenBucket } from './token-bucket.ts';
+import { timerMs } from '../../base/time.ts';
 
 /** The state of a link as the pump sees it. It may change at any time. */
 export interface LinkCondition {
@@ -84,7 +85,8 @@ export class BytePump {
     this.#sink.cork();
     const waitMs = this.#releaseDue();
     this.#sink.uncork();
-    if (waitMs !== undefined && waitMs > 0) this.#timer = setTimeout(() => this.proceed(), Math.ceil(waitMs));
+    if (waitMs !== undefined && waitMs > 0)
+      this.#timer = setTimeout(() => this.proceed(), timerMs(Math.ceil(waitMs)));
     if (this.#ended && this.#next() === undefined && !this.#told) {
       this.#told = true;
       this.#condition.ended();

@@ -11,6 +11,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Address } from '../../node/config.ts';
 import type { Random } from '../../base/random.ts';
+import { timerMs } from '../../base/time.ts';
 import type { LinkShape } from '../cluster.ts';
 import { listenOnLoopback } from '../ports.ts';
 import { Acknowledgements } from './acknowledgements.ts';
@@ -185,7 +186,7 @@ export class LinkProxy {
     };
     const { closeMs } = this.#gate.shape;
     if (closeMs === undefined) tell();
-    else connection.untold ??= { tell, timer: setTimeout(tell, closeMs) };
+    else connection.untold ??= { tell, timer: setTimeout(tell, timerMs(closeMs)) };
   }
 
   #break({ inbound, outbound }: Connection): void {

@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { AgentOptions } from 'node:https';
 import { join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { readText } from '../../base/json-file.ts';
 import { ensureHome } from '../../base/home.ts';
 
 /** The engine's usual port with TLS. */
@@ -101,7 +102,7 @@ function contextInUse(): Context | undefined {
 /** Reads a configuration file of the `docker` command. A missing or damaged file counts as empty. */
 function readJson(path: string): object {
   try {
-    const value: unknown = JSON.parse(readFileSync(path, 'utf8'));
+    const value: unknown = JSON.parse(readText(path));
     return typeof value === 'object' && value !== null ? value : {};
   } catch {
     return {};

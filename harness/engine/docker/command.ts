@@ -5,6 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { messageOf } from '../../base/errors.ts';
+import { timerMs } from '../../base/time.ts';
 
 const KEPT_CHARACTERS = 20_000;
 /** Time between SIGTERM and SIGKILL. */
@@ -38,7 +39,7 @@ export function runCommand(
       env: { ...process.env, ...options.environment },
     });
     const over = new AbortController();
-    endGroupOn(AbortSignal.timeout(options.timeoutMs), child.pid, over.signal);
+    endGroupOn(AbortSignal.timeout(timerMs(options.timeoutMs)), child.pid, over.signal);
     if (options.signal !== undefined) endGroupOn(options.signal, child.pid, over.signal);
     let output = '';
     const keep = (chunk: Buffer): void => {

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { processorMsOf } from '../../engine/process-table.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { formatDuration } from '../../base/time.ts';
+import { timerMs, formatDuration } from '../../base/time.ts';
 import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
 import type { TestbedModules } from '../testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -252,7 +252,7 @@ class Member {
         }
         this.#ranAway = `no answer within ${formatDuration(ms)} of real time`;
         this.#child.kill('SIGKILL');
-      }, waitMs);
+      }, timerMs(waitMs));
     };
     clearTimeout(this.#deadline);
     lookAfter(ms, begun);

@@ -5,6 +5,7 @@
  */
 import { linkName, type Link, type LinkShape, type Parts } from '../../cluster/cluster.ts';
 import type { Random } from '../../base/random.ts';
+import { timerMs } from '../../base/time.ts';
 import type { Maelstrom } from '../system.ts';
 
 /** Beyond this many delayed bytes the network is congested, and loses messages. */
@@ -96,7 +97,7 @@ export class Network {
       this.#timers.delete(timer);
       this.#delayedBytes -= bytes;
       if (!this.#cuts.has(link)) arrive();
-    }, ms);
+    }, timerMs(ms));
     this.#timers.add(timer);
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { LinkShape } from '../../cluster/cluster.ts';
 import type { Random } from '../../base/random.ts';
-import { sleep } from '../../base/time.ts';
+import { timerMs, sleep } from '../../base/time.ts';
 
 /** The buffer before a link with a limited rate. It drops what does not fit, as a router does. */
 const BUFFER_BYTES = 65_536;
@@ -37,7 +37,8 @@ export class PacketLine {
     if (bufferedMs === undefined) return;
     const ms = bufferedMs + delayMs + jitterMs * this.#random.next();
     const deliver = (): void => this.#deliver(packet);
-    if (reorder !== undefined && this.#random.chance(reorder.share)) setTimeout(deliver, ms + reorder.byMs);
+    if (reorder !== undefined && this.#random.chance(reorder.share))
+      setTimeout(deliver, timerMs(ms + reorder.byMs));
     else this.#latest = Promise.all([this.#latest, ms > 0 && sleep(ms)]).then(deliver);
   }
 

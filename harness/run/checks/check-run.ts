@@ -10,6 +10,7 @@ import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/che
 import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
 import { canonical, isJsonObject } from '../../base/json.ts';
+import { timerMs } from '../../base/time.ts';
 import { thrownWords } from '../../base/mistake.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, type Thread } from '../../base/thread.ts';
@@ -64,7 +65,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   const { promise: ended, resolve: end } = Promise.withResolvers<string>();
   const checks = new Checks(request, end);
   const { timeoutMs } = request;
-  const deadline = setTimeout(end, timeoutMs, `no verdict within ${Math.round(timeoutMs / 1000)} s`);
+  const deadline = setTimeout(end, timerMs(timeoutMs), `no verdict within ${Math.round(timeoutMs / 1000)} s`);
   const interrupt = (): void =>
     end('interrupted before it was done; `splitbrain check` can check what was recorded');
   signal?.addEventListener('abort', interrupt);
@@ -124,7 +125,7 @@ class Checks {
         else {
           last = message.checker;
           clearTimeout(this.#waiting);
-          this.#waiting = setTimeout(() => this.#addThread(), this.#leftMs * WAIT_SHARE);
+          this.#waiting = setTimeout(() => this.#addThread(), timerMs(this.#leftMs * WAIT_SHARE));
         }
       },
       onEnded: lost,

@@ -13,6 +13,7 @@ import { standStill } from '../../runtimes/sim/world.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { moduleBeside } from '../../base/module-url.ts';
+import { timerMs } from '../../base/time.ts';
 import { startThread, type Thread } from '../../base/thread.ts';
 import { type Found, OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
@@ -210,7 +211,7 @@ class ThreadFollower implements Follower {
 
   #allow(ms: number): void {
     clearTimeout(this.#limit);
-    this.#limit = setTimeout(() => this.#done(), ms);
+    this.#limit = setTimeout(() => this.#done(), timerMs(ms));
   }
 }
 

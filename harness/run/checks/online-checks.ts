@@ -4,6 +4,7 @@
  * note, and the run goes on.
  */
 import { messageOf } from '../../base/errors.ts';
+import { timerMs } from '../../base/time.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -92,7 +93,10 @@ export class OnlineChecks {
   async #start(checker: Checker, limitMs: number): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`it was not ready after ${limitMs / 1000} s`)), limitMs);
+      timer = setTimeout(
+        () => reject(new Error(`it was not ready after ${limitMs / 1000} s`)),
+        timerMs(limitMs),
+      );
     });
     try {
       const check = await Promise.race([checker.online?.(), late]);

@@ -2,10 +2,10 @@
  * Files of faults, which `--schedule` reads. Everything in them is checked here, and an error names the field. Each run
  * writes such a file of the faults that really happened in it.
  */
-import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import type { FaultFamily } from '../../cluster/fault.ts';
-import { UsageError, messageOf } from '../../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
+import { readJson } from '../../base/json-file.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
@@ -63,7 +63,7 @@ export interface ScheduleEnvironment extends FaultEnvironment {
 
 /** The faults in this file. Throws a UsageError that names the file, the field and what was expected. */
 export function readSchedule(file: string, environment: ScheduleEnvironment): GivenFault[] {
-  const result = shape.safeParse(parse(file));
+  const result = shape.safeParse(readJson(file, `--schedule: ${file}`));
   if (!result.success) {
     const [issue] = result.error.issues;
     throw new UsageError(`--schedule: ${file}: ${fieldOf(issue.path)}${issue.message}`);
@@ -72,18 +72,6 @@ export function readSchedule(file: string, environment: ScheduleEnvironment): Gi
   for (const [index, given] of faults.entries())
     requireFault(`--schedule: ${file}: [${index}]`, given, environment);
   return faults;
-}
-
-function parse(file: string): unknown {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8'));
-  } catch (error) {
-    const missing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-    const what = missing
-      ? 'there is no such file'
-      : `${error instanceof SyntaxError ? 'is no JSON' : 'cannot be read'}: ${messageOf(error)}`;
-    throw new UsageError(`--schedule: ${file}: ${what}`, { cause: error });
-  }
 }
 
 function fieldOf(path: readonly PropertyKey[]): string {

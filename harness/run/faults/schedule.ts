@@ -10,6 +10,8 @@
 import { splitKind, type FaultFamily, type FaultPlan } from '../../cluster/fault.ts';
 import type { Generator, GeneratorContext, OperationStep, Step } from '../../generator/generator.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
+import { formatCount } from '../../base/words.ts';
+import { LIMITS, within } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom, type Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -103,15 +105,26 @@ const HANDOVER = 0.3;
 /** The length of a fault, as a share of the interval. Short and long faults find different bugs. */
 const LENGTH = { least: 0.1, most: 0.9 };
 
-/**
- * Draws the faults of all families until the time limit. `intervalMs` is the mean time between two faults of a family.
- */
+interface ScheduleTimes {
+  readonly limitMs: number;
+  /** The mean time between two faults of a family. */
+  readonly intervalMs: number;
+}
+
+/** All faults are drawn before the run begins. Throws a UsageError that names `options` if they would be too many. */
+export function requireDrawable(options: string, parts: readonly NemesisPart[], times: ScheduleTimes): void {
+  const count = parts.length === 0 ? 0 : Math.round((parts.length * times.limitMs) / times.intervalMs);
+  within(LIMITS.faults, options, count, `about ${formatCount(count)}; make several shorter runs`);
+}
+
+/** Draws the faults of all families until the time limit. */
 export function drawSchedule(
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
   random: Random,
-  times: { readonly limitMs: number; readonly intervalMs: number },
+  times: ScheduleTimes,
 ): ScheduledFault[] {
+  requireDrawable('--time-limit', parts, times);
   const drawn: Omit<ScheduledFault, 'id'>[] = [];
   for (const { family, kinds } of parts) {
     const stream = random.fork(family.name);

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
+import { LIMITS, atMost } from '../../base/limits.ts';
 import type { Habits } from '../../history/habits.ts';
 import type { History } from '../../history/operation.ts';
 import { faultSpans, waitsIn } from '../../history/recovery.ts';
@@ -85,11 +86,18 @@ const shape = z.strictObject({
   nodes: z
     .array(z.string())
     .min(1)
+    .max(...atMost(LIMITS.nodes))
     .refine((nodes) => new Set(nodes).size === nodes.length, 'each node once'),
-  spares: z.array(z.string()).exactOptional(),
-  concurrency: z.int().min(1),
+  spares: z
+    .array(z.string())
+    .max(...atMost(LIMITS.nodes))
+    .exactOptional(),
+  concurrency: z
+    .int()
+    .min(1)
+    .max(...atMost(LIMITS.clients)),
   rate: z.number().positive().exactOptional(),
-  timeLimitMs: ms,
+  timeLimitMs: ms.max(...atMost(LIMITS.duration)),
   operationTimeoutMs: ms,
   finalTimeoutMs: z.number().positive().exactOptional(),
   settings: z.custom<JsonObject>(

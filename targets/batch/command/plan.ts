@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { examples } from '../../lib/batch-jobs/index.ts';
 import { importUserModule, whyNotLoaded } from '../../../harness/base/entry-points.ts';
+import { parseJson } from '../../../harness/base/json-file.ts';
 import { didYouMean, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
@@ -81,11 +82,7 @@ function parameterOf(text: string): [name: string, value: Json] {
   const equals = text.indexOf('=');
   if (equals < 1) throw new UsageError(`--set: expected name=value, such as iterations=10, got "${text}"`);
   const [name, value] = [text.slice(0, equals), text.slice(equals + 1)];
-  try {
-    return [name, JSON.parse(value) as Json];
-  } catch {
-    return [name, value];
-  }
+  return [name, parseJson(value, `--set ${name}`, () => value)];
 }
 
 function requireOutput(path: string): void {

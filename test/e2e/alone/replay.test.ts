@@ -174,7 +174,7 @@ describe('splitbrain replay', function () {
       writeFileSync(plan, text.replace('"operationTimeoutMs": 3000', '"operationTimeoutMs": "3s"'));
       await refused(/test\.json: operationTimeoutMs: /, first.directory);
       appendFileSync(plan, '}');
-      await refused(/test\.json: not readable as JSON/, first.directory);
+      await refused(/test\.json: is no JSON/, first.directory);
     });
   });
 });

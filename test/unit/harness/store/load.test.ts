@@ -110,7 +110,7 @@ describe('loading a run', () => {
 
   it('should name the file and the field of a malformed value', async () => {
     const cases: [file: string, text: string, expected: RegExp][] = [
-      ['test.json', '{', /test\.json: not readable as JSON/],
+      ['test.json', '{', /test\.json: is no JSON/],
       ['test.json', JSON.stringify({ ...record.plan, concurrency: 'ten' }), /test\.json: concurrency: /],
       ['results.json', JSON.stringify({ ...record.results, valid: 'maybe' }), /results\.json: valid: /],
     ];

@@ -50,7 +50,7 @@ describe('the plan of a suite', () => {
     [{ tests: [{ target: 'raft', shrink: '1s' }] }, /^c.ts: tests\[0\].shrink: .*add runtime: 'sim'/],
     [{ tests: [{ ...RAFT, search: true, interval: '1s' }] }, /^c.ts: tests\[0\].interval: a search draws/],
     [{ tests: [RAFT, { ...RAFT, runs: 3 }] }, /^c.ts: tests\[1\]: "raft on sim" is in tests\[0\] already/],
-    [{ tests: [RAFT], durations: 'none.json' }, /none.json: cannot be read/],
+    [{ tests: [RAFT], durations: 'none.json' }, /none.json: there is no such file/],
     [{ tests: [RAFT], knownFailures: [{ ...KNOWN, failure: 'linearizable' }] }, /failure: .*a whole claim/],
     [
       { tests: [RAFT], knownFailures: [{ ...KNOWN, expires: '2027-02-30' }] },

@@ -72,7 +72,7 @@ describe('repro.json', () => {
   });
 
   it('should be refused with the place of the mistake', () => {
-    assert.match(refusal(join(scratch.path, 'absent.json')), /^: cannot be read: .*ENOENT/);
+    assert.match(refusal(join(scratch.path, 'absent.json')), /^: there is no such file/);
     assert.match(refusal(changed('torn', (text) => text.slice(0, 500))), /^: is no JSON/);
     assert.match(
       refusal(changed('other', () => '{"a": 1}')),
