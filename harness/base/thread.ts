@@ -2,9 +2,15 @@
  * Worker threads, for all code that runs outside the main event loop. A thread runs a module and exchanges messages. It
  * can be terminated whatever it is doing, which is the only way to enforce a deadline on code that never returns. A
  * thread that ends by itself is reported once, whether it threw, ran out of memory or called `process.exit`.
+ *
+ * The heap limit of V8 is not enough: one large allocation at that limit aborts the whole process, and typed arrays do
+ * not count. So a thread is watched, and ended before it gets there.
  */
-import type { Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import type { Worker } from 'node:worker_threads';
 import { messageOf } from './errors.ts';
+import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, tellsOfMemory } from './memory.ts';
+import { moduleBeside } from './module-url.ts';
 
 export interface ThreadOptions<Answer> {
   /** Sent to the thread by structured clone; the thread reads it as `insideThread().data`. */
@@ -13,7 +19,9 @@ export interface ThreadOptions<Answer> {
   readonly heapMib?: number;
   /** Size of the heap for new objects in MiB, in addition to `heapMib`. */
   readonly youngMib?: number;
-  /** Whether the thread gets a standard input of its own, written through `Thread.stdin`. */
+  /** Leaves `heapMib` to V8, and does not end the thread when the machine's memory runs short. */
+  readonly isUnwatched?: boolean;
+  /** Whether the thread reads the standard input of the process. */
   readonly stdin?: boolean;
   readonly onMessage: (message: Answer) => void;
   /** Called once if the thread ends before `end` is called; `why` completes "it ended early: …". */
@@ -28,30 +36,37 @@ export interface Thread<Question> {
   end(): Promise<void>;
   /** Lets the process exit while the thread still runs. */
   unref(): void;
-  readonly stdin: Writable | null;
 }
 
 /** Starts a thread that runs this module, given by its URL. */
 export function startThread<Question, Answer>(
   module: string,
-  { data, heapMib, youngMib, stdin = false, onMessage, onEnded }: ThreadOptions<Answer>,
+  { data, heapMib, youngMib, isUnwatched = false, stdin = false, onMessage, onEnded }: ThreadOptions<Answer>,
 ): Thread<Question> {
   // Most checks start no thread, and need not load this module.
   const { Worker } = process.getBuiltinModule('node:worker_threads');
+  const hardMib = isUnwatched ? heapMib : Math.min(2 * (heapMib ?? Infinity), memoryLimit() / MIB);
   const worker = new Worker(new URL(module), {
     workerData: data,
     stdin,
-    resourceLimits: { maxOldGenerationSizeMb: heapMib, maxYoungGenerationSizeMb: youngMib },
+    resourceLimits: { maxOldGenerationSizeMb: hardMib, maxYoungGenerationSizeMb: youngMib },
   });
   let over = false;
   const ended = (why: string): void => {
     if (!over) onEnded(why);
     over = true;
   };
+  if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
+  if (!isUnwatched) {
+    watchMemory(worker, () => {
+      void worker.terminate();
+      ended(OUT_OF_MEMORY);
+    });
+  }
   worker.on('message', (message: Answer) => {
     if (!over) onMessage(message);
   });
-  worker.on('error', (error) => ended(messageOf(error)));
+  worker.on('error', (error) => ended(!isUnwatched && tellsOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)));
   worker.on('exit', (code) => ended(`its thread exited with code ${code}`));
   return {
     post: (message, moved) => worker.postMessage(message, moved),
@@ -60,7 +75,83 @@ export function startThread<Question, Answer>(
       await worker.terminate();
     },
     unref: () => worker.unref(),
-    stdin: worker.stdin,
+  };
+}
+
+const WATCH_MS = 25;
+/** V8 collects garbage halfway to its limit at the latest. So beyond this share, half of the limit is in use. */
+const HEAP_SHARE = 0.75;
+/** Memory that stays free for what a thread takes between two looks: a share of all, up to a size. */
+const RESERVE = { share: 0.15, bytes: 512 * MIB };
+
+function watchMemory(worker: Worker, onShort: () => void): void {
+  const reserve = Math.min(RESERVE.share * memoryLimit(), RESERVE.bytes);
+  const before = process.memoryUsage.rss();
+  const timer = setInterval(() => {
+    // A thread that has taken little is not to blame for a full machine.
+    if (memoryLeft() < Math.min(reserve, process.memoryUsage.rss() - before)) onShort();
+    worker.getHeapStatistics().then(
+      (heap) => {
+        if (heap.used_heap_size > HEAP_SHARE * heap.heap_size_limit) onShort();
+      },
+      () => undefined,
+    );
+  }, WATCH_MS).unref();
+  worker.on('exit', () => clearInterval(timer));
+}
+
+/** The first message to thread-host.ts. All later ones are for its thread. */
+export type HostStart = Omit<ThreadOptions<never>, 'onMessage' | 'onEnded'> & { readonly module: string };
+export type HostMessage<Answer> = { readonly answer: Answer } | { readonly why: string };
+
+/** How V8 and C++ begin their last words. */
+const CRASH = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
+
+/**
+ * Like `startThread`, but in a process of its own. The caller then survives even if V8 aborts or the system kills. That
+ * takes a twentieth of a second more, and no memory can be shared.
+ *
+ * @param descriptor an open file that the thread needs under the same number
+ */
+export function startThreadApart<Question extends object, Answer>(
+  module: string,
+  { onMessage, onEnded, ...options }: ThreadOptions<Answer>,
+  descriptor = 0,
+): Pick<Thread<Question>, 'post' | 'end'> {
+  const { fork } = process.getBuiltinModule('node:child_process');
+  const files = Array.from({ length: descriptor + 1 }, (_, at) => (at === descriptor ? at : 'ignore'));
+  const host = fork(fileURLToPath(moduleBeside(import.meta.url, './thread-host')), {
+    stdio: [0, 1, 'pipe', ...files.slice(3), 'ipc'],
+    serialization: 'advanced',
+  });
+  const closed = new Promise((resolve) => host.on('close', resolve));
+  let [over, lastWords] = [false, ''];
+  let why: string | undefined;
+  host.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    if (lastWords !== '' || CRASH.test(text)) lastWords += text;
+    else process.stderr.write(text);
+  });
+  host.on('message', (message: HostMessage<Answer>) => {
+    if ('why' in message) {
+      why = message.why;
+      host.kill('SIGKILL');
+    } else if (!over) onMessage(message.answer);
+  });
+  host.on('error', (error) => (why ??= error.message));
+  host.on('close', (code, signal) => {
+    if (signal === 'SIGKILL' || tellsOfMemory(lastWords)) why ??= OUT_OF_MEMORY;
+    if (!over) onEnded(why ?? `its process ended with ${signal ?? `code ${String(code)}`}`);
+  });
+  // The event `close` reports a process that takes no messages.
+  const post = (message: Question | HostStart): void => void host.send(message, () => undefined);
+  post({ module, ...options });
+  return {
+    post,
+    async end() {
+      over = true;
+      host.kill('SIGKILL');
+      await closed;
+    },
   };
 }
 

@@ -46,6 +46,7 @@ export class FunctionThread implements NodeFunctions {
     return startThread<FunctionCall, FunctionOutcome | Logged>(import.meta.url, {
       data: this.#progress,
       heapMib,
+      isUnwatched: true,
       youngMib: YOUNG_MIB,
       onMessage: (message) => ('kind' in message ? this.#settle(message) : this.#logged(message)),
       onEnded: (why) => {

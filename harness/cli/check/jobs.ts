@@ -1,19 +1,22 @@
 /**
- * Checks the files that `splitbrain check` has found: in the calling thread if they are small, otherwise in several
- * threads at once. Outcomes are reported in the order of the jobs, each as early as that order allows.
+ * Checks the files that `splitbrain check` has found, in the calling thread or in others (place.ts).
+ * Outcomes are reported in the order of the jobs, each as early as that order allows.
  */
-import { availableParallelism } from 'node:os';
+import { existsSync } from 'node:fs';
 import type { Progress } from '../../../checkers/index.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
+import { LIMITS, within } from '../../base/limits.ts';
+import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/memory.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { startThread, type Thread } from '../../base/thread.ts';
-import { formatDuration } from '../../base/time.ts';
+import { startThread, startThreadApart, type Thread } from '../../base/thread.ts';
+import { formatDuration, timerMs } from '../../base/time.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
+import { placeFor } from './place.ts';
 import type { CheckOptions, ReadFile } from './question.ts';
-import { checkFile, endedCheck, nameOf, QUESTIONS, type Checked } from './questions.ts';
-import type { CheckMessage } from './worker.ts';
+import { checkFile, endedCheck, type Checked } from './questions.ts';
+import type { CheckMessage, CheckOrder } from './worker.ts';
 
 /** The result of a job. `error`: the user must fix something before the job can run. */
 export type CheckOutcome =
@@ -28,12 +31,10 @@ export interface JobOptions {
   readonly onOutcome: (outcome: CheckOutcome) => void;
 }
 
-/** Up to this total size, one thread checks all histories. Starting another takes a tenth of a second. */
-const SMALL_BYTES = 4 << 20;
-
 /** Does all jobs. Rejects only for a failure of the harness. */
 export async function runJobs(jobs: readonly CheckJob[], how: JobOptions): Promise<void> {
   const { options, progress, onOutcome } = how;
+  within(LIMITS.duration, '--timeout', options.timeoutMs, 'more');
   const outcomes = new Map<number, CheckOutcome>();
   let next = 0;
   let due = 0;
@@ -49,21 +50,16 @@ export async function runJobs(jobs: readonly CheckJob[], how: JobOptions): Promi
       progress.finish(job.path);
     }
   };
-  const threads = Array.from({ length: threadsFor(jobs, options) }, () => new CheckThread(options, progress));
+  const { count, isApart } = placeFor(jobs, options, progress.isShown);
+  // Files that are checked in parallel leave no cores for their keys.
+  const each = count > 1 ? { ...options, threads: 1 } : options;
+  const threads = Array.from({ length: count }, () => new CheckThread(each, progress, isApart));
   try {
     await (threads.length === 0 ? work() : Promise.all(threads.map(work)));
   } finally {
     next = jobs.length;
     await Promise.all(threads.map((thread) => thread.end()));
   }
-}
-
-/** How many threads to start; 0 if the calling thread does everything. */
-function threadsFor(jobs: readonly CheckJob[], options: CheckOptions): number {
-  const histories = jobs.filter(({ kind }) => kind === 'history');
-  const bytes = histories.reduce((sum, job) => sum + job.bytes, 0);
-  if (histories.length > 1 && bytes >= SMALL_BYTES) return Math.min(availableParallelism(), histories.length);
-  return QUESTIONS[nameOf(options) ?? 'linearizable'].keepsTime === true ? 0 : 1;
 }
 
 async function settle(
@@ -75,16 +71,26 @@ async function settle(
   try {
     if (kind === 'run') {
       const { recheck, renderRechecked } = await import('../common/recheck.ts');
-      const rechecked = await recheck(path, options.timeoutMs);
+      const rechecked = await (thread?.recheck(path) ?? recheck(path, options.timeoutMs));
       return { kind, rechecked, text: renderRechecked(rechecked) };
     }
     const checked = await (thread?.check(path) ??
       checkFile(path, options, { onProgress: progress.reporter(path) }));
     return { kind, checked };
   } catch (error) {
+    if (tellsOfMemory(error)) return outOfMemory(path);
     if (!(error instanceof UsageError)) throw error;
     return { kind: 'error', path, error: naming(path, error) };
   }
+}
+
+/** Neither the format nor the question may be known yet. So the outcome brings its own words, as that of a run does. */
+function outOfMemory(path: string): CheckOutcome {
+  const summary = `Undecided: the check ended early: ${OUT_OF_MEMORY}.`;
+  const valid = 'unknown';
+  const checks = [{ checker: OUT_OF_MEMORY, valid, summary, problems: [], tookMs: 0 }] as const;
+  const rechecked = { path, directory: path, valid, summary, checks, claims: [], notes: [] } as const;
+  return { kind: 'run', rechecked, text: `${path === STANDARD_INPUT ? 'standard input' : path}: ${valid}\n  ${summary}` };
 }
 
 /** Adds the file's path to an error. The model that threw the error does not know the path. */
@@ -96,6 +102,8 @@ function naming(path: string, error: UsageError): UsageError {
 /** Extra time for a check to stop by itself and return its findings: a share of the time limit, and a minimum. */
 const GRACE = 0.05;
 const GRACE_MS_MIN = 25;
+/** The path that a shell gives for `<(zcat history.gz)`. */
+const DESCRIPTOR = /^\/(?:dev|proc\/self)\/fd\/(\d+)$/;
 
 /**
  * A thread that checks one file at a time. It starts with the first file, and restarts after a file has killed it. A
@@ -104,49 +112,70 @@ const GRACE_MS_MIN = 25;
 export class CheckThread {
   readonly #options: CheckOptions;
   readonly #progress: CheckProgress;
-  #thread: Thread<string> | undefined;
+  readonly #isApart: boolean;
+  #thread: Pick<Thread<CheckOrder>, 'post' | 'end'> | undefined;
   #path = '';
-  #answer = Promise.withResolvers<Checked>();
+  #answer = Promise.withResolvers<Checked | Rechecked>();
   /** Ends the current check when its time is up. */
   #limit: NodeJS.Timeout | undefined;
-  #takesInput = false;
 
-  constructor(options: CheckOptions, progress: CheckProgress) {
+  constructor(options: CheckOptions, progress: CheckProgress, isApart = false) {
+    this.#isApart = isApart;
     this.#options = options;
     this.#progress = progress;
   }
 
   /** Checks this file. Rejects with a UsageError as `checkFile` does, or if the thread did not survive the file. */
   check(path: string): Promise<Checked> {
-    this.#path = path;
-    this.#answer = Promise.withResolvers();
-    this.#thread ??= this.#start();
-    if (path === STANDARD_INPUT) this.#handInput(this.#thread);
-    this.#thread.post(path);
-    return this.#answer.promise.finally(() => clearTimeout(this.#limit));
+    return this.#ask({ path, kind: 'history' }) as Promise<Checked>;
+  }
+
+  recheck(path: string): Promise<Rechecked> {
+    return this.#ask({ path, kind: 'run' }) as Promise<Rechecked>;
   }
 
   /** Ends the thread, whatever it is doing. The current check gets no answer. */
   async end(): Promise<void> {
+    const thread = this.#thread;
+    this.#thread = undefined;
     clearTimeout(this.#limit);
-    await this.#thread?.end();
-    // Unread input would keep the process alive.
-    if (this.#takesInput) process.stdin.destroy();
+    await thread?.end();
   }
 
-  #start(): Thread<string> {
-    return startThread<string, CheckMessage>(moduleBeside(import.meta.url, './worker'), {
-      // Each check gets one thread, because files are already checked in parallel on all cores.
-      data: { ...this.#options, threads: 1 },
-      stdin: true,
-      onMessage: (message) => this.#take(message),
-      onEnded: (why) => {
+  async #ask(order: CheckOrder): Promise<Checked | Rechecked> {
+    const { path } = order;
+    // A thread gets its inputs when it starts.
+    if (path === STANDARD_INPUT || DESCRIPTOR.test(path)) await this.end();
+    this.#path = path;
+    this.#answer = Promise.withResolvers();
+    this.#thread ??= this.#start();
+    this.#thread.post(order);
+    try {
+      return await this.#answer.promise;
+    } catch (error) {
+      // The next file needs the memory.
+      if (tellsOfMemory(error)) await this.end();
+      throw error;
+    } finally {
+      clearTimeout(this.#limit);
+    }
+  }
+
+  #start(): Pick<Thread<CheckOrder>, 'post' | 'end'> {
+    const module = moduleBeside(import.meta.url, './worker');
+    const options = {
+      data: this.#options,
+      stdin: this.#path === STANDARD_INPUT,
+      onMessage: (message: CheckMessage) => this.#take(message),
+      onEnded: (why: string) => {
         this.#thread = undefined;
-        this.#answer.reject(
-          new UsageError(`${this.#path}: its check ended early: ${why}; check it by itself`),
-        );
+        const message = `${this.#path}: its check ended early: ${why}; check it by itself`;
+        this.#answer.reject(new UsageError(message, { cause: why }));
       },
-    });
+    };
+    if (!this.#isApart) return startThread(module, options);
+    const descriptor = existsSync(this.#path) ? DESCRIPTOR.exec(this.#path)?.[1] : undefined;
+    return startThreadApart(module, options, Number(descriptor ?? 0));
   }
 
   #take(message: CheckMessage): void {
@@ -158,20 +187,13 @@ export class CheckThread {
     else reject(new HarnessError(`${this.#path}: ${message.message}`));
   }
 
-  /** Forwards standard input, which only the main thread can read. */
-  #handInput({ stdin }: Thread<string>): void {
-    this.#takesInput = true;
-    if (stdin !== null) process.stdin.pipe(stdin);
-  }
-
   #endInTime(file: ReadFile): void {
     const { timeoutMs } = this.#options;
     const graceMs = Math.max(GRACE_MS_MIN, GRACE * timeoutMs);
     this.#limit = setTimeout(() => {
-      void this.#thread?.end();
-      this.#thread = undefined;
+      void this.end();
       this.#answer.resolve(endedCheck(this.#path, file, this.#options));
-    }, timeoutMs + graceMs);
+    }, timerMs(timeoutMs + graceMs));
   }
 }
 
@@ -203,6 +225,10 @@ export class CheckProgress {
     if (terminal.isTTY === true) this.#timer = setInterval(() => this.#show(), SHOWN_EVERY_MS);
   }
 
+  get isShown(): boolean {
+    return this.#timer !== undefined;
+  }
+
   begin(path: string): void {
     this.#running.set(path, undefined);
   }
@@ -215,7 +241,7 @@ export class CheckProgress {
     this.#running.delete(path);
     this.#finished += 1;
     // Checks in this thread may keep the timer from running.
-    if (this.#timer !== undefined && performance.now() - this.#shownAt > SHOWN_EVERY_MS) this.#show();
+    if (this.isShown && performance.now() - this.#shownAt > SHOWN_EVERY_MS) this.#show();
   }
 
   /** Removes the line until it is shown again. */

@@ -10,6 +10,7 @@ import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/che
 import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
 import { canonical, isJsonObject } from '../../base/json.ts';
+import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/memory.ts';
 import { timerMs } from '../../base/time.ts';
 import { thrownWords } from '../../base/mistake.ts';
 import { moduleBeside } from '../../base/module-url.ts';
@@ -173,9 +174,10 @@ export async function runChecker(
     const problems = verdict.problems.map(wellFormed);
     return { checker: checker.name, ...verdict, problems, tookMs: Math.round(performance.now() - begun) };
   } catch (error) {
+    const why = error instanceof RangeError && tellsOfMemory(error) ? OUT_OF_MEMORY : thrownWords(error, Reflect.get(checker, 'check'));
     return unfinished(
       checker.name,
-      `the checker failed: ${thrownWords(error, Reflect.get(checker, 'check'))}`,
+      `the checker failed: ${why}`,
       performance.now() - begun,
     );
   }

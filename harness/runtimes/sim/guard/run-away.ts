@@ -80,6 +80,7 @@ export function watchForRunAways(): void {
   const plan: WatchPlan = { pulse, limitMs, ended: ENDED };
   startThread(moduleBeside(import.meta.url, './run-away-watcher'), {
     data: plan,
+    isUnwatched: true,
     onMessage: () => undefined,
     // Simulations also work without the watcher.
     onEnded: () => undefined,

@@ -1,0 +1,32 @@
+/** How much memory is left, and how its lack shows. Work that runs out of memory must end before the system kills it. */
+import { freemem, totalmem } from 'node:os';
+
+export const MIB = 2 ** 20;
+
+/** Why work has ended. It completes "the check ended early: …". */
+export const OUT_OF_MEMORY =
+  'it ran out of memory. Use a machine or container with more memory and no low --max-old-space-size, ' +
+  'or a shorter history';
+
+/** The words of V8, Node.js and C++ when the heap is full, or an array, a table or a text cannot grow. */
+const LACK =
+  /out of memory|allocation failed|(Map|Set) maximum size|Invalid string length|Invalid typed array length: \d|invalid size error|string longer than|bad_alloc|ENOMEM/i;
+
+/** Whether an error or the last words of a process tell of a lack of memory. */
+export function tellsOfMemory(error: unknown): boolean {
+  if (!(error instanceof Error)) return typeof error === 'string' && LACK.test(error);
+  // These messages may quote a user's file.
+  return tellsOfMemory(['UsageError', 'SyntaxError'].includes(error.name) ? error.cause : error.message);
+}
+
+/** The memory of the machine or of the container, in bytes. */
+export function memoryLimit(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/** Bytes that this process can still take. `process.availableMemory` would count a container's cached files as used. */
+export function memoryLeft(): number {
+  // Other systems than Linux do not count their caches as free.
+  const free = process.platform === 'linux' ? freemem() : Infinity;
+  return Math.min(free, memoryLimit() - process.memoryUsage.rss());
+}

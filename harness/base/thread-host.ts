@@ -1,0 +1,23 @@
+/**
+ * The process around a thread of `startThreadApart` (thread.ts). It only passes messages on, so it stays free to watch
+ * the memory, and to end with its parent.
+ */
+import { startThread, type HostMessage, type HostStart, type Thread } from './thread.ts';
+
+const send = (message: HostMessage<unknown>): void => void process.send?.(message);
+let thread: Thread<unknown> | undefined;
+
+function start({ module, ...options }: HostStart): Thread<unknown> {
+  return startThread(module, {
+    ...options,
+    onMessage: (answer) => send({ answer }),
+    onEnded: (why) => send({ why }),
+  });
+}
+
+process.on('message', (message) => {
+  if (thread === undefined) thread = start(message as HostStart);
+  else thread.post(message);
+});
+// `process.exit` would wait for a thread that is blocked on its input.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
