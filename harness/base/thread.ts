@@ -45,6 +45,8 @@ export function startThread<Question, Answer>(
 ): Thread<Question> {
   // Most checks start no thread, and need not load this module.
   const { Worker } = process.getBuiltinModule('node:worker_threads');
+  // The thread then need not strip and compile again what this one has loaded.
+  process.getBuiltinModule('node:module').flushCompileCache();
   const hardMib = isUnwatched ? heapMib : Math.min(2 * (heapMib ?? Infinity), memoryLimit() / MIB);
   const worker = new Worker(new URL(module), {
     workerData: data,
@@ -66,7 +68,9 @@ export function startThread<Question, Answer>(
   worker.on('message', (message: Answer) => {
     if (!over) onMessage(message);
   });
-  worker.on('error', (error) => ended(!isUnwatched && tellsOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)));
+  worker.on('error', (error) =>
+    ended(!isUnwatched && tellsOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
+  );
   worker.on('exit', (code) => ended(`its thread exited with code ${code}`));
   return {
     post: (message, moved) => worker.postMessage(message, moved),

@@ -23,6 +23,8 @@ interface Section {
 
 async function sections(): Promise<Section[]> {
   const registry = await import('./common/registry.ts');
+  const { models } = await import('../../checkers/models/index.ts');
+  const stock = await import('../../targets/workloads/index.ts');
   const { loadTarget } = await import('../run/load-target.ts');
   const targets = await Promise.all(Object.values(registry.targets).map((url) => loadTarget(url)));
   const variants = targets.flatMap((target) =>
@@ -33,7 +35,7 @@ async function sections(): Promise<Section[]> {
   );
   // Some workloads need the client of one target, so only that target lists them.
   const workloads = Map.groupBy(
-    [registry, ...targets].flatMap((each) => each.workloads),
+    [stock, ...targets].flatMap((each) => each.workloads),
     ({ name }) => name,
   );
   const faults = registry.faults.map(({ name, summary, kinds }) => ({
@@ -46,7 +48,7 @@ async function sections(): Promise<Section[]> {
     { title: 'Workloads', option: '--workload', entries: [...workloads.values()].map(([first]) => first) },
     { title: 'Faults', option: '--nemesis', entries: faults },
     { title: 'Runtimes', option: '--runtime', entries: registry.runtimes },
-    { title: 'Models', option: 'splitbrain check --model', entries: Object.values(registry.models) },
+    { title: 'Models', option: 'splitbrain check --model', entries: Object.values(models) },
     {
       title: 'Reports',
       option: 'splitbrain report --format',

@@ -5,10 +5,6 @@ import { Command } from 'commander';
 import { HarnessError, UsageError, didYouMean } from '../base/errors.ts';
 import type { Reporter } from '../store/reporter.ts';
 import { isRunDirectory } from '../store/directory.ts';
-import { listStore } from '../store/list.ts';
-import { saveWarnings, writeReports } from '../store/save.ts';
-import { findJournals } from '../suite/journal.ts';
-import { reporters } from './common/registry.ts';
 
 const EXAMPLES = `
 Examples:
@@ -33,7 +29,9 @@ export function reportCommand(): Command {
     .option('--baseline <store>', 'a failure is new if this store lacks it (default: earlier commits)')
     .option('--open', 'open the page in the browser')
     .addHelpText('after', EXAMPLES)
-    .action((path: string, options: ReportOptions) => {
+    .action(async (path: string, options: ReportOptions) => {
+      const { listStore } = await import('../store/list.ts');
+      const { findJournals } = await import('../suite/journal.ts');
       const isStore = !isRunDirectory(path) && listStore(path).length + findJournals(path).length > 0;
       return isStore ? reportStore(path, options) : reportRun(path, options);
     });
@@ -50,7 +48,9 @@ async function reportStore(store: string, { format, baseline, open }: ReportOpti
 async function reportRun(run: string, options: ReportOptions): Promise<void> {
   if (options.baseline !== undefined)
     throw new UsageError(`--baseline is for a store with runs, and ${run} is none`);
-  const chosen = chooseReporters(options.format);
+  const { reporters } = await import('../api/reports.ts');
+  const { saveWarnings, writeReports } = await import('../store/save.ts');
+  const chosen = chooseReporters(reporters, options.format);
   const page = chosen.find((reporter) => reporter.file.endsWith('.html'));
   if (options.open === true && page === undefined) {
     throw new UsageError('--open needs the page; add html to --format');
@@ -65,7 +65,7 @@ async function reportRun(run: string, options: ReportOptions): Promise<void> {
   if (problems.length > 0) throw new HarnessError(saveWarnings({ notes: [], problems }).join('\n'));
 }
 
-function chooseReporters(format: string | undefined): readonly Reporter[] {
+function chooseReporters(reporters: readonly Reporter[], format: string | undefined): readonly Reporter[] {
   if (format === undefined) return reporters;
   return format.split(',').map((name) => {
     const reporter = reporters.find((candidate) => candidate.name === name.trim());

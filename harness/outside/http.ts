@@ -2,7 +2,7 @@
  * The HTTP helpers of outside systems. They use `node:http` and not `fetch`, because a client must know whether a
  * request may have been sent. Only a request that got no connection is known to be unsent.
  */
-import http from 'node:http';
+import type { Agent } from 'node:http';
 import https from 'node:https';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
@@ -19,6 +19,9 @@ import {
 import { sending } from './sockets.ts';
 import type { Protocol } from './system.ts';
 
+// An `import` would also load all of `fetch`.
+const http = process.getBuiltinModule('node:http');
+
 /** A node's own address, and the one to dial, which may be that of a proxy. */
 interface Destination {
   readonly address: string;
@@ -30,7 +33,7 @@ export class HttpClient {
   readonly #headers: HttpRequest['headers'];
   readonly #tls: https.AgentOptions | undefined;
   /** By the nodes' own hosts. */
-  readonly #agents = new Map<string, http.Agent>();
+  readonly #agents = new Map<string, Agent>();
 
   constructor({ headers, tls }: Protocol['http'] = {}) {
     this.#headers = headers;
@@ -55,7 +58,7 @@ export class HttpClient {
   }
 
   /** Behind a proxy, a certificate must still be for the node's own host. */
-  #agentFor(host: string): http.Agent {
+  #agentFor(host: string): Agent {
     const agent =
       this.#agents.get(host) ??
       (this.#tls === undefined

@@ -68,7 +68,7 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
     start: { alone, away, kind: away.length === 0 ? null : (taker?.name ?? null), limitMs },
     family: leavingAlone(alone, away, taker),
     fault: {
-      id: 1 + Math.max(-1, ...schedule.map(({ id }) => id)),
+      id: 1 + schedule.reduce((most, { id }) => Math.max(most, id), -1),
       plan: { family: PROGRESS, kind: taker?.name ?? 'none', parameters: null },
     },
     generator,

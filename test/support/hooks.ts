@@ -2,8 +2,12 @@
  * Fails a test file that leaves a simulated cluster running, and names the line that started it. All test files of a
  * process share its thread, so a cluster left running would slow down every later file.
  */
+import { flushCompileCache } from 'node:module';
 import { relative } from 'node:path';
 import { SimCluster } from '../../harness/runtimes/sim/cluster.ts';
+import { shortenOwnImports } from '../../harness/base/own-imports.ts';
+
+shortenOwnImports();
 
 /** Running clusters, each with the line of a test file that started it. */
 const running = new Map<SimCluster, string>();
@@ -40,6 +44,8 @@ export async function stopSimulations(): Promise<void> {
 /** Mocha runs this after each file if files run in parallel, otherwise after the last file. */
 export const mochaHooks = {
   async afterAll(): Promise<void> {
+    // Other processes of the tests then need not strip and compile the same sources.
+    flushCompileCache();
     const places = [...new Set(running.values())];
     await stopSimulations();
     if (places.length > 0)

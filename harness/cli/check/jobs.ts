@@ -90,7 +90,11 @@ function outOfMemory(path: string): CheckOutcome {
   const valid = 'unknown';
   const checks = [{ checker: OUT_OF_MEMORY, valid, summary, problems: [], tookMs: 0 }] as const;
   const rechecked = { path, directory: path, valid, summary, checks, claims: [], notes: [] } as const;
-  return { kind: 'run', rechecked, text: `${path === STANDARD_INPUT ? 'standard input' : path}: ${valid}\n  ${summary}` };
+  return {
+    kind: 'run',
+    rechecked,
+    text: `${path === STANDARD_INPUT ? 'standard input' : path}: ${valid}\n  ${summary}`,
+  };
 }
 
 /** Adds the file's path to an error. The model that threw the error does not know the path. */
@@ -190,10 +194,13 @@ export class CheckThread {
   #endInTime(file: ReadFile): void {
     const { timeoutMs } = this.#options;
     const graceMs = Math.max(GRACE_MS_MIN, GRACE * timeoutMs);
-    this.#limit = setTimeout(() => {
-      void this.end();
-      this.#answer.resolve(endedCheck(this.#path, file, this.#options));
-    }, timerMs(timeoutMs + graceMs));
+    this.#limit = setTimeout(
+      () => {
+        void this.end();
+        this.#answer.resolve(endedCheck(this.#path, file, this.#options));
+      },
+      timerMs(timeoutMs + graceMs),
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-/** All targets, faults, runtimes, models, workloads and reports by name. */
+/** All targets, faults, runtimes and reports by name. */
 import type { Runtime } from '../../cluster/cluster.ts';
 import { dockerRuntime } from '../../runtimes/docker/runtime.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
@@ -10,9 +10,7 @@ import type { Target } from '../../run/target.ts';
 
 export { faults } from '../../../nemesis/index.ts';
 export { reporters } from '../../api/reports.ts';
-export { models } from '../../../checkers/index.ts';
 export { standardCheckers } from '../../../checkers/standard/index.ts';
-export { workloads } from '../../../targets/workloads/index.ts';
 export { targets } from '../../../targets/index.ts';
 
 /** All runtimes, the preferred first. */

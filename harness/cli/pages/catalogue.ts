@@ -31,7 +31,7 @@ import { readPlan } from '../../store/shapes.ts';
 import type { Joined } from '../../suite/attempts.ts';
 import type { Gate } from '../../suite/gate.ts';
 import { type Journal, findJournals, readJournal } from '../../suite/journal.ts';
-import { faults } from '../common/registry.ts';
+import { faults } from '../../../nemesis/index.ts';
 import { placeRuns, unstoredRows } from './unstored.ts';
 
 export interface CatalogueOptions {

@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
 import { UsageError } from '../../base/errors.ts';
+import { LIMITS, within } from '../../base/limits.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { joinAttempts } from '../../suite/attempts.ts';
 import { type Place, requireConfig } from '../../suite/config-shape.ts';
@@ -54,6 +55,7 @@ export function verificationOf(reference: string | URL, options: VerifyOptions):
     [`verify ${target}`, ...(path[0] === 'tests' ? path.slice(2) : path)].map(String).join(': ');
   if (!Number.isInteger(jobs) || jobs < 1)
     throw new UsageError(`${place(['jobs'])}: expected a whole number above 0`);
+  within(LIMITS.jobs, place(['jobs']), jobs);
   const config: unknown = {
     tests: [{ ...test, target }],
     budget,

@@ -5,7 +5,6 @@
  * This is the only connection to the engine. testcontainers would look for an engine by rules of its own, wait without
  * a deadline and rename images, so it is given this one.
  */
-import { Agent } from 'node:https';
 import { createRequire } from 'node:module';
 import type Docker from 'dockerode';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
@@ -150,6 +149,7 @@ function connect(address: string, timeoutMs: number): Docker {
   // The library takes missing options from DOCKER_HOST.
   if (socketPath !== undefined) return new Client({ socketPath, host: '', ...bounds });
   const tls = address.startsWith('ssh:') ? undefined : tlsFor(address);
+  const { Agent } = process.getBuiltinModule('node:https');
   const secure = tls && ({ protocol: 'https', agent: new Agent(tls) } as const);
   try {
     if (address === process.env.DOCKER_HOST) return new Client({ ...secure, ...bounds });

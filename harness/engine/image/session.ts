@@ -5,7 +5,6 @@
  * dockerode's own session does not answer health checks, so engines close it after 1 to 10 s.
  */
 import { randomUUID } from 'node:crypto';
-import { performServerHandshake } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -33,6 +32,8 @@ export async function openSession(docker: Docker, abortSignal: AbortSignal): Pro
     abortSignal,
   })) as Duplex;
   // If the connection breaks, the build reports it.
+  // Loaded late, because few commands build an image.
+  const { performServerHandshake } = process.getBuiltinModule('node:http2');
   const session = performServerHandshake(socket).on('error', () => undefined);
   session.on('stream', (call, { ':path': path = '' }) => {
     const isAnswered = ANSWERED.includes(path);

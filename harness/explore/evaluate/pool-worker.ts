@@ -6,11 +6,17 @@ import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/own-imports.ts';
 import type { Counters } from '../coverage/counters.ts';
-import { evaluatorHere, type Evaluator, type Extras, type Outcome } from './evaluate.ts';
-import { loadTestbed, type Testbed, type TestbedModules } from '../testbed.ts';
+import type { Evaluator, Extras, Outcome } from './evaluate.ts';
+import type { Testbed, TestbedModules } from '../testbed.ts';
 import type { Answer, Question } from './pool.ts';
 
+// Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
+process.on('SIGINT', () => undefined);
+process.on('disconnect', () => process.exit());
 shortenOwnImports();
+// Static imports would be resolved before the shortcut is there. Messages wait until they have a listener.
+const { evaluatorHere } = await import('./evaluate.ts');
+const { loadTestbed } = await import('../testbed.ts');
 
 /** Loaded testbeds, by the URL of the target's module. */
 const testbeds = new Map<string, Promise<Testbed>>();
@@ -65,6 +71,3 @@ process.on('message', (question) => {
   void answerTo(question as Question).then(send);
 });
 onRunAway(({ summary }) => send({ kind: 'run-away', summary }));
-// Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
-process.on('SIGINT', () => undefined);
-process.on('disconnect', () => process.exit());

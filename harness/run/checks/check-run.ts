@@ -174,12 +174,11 @@ export async function runChecker(
     const problems = verdict.problems.map(wellFormed);
     return { checker: checker.name, ...verdict, problems, tookMs: Math.round(performance.now() - begun) };
   } catch (error) {
-    const why = error instanceof RangeError && tellsOfMemory(error) ? OUT_OF_MEMORY : thrownWords(error, Reflect.get(checker, 'check'));
-    return unfinished(
-      checker.name,
-      `the checker failed: ${why}`,
-      performance.now() - begun,
-    );
+    const why =
+      error instanceof RangeError && tellsOfMemory(error)
+        ? OUT_OF_MEMORY
+        : thrownWords(error, Reflect.get(checker, 'check'));
+    return unfinished(checker.name, `the checker failed: ${why}`, performance.now() - begun);
   }
 }
 

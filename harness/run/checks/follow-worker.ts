@@ -3,13 +3,15 @@
  */
 import type { Operation } from '../../history/operation.ts';
 import { insideThread } from '../../base/thread.ts';
+import { shortenOwnImports } from '../../base/own-imports.ts';
 import { checkersOfRun } from './checkers.ts';
 import type { FollowMessage, FollowTask } from './follow.ts';
-import { findWorkload, loadTarget } from '../load-target.ts';
 import { OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
 
 const { data: task, post, listen } = insideThread<FollowTask, readonly Operation[], FollowMessage>();
+shortenOwnImports();
+const { findWorkload, loadTarget } = await import('../load-target.ts');
 const target = await loadTarget(task.targetModule);
 const checkers = checkersOfRun(target, findWorkload(target, task.workload));
 const followed = checkers.filter(({ name }) => task.checkers.includes(name));

@@ -26,6 +26,15 @@ describe('bad input', function () {
   };
 
   const usage: readonly (readonly [string, readonly string[], RegExp])[] = [
+    ['too many nodes', ['test', 'raft', '--nodes', '100000'], /--nodes: expected at most 250 nodes/],
+    ['too many clients', ['explore', 'raft', '--concurrency', '9000n'], /--concurrency: .* 10,000 clients/],
+    ['too long a test', ['test', 'raft', '--time-limit', '100000h'], /--time-limit: .* 10,000 hours/],
+    ['too many faults', ['test', 'raft', '--interval', '0.001ms'], /--interval: .* 250,000 faults/],
+    [
+      'too long a check',
+      ['check', file('t.jsonl', '{}'), '--timeout', '100000h'],
+      /--timeout: .* 10,000 hours/,
+    ],
     ['an unknown target', ['test', 'zookeeper'], /there is no target "zookeeper"; there are raft/],
     ['a target file that is not there', ['test', './nowhere.ts'], /there is no file .*nowhere\.ts/],
     ['a target whose name is misspelt', ['test', 'rfat'], /no target "rfat" \(did you mean raft\?\)/],

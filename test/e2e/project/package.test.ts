@@ -44,6 +44,11 @@ const types = [defineTarget, limit, op, clusterProperty, mapReduceNode].map((val
 console.log(JSON.stringify([good.valid, bad.valid, ...types, register.name, faults.length > 0]));
 `;
 
+const OWN_MODEL = `
+import { models } from 'splitbrain/checkers';
+export default { ...models.register, name: 'own' };
+`;
+
 const ETCD = /```ts\n(\/\/ etcd\.ts.*?)\n```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))[1];
 
 const PROGRAMS = PAGES.flatMap((page) =>
@@ -187,6 +192,28 @@ describe('the package', function () {
     it('should have no sources that need a build', () => {
       assert.equal(existsSync(join(home, 'harness/cli/main.ts')), false);
       assert.equal(existsSync(join(home, 'dist/harness/cli/main.js')), true);
+    });
+
+    it("should check from its bundles, and share its modules with a user's model", async () => {
+      const entries = ['write', 'read'].flatMap((f) =>
+        ['invoke', 'ok'].map((type) => JSON.stringify({ process: 0, type, f, value: 1 })),
+      );
+      writeFileSync(join(project, 'good.jsonl'), entries.join('\n'));
+      writeFileSync(join(project, 'model.mjs'), OWN_MODEL);
+      const check = (line: string): Promise<CliResult> =>
+        run(project, ['sh', '-c', `"$0" "$1" check ${line}`, process.execPath, command]);
+      // The second check starts from the cache of the first.
+      for (const line of [
+        'good.jsonl --model register',
+        '- --model register < good.jsonl',
+        'good.jsonl --model=./model.mjs',
+      ]) {
+        const { code, stdout, stderr } = await check(line);
+        assert.equal(code, 0, stdout + stderr);
+      }
+      assert.equal((await check('good.jsonl --model rgister')).code, 254);
+      const bundle = readFileSync(join(home, 'dist/harness/cli/main.bundle.js'), 'utf8');
+      assert.deepEqual(new Set(bundle.match(/(?<=node_modules\/)[\w@-]+/g)), new Set(['commander']));
     });
 
     it('should export checkers, contracts, workloads and faults', async () => {

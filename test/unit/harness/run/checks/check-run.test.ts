@@ -34,6 +34,11 @@ describe('checkRun', () => {
     );
   });
 
+  it('should name the remedy if a checker runs out of memory', async () => {
+    const [, greedy] = await check('fine+greedy');
+    assert.match(greedy, /^greedy unknown: .*ran out of memory\. Use a machine/);
+  });
+
   it('should not accept an invalid verdict', async () => {
     const [, silent] = await check('fine+silent');
     assert.match(
