@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { placeFor } from '../../../harness/cli/check/place.ts';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const LISTING = `
 require('node:module').registerHooks({
   load(url, context, next) {
-    require('node:fs').writeSync(2, url + '\\n');
+    process.getBuiltinModule('node:fs').writeSync(2, url + '\\n');
     return next(url, context);
   },
 });`;
@@ -35,7 +35,7 @@ describe('the resources of splitbrain check', () => {
     assert.equal(code, 0, stderr);
     assert.match(stderr, /checkers\/linearizable\/index\.ts/);
     assert.deepEqual(
-      stderr.split('\n').filter((url) => HEAVY.test(url)),
+      stderr.split('\n').filter((url) => HEAVY.test(url.replace(ROOT, '/'))),
       [],
     );
   });
