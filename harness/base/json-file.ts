@@ -4,7 +4,7 @@ import { UsageError, messageOf } from './errors.ts';
 import { encodingFault, Utf8Converter } from './encoding.ts';
 import type { Json } from './json.ts';
 import { LIMITS, within } from './limits.ts';
-import { plural } from './words.ts';
+import { plural, printable } from './words.ts';
 
 /** The text of a file in UTF-8 or UTF-16, without a byte order mark. Throws a UsageError that begins with `name`. */
 export function readText(file: string, name = file): string {
@@ -31,7 +31,9 @@ export function readJson(file: string, name = file): unknown {
   const fault = encodingFault(bytes, false);
   if (fault !== undefined) throw new UsageError(`${name}:${fault.line}: ${fault.message}`);
   return parseJson(bytes.toString(), name, (error) => {
-    throw new UsageError(`${name}: is no JSON: ${messageOf(error)}`, { cause: error });
+    throw new UsageError(`${name}: is no JSON: ${printable(messageOf(error).replaceAll(/\s+/g, ' '))}`, {
+      cause: error,
+    });
   });
 }
 

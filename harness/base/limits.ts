@@ -26,6 +26,7 @@ export const LIMITS = {
   faults: limit(250_000, 'faults in a run'),
   operations: limit(1_000_000, 'operations in a run'),
   runs: limit(10_000_000, 'runs'),
+  trials: limit(10_000, 'runs under each fault'),
   jobs: limit(1024, 'jobs at once'),
   keys: limit(1_000_000, 'keys'),
   steps: limit(10_000, 'steps in a transaction'),

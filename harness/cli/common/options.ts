@@ -18,7 +18,7 @@ const LIMIT_OF: Readonly<Record<string, Limit | undefined>> = {
   '--node-count': LIMITS.nodes,
   '--nodes': LIMITS.nodes,
   '--rate': LIMITS.rate,
-  '--runs': LIMITS.runs,
+  '--runs': LIMITS.trials,
   '--spares': LIMITS.nodes,
   '--test-count': LIMITS.runs,
   '--times': LIMITS.runs,

@@ -223,7 +223,7 @@ async function faultsOf(
     const { requireDrawable } = await import('../../run/faults/schedule.ts');
     const nemesis = parseNemesis(text, environment);
     const intervalMs = duration('--interval', options.interval);
-    requireDrawable('--time-limit and --interval', nemesis, { limitMs, intervalMs });
+    requireDrawable(nemesis, { limitMs, intervalMs });
     return { nemesis, text };
   }
   const { partsOf, readSchedule } = await import('../../run/faults/schedule-file.ts');

@@ -111,10 +111,15 @@ interface ScheduleTimes {
   readonly intervalMs: number;
 }
 
-/** All faults are drawn before the run begins. Throws a UsageError that names `options` if they would be too many. */
-export function requireDrawable(options: string, parts: readonly NemesisPart[], times: ScheduleTimes): void {
+/** All faults are drawn before the run begins. Throws a UsageError if they would be too many. */
+export function requireDrawable(parts: readonly NemesisPart[], times: ScheduleTimes): void {
   const count = parts.length === 0 ? 0 : Math.round((parts.length * times.limitMs) / times.intervalMs);
-  within(LIMITS.faults, options, count, `about ${formatCount(count)}; make several shorter runs`);
+  within(
+    LIMITS.faults,
+    '--time-limit',
+    count,
+    `about ${formatCount(count)}; make shorter runs, or a longer interval`,
+  );
 }
 
 /** Draws the faults of all families until the time limit. */
@@ -124,7 +129,7 @@ export function drawSchedule(
   random: Random,
   times: ScheduleTimes,
 ): ScheduledFault[] {
-  requireDrawable('--time-limit', parts, times);
+  requireDrawable(parts, times);
   const drawn: Omit<ScheduledFault, 'id'>[] = [];
   for (const { family, kinds } of parts) {
     const stream = random.fork(family.name);

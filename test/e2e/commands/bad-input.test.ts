@@ -29,7 +29,7 @@ describe('bad input', function () {
     ['too many nodes', ['test', 'raft', '--nodes', '100000'], /--nodes: expected at most 250 nodes/],
     ['too many clients', ['explore', 'raft', '--concurrency', '9000n'], /--concurrency: .* 10,000 clients/],
     ['too long a test', ['test', 'raft', '--time-limit', '100000h'], /--time-limit: .* 10,000 hours/],
-    ['too many faults', ['test', 'raft', '--interval', '0.001ms'], /--interval: .* 250,000 faults/],
+    ['too many faults', ['test', 'raft', '--interval', '0.001ms'], /--time-limit: .* 250,000 faults/],
     [
       'too long a check',
       ['check', file('t.jsonl', '{}'), '--timeout', '100000h'],
