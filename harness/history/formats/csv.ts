@@ -158,7 +158,7 @@ class CsvParser implements HistoryParser {
     const cells = this.#cells;
     let filled = this.#count;
     while (filled > 0 && cells[filled - 1] === undefined) filled--;
-    if (filled === 0) return;
+    if (filled === 0 || (filled === 1 && cells[0] === '```')) return;
     if (this.#header === undefined) {
       this.#takeHeader(cells.slice(0, filled));
       return;

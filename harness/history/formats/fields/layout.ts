@@ -27,6 +27,7 @@ interface Level {
 const IN_INPUT: readonly Place[] = ['f', 'key', 'argument', 'expected', 'next'];
 const IN_OUTPUT: readonly Place[] = ['result', 'outcome', 'unknown', 'found', 'matched', 'error'];
 const OWN: readonly Field[] = ['index', 'time', 'process', 'type', 'f', 'key', 'value', 'error', 'node'];
+const LAST_RANK = 9;
 /** The most names that a message lists. */
 const NAMED_MAX = 8;
 
@@ -119,9 +120,8 @@ export class Layout {
       if (given.includes(whole(name)) && !isJsonObject(map[name])) free.delete(name);
     }
     for (const place of places) {
-      const field = place === 'argument' || place === 'result' ? 'value' : place;
       const candidates = [...free]
-        .map(([name, plain]) => ({ name, rank: rankOf(field, plain) }))
+        .map(([name, plain]) => ({ name, rank: rankAt(place, plain) }))
         .filter(({ name, rank }) => rank >= 0 && fits(place, plainName(name), map[name]))
         .sort((a, b) => a.rank - b.rank);
       for (const { name, rank } of candidates)
@@ -154,6 +154,13 @@ export class Layout {
       `choose with --field ${field}=${one} or --field ${field}=${other}`;
     return false;
   }
+}
+
+function rankAt(place: Place, name: string): number {
+  if (place !== 'argument' && place !== 'result') return rankOf(place, name);
+  const asValue = rankOf('value', name);
+  const isLikeOuter = rankOf(place === 'argument' ? 'input' : 'output', name) === 0;
+  return asValue === -1 && isLikeOuter ? LAST_RANK : asValue;
 }
 
 function hasNews(map: JsonObject, { seen }: Level): boolean {

@@ -30,6 +30,8 @@ interface Named {
 
 type Outcome = Exclude<OperationType, 'invoke'> | 'absent';
 
+const GAVE_UP = /timed?[ _-]?out|deadline/i;
+
 export class Translation {
   readonly layout: Layout;
   /** Whether each entry is a whole call. */
@@ -291,6 +293,8 @@ export class Translation {
     if (meaning === 'ok' && field === 'outcome' && this.#assumedLine !== undefined) {
       throw this.#unclearOutcome(field, '', this.#assumedLine);
     }
+    // Outside Jepsen, a call is often said to have failed when its client gave up.
+    if (meaning === 'fail' && typeof error === 'string' && GAVE_UP.test(error)) return 'info';
     if (meaning !== undefined && meaning !== 'invoke') return meaning;
     if (error !== undefined) return byError;
     if (!isEmpty(word)) {

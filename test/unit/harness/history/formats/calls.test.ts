@@ -30,7 +30,13 @@ const PUT = { op: 'put', value: 7 };
 describe('records of whole calls', () => {
   it("should be read as Porcupine's users write them", () => {
     const text = lines(
-      { ClientId: 1, Input: { Op: 'Get', Key: 'k', Value: '' }, Call: 3, Output: { Value: 'a' }, Return: 4 },
+      {
+        ClientId: 1,
+        Input: { Op: 'Get', Key: 'k', Value: '' },
+        Call: 3,
+        Output: { Value: 'a', Result: 'ok' },
+        Return: 4,
+      },
       { ClientId: 0, Input: { Op: 'Put', Key: 'k', Value: 'a' }, Call: 1, Output: {}, Return: 2 },
       {
         ClientId: 0,
@@ -79,6 +85,7 @@ describe('records of whole calls', () => {
         { error: 'refused' },
         { ok: false, err: 'x' },
         { status: 'timeout' },
+        { status: 'failed', error: 'request timed out' },
         { unknown: true },
         ...[null, -1, 0, '9223372036854775807', 2 ** 63, '0001-01-01T00:00:00Z'].map((end) => ({ end })),
       ],
@@ -146,6 +153,12 @@ describe('names of fields', () => {
     const entry = { process: 0, f: 'read', value: null, client: 5, thread: 6, k: 1, status: 9 };
     assert.deepEqual(read(lines({ ...entry, type: 'invoke' }, { ...entry, type: 'ok' })), [
       '0 read - null ok null',
+    ]);
+  });
+
+  it('should be recognised inside input and output', () => {
+    assert.deepEqual(read(serial({ request: { op: 'add', arg: 2 }, reply: { result: 5 } })), [
+      '1 add - 2 ok 5',
     ]);
   });
 
@@ -228,6 +241,7 @@ describe('CSV', () => {
       `\ufeffsep=;\r\n${table.replaceAll(',', ';').replace(';2\n', ';2,5\n').replaceAll('\n', ';;\r\n')};;;;\r\n`,
       `Run 7\n\n${table.replaceAll(/\w+/g, '"$&"')}`,
       table + HEADER,
+      ['```csv', table, '```', ''].join('\n'),
       'thread,event,op,value\n1,call,put,a\n1,return,put,a\n2,call,get,\n2,return,get,\n',
     ]) {
       assert.deepEqual(read(text), ['1 put - "a" ok "a"', '2 get - null ok null'], text);
