@@ -9,14 +9,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import {
-  build,
-  type BuildFailure,
-  type BuildOptions,
-  type Message,
-  type OnResolveResult,
-  type Plugin,
-} from 'esbuild';
+import type { BuildFailure, BuildOptions, Message, OnResolveResult, Plugin } from 'esbuild';
 import { ENTRY_POINTS, unknownPart } from '../base/entry-points.ts';
 import { messageOf, UsageError } from '../base/errors.ts';
 import { moduleBeside } from '../base/module-url.ts';
@@ -66,6 +59,7 @@ export function bundleScript(module: string): Promise<string> {
 }
 
 async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints'>): Promise<string> {
+  const { build } = await import('esbuild');
   const result = await build({
     ...entry,
     bundle: true,
