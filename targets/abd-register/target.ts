@@ -1,7 +1,7 @@
 /**
  * Registers on majorities as a target: each key has three owners among five nodes.
  */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';

@@ -1,5 +1,5 @@
 /** The part of the target that MapReduce and dataflow share: cluster, workloads and claims. */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
 import type { Need, Target, Workload } from '../../harness/run/target.ts';
 import { SEARCHED } from '../dfs/settings.ts';

@@ -2,7 +2,9 @@
  * The coordination service as a target: three servers, the resource that its locks guard, and broken variants
  * of servers and clients.
  */
-import { agreement, electionSafety, progress } from '../../checkers/index.ts';
+import { agreement } from '../../checkers/replication/agreement.ts';
+import { electionSafety } from '../../checkers/replication/election-safety.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
@@ -12,7 +14,12 @@ import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { raftInvariants, RULE_FIELDS } from '../raft/invariants.ts';
 import { raftSearchOptions } from '../raft/options.ts';
-import { election, lock, optimistic, readWriteLock, sessions, watches, znodes } from '../workloads/index.ts';
+import { election } from '../workloads/election.ts';
+import { lock, optimistic } from '../workloads/lock.ts';
+import { readWriteLock } from '../workloads/read-write-lock.ts';
+import { sessions } from '../workloads/sessions.ts';
+import { watches } from '../workloads/watches.ts';
+import { znodes } from '../workloads/znodes.ts';
 import { nestedZnodes } from '../workloads/znodes.ts';
 import { client as nameOrder } from './broken/name-order.ts';
 import { client as previousSession } from './broken/previous-session.ts';

@@ -1,5 +1,5 @@
 /** The distributed file system as a target, with its broken variants. */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { chunkReplication } from '../../checkers/replication/chunks.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';

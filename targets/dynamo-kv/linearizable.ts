@@ -6,10 +6,11 @@
  * value, and a later read by another client can miss it. A store avoids that by writing back what it has read before it
  * answers (Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems", 1995).
  */
-import { defineModel, linearizable, oneOf } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { defineModel, oneOf } from '../../checkers/models/model.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import { defineTarget } from '../../harness/run/target.ts';
-import { siblings } from '../workloads/index.ts';
+import { siblings } from '../workloads/siblings.ts';
 import { readEveryKey } from '../workloads/keys.ts';
 import dynamo from './target.ts';
 

@@ -3,7 +3,7 @@
  * afterwards. It does not claim to be linearizable, because it is not: docs/primitives/dynamo-kv.md has a
  * command that shows it.
  */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import type { Membership } from '../../harness/cluster/membership.ts';
 import type { NodeId } from '../../harness/node/program.ts';

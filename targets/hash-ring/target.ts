@@ -1,7 +1,12 @@
 /**
  * The hash ring as a target: registers with three owners each, on five nodes that can join and leave.
  */
-import { durability, interruption, linearizable, models, placement, progress } from '../../checkers/index.ts';
+import { durability } from '../../checkers/durability/checker.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
+import { placement } from '../../checkers/placement/placement.ts';
+import { interruption } from '../../checkers/replication/interruption.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { withKeyLives } from '../../checkers/placement/key-moves.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';

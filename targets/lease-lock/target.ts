@@ -2,13 +2,13 @@
  * A lock with leases and fencing tokens as a target: one lock server, the resource that it guards, and broken
  * variants of servers, resource and clients.
  */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
 import { LOCK_DEFAULTS, LOCK_RANGES } from '../lib/guarded-resource/options.ts';
-import { lock, optimistic } from '../workloads/index.ts';
+import { lock, optimistic } from '../workloads/lock.ts';
 import { client as leaseAfterPause } from './broken/lease-after-pause.ts';
 import { client } from './service.ts';
 

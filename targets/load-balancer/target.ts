@@ -1,7 +1,7 @@
 /**
  * A load balancer as a target: two balancers, and backends that come and go.
  */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';

@@ -1,6 +1,6 @@
 /** The two workloads whose nodes need no messages from each other. */
 import { z } from 'zod';
-import { uniqueIds as idsDiffer } from '../../checkers/index.ts';
+import { uniqueIds as idsDiffer } from '../../checkers/workloads/unique-ids.ts';
 import { fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import { VALUE, plain } from './workload.ts';
 

@@ -4,7 +4,8 @@
  * out.
  */
 import { z } from 'zod';
-import { type Level, isolationLevels } from '../../checkers/index.ts';
+import { isolationLevels } from '../../checkers/index.ts';
+import type { Level } from '../../checkers/isolation/levels.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { nothing } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';

@@ -1,11 +1,11 @@
 /**
  * Paxos as a target: consensus on many independent values by five nodes, and its broken variants.
  */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { consensus } from '../workloads/index.ts';
+import { consensus } from '../workloads/consensus.ts';
 import { largeProposals } from '../workloads/store/large-values.ts';
 import { consensusClient } from './client.ts';
 import { DEFAULTS } from './options.ts';

@@ -7,7 +7,7 @@ import { canonical, isJsonObject } from '../../harness/base/json.ts';
 import { op, repeat } from '../../harness/generator/index.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
-import { kv } from '../workloads/index.ts';
+import { kv } from '../workloads/kv.ts';
 import { withOperator } from '../workloads/store/operator.ts';
 
 const WORDS = { what: 'transfers', needed: [['transfer']], others: Object.keys(kv.operations) };

@@ -1,7 +1,9 @@
 /**
  * Raft as a target: a linearizable key-value store on five replicas, and its broken variants.
  */
-import { agreement, electionSafety, progress } from '../../checkers/index.ts';
+import { agreement } from '../../checkers/replication/agreement.ts';
+import { electionSafety } from '../../checkers/replication/election-safety.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';

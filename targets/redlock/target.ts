@@ -2,14 +2,14 @@
  * Redlock as a target: five independent lock servers, the resource that the lock guards, and broken variants
  * of the algorithm.
  */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
 import { LOCK_DEFAULTS, LOCK_RANGES } from '../lib/guarded-resource/options.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
-import { lock } from '../workloads/index.ts';
+import { lock } from '../workloads/lock.ts';
 import { client as halfQuorum } from './broken/half-quorum.ts';
 import { client as noElapsed } from './broken/no-elapsed.ts';
 import { client } from './service.ts';

@@ -2,13 +2,14 @@
  * Sagas as a target: an orchestrator, three services, and broken variants of both.
  */
 import { requestsIn } from '../../checkers/commit/saga/evidence.ts';
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
 import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { transfer, trip, tripByEvents } from '../workloads/index.ts';
+import { transfer } from '../workloads/transfer.ts';
+import { trip, tripByEvents } from '../workloads/trip.ts';
 import { plans } from '../workloads/saga-plans.ts';
 import { OPENING_BALANCE } from '../workloads/transfer.ts';
 import { client } from './client.ts';

@@ -1,5 +1,7 @@
 /** The scheduler as a target: a task queue on three Raft nodes, its claims, and its broken variants. */
-import { agreement, electionSafety, progress } from '../../checkers/index.ts';
+import { agreement } from '../../checkers/replication/agreement.ts';
+import { electionSafety } from '../../checkers/replication/election-safety.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import type { Audit, Decided, Forgotten } from '../../checkers/computation/scheduler/records.ts';
 import { equal } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';

@@ -7,7 +7,7 @@ import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { flipFlop, op, repeat } from '../../harness/generator/index.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type Operation } from '../../harness/history/operation.ts';
-import { kv } from '../workloads/index.ts';
+import { kv } from '../workloads/kv.ts';
 import { withOperator } from '../workloads/store/operator.ts';
 import { groupNames, isConfiguration } from './configuration.ts';
 import { DEFAULTS } from './options.ts';

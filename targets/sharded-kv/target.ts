@@ -1,7 +1,10 @@
 /**
  * The sharded store as a target: three groups of Raft replicas, shards that move all the time, and broken variants.
  */
-import { agreement, electionSafety, interruption, progress } from '../../checkers/index.ts';
+import { agreement } from '../../checkers/replication/agreement.ts';
+import { electionSafety } from '../../checkers/replication/election-safety.ts';
+import { interruption } from '../../checkers/replication/interruption.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { withKeyLives } from '../../checkers/placement/key-moves.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import type { NodeStatus } from '../../harness/node/program.ts';
@@ -9,7 +12,9 @@ import { defineTarget, type Invariant } from '../../harness/run/target.ts';
 import { dataMoved, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { raftInvariants, RULE_FIELDS } from '../raft/invariants.ts';
 import { raftSearchOptions } from '../raft/options.ts';
-import { append, kv, set } from '../workloads/index.ts';
+import { append } from '../workloads/append.ts';
+import { kv } from '../workloads/kv.ts';
+import { set } from '../workloads/set.ts';
 import { deletes } from '../workloads/store/deletes.ts';
 import { largeValuesUnder } from '../workloads/store/large-values.ts';
 import { client } from './client.ts';

@@ -3,7 +3,7 @@
  * `--claims all` shows that.
  */
 import { nonBlocking } from '../../checkers/commit/non-blocking.ts';
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Claim, type Need } from '../../harness/run/target.ts';
 import { checked, noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';

@@ -1,5 +1,5 @@
 /** Two-phase commit as a target: a coordinator and three participants that are stores, and broken variants. */
-import { progress } from '../../checkers/index.ts';
+import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';

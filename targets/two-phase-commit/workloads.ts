@@ -4,7 +4,7 @@
  */
 import { transactionalStore } from '../../checkers/commit/store-model.ts';
 import { transfers } from '../../checkers/commit/transfers.ts';
-import { linearizable } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
@@ -16,7 +16,8 @@ import { large } from '../lib/large-values.ts';
 import { endedBy, isScript, type Ending } from '../lib/transactions/interactive-client.ts';
 import { OPENING_BALANCE, STEPS_MAX } from '../lib/transactions/steps.ts';
 import { untilDecided } from '../workloads/commit.ts';
-import { bank, listAppend, rwRegister } from '../workloads/index.ts';
+import { bank } from '../workloads/bank.ts';
+import { listAppend, rwRegister } from '../workloads/transactions.ts';
 import { onManyKeys } from '../workloads/keys.ts';
 import { drawSteps, keyIn, readAll } from '../workloads/transactions.ts';
 

@@ -2,7 +2,8 @@
  * Lists under many keys: appends and whole reads. A read shows the whole history of its key. So every later
  * read reveals an append that was lost, applied twice or moved.
  */
-import { linearizable, models } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';

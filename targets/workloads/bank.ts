@@ -2,7 +2,7 @@
  * Transfers between accounts, and reads of all balances. Money is neither made nor lost, so every read must show the
  * same total. A read that sees half of a transfer shows another one.
  */
-import { bank as bankChecker } from '../../checkers/index.ts';
+import { bank as bankChecker } from '../../checkers/workloads/bank.ts';
 import { fromFunction, op, repeat, sequence } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';

@@ -7,7 +7,8 @@
 import type { Cache } from '../../checkers/caching/cache.ts';
 import { caching, herd } from '../../checkers/caching/misses.ts';
 import { timeToLive } from '../../checkers/caching/time-to-live.ts';
-import { boundedStaleness, durability } from '../../checkers/index.ts';
+import { durability } from '../../checkers/durability/checker.ts';
+import { boundedStaleness } from '../../checkers/replication/bounded-staleness.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import {
   delay,

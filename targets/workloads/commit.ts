@@ -2,7 +2,7 @@
  * Fits a workload to the commit protocols. After the faults, clients first wait until all nodes know the outcome of all
  * transactions, and each run is checked for atomic commitment.
  */
-import { atomicCommitment } from '../../checkers/index.ts';
+import { atomicCommitment } from '../../checkers/commit/atomic-commitment.ts';
 import type { WorkloadChecker } from '../../checkers/common/known-functions.ts';
 import { op, sequence } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';

@@ -3,7 +3,7 @@
  * the newest instance. Clients also return to older instances, after nodes have died, restarted and lost
  * their memory. Every proposal has a unique value, so a decision identifies its proposal.
  */
-import { consensus as consensusChecker } from '../../checkers/index.ts';
+import { consensus as consensusChecker } from '../../checkers/replication/consensus.ts';
 import { fromFunction, onKey, repeat, op, sequence } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { readEveryKey, retried } from './keys.ts';

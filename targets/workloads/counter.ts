@@ -2,7 +2,8 @@
  * Counters under many keys: clients add 1 and read the sum. Every later sum reveals an addition that was
  * lost, or that took effect twice after a retry.
  */
-import { linearizable, models } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { onManyKeys, readEveryKey, updateAndRead } from './keys.ts';

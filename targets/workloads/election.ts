@@ -6,13 +6,11 @@
  * Leadership is a lock, so the same checks apply. In addition, the leaders that observers see must never go
  * back to an earlier one.
  */
-import {
-  eventualRelease,
-  fencing,
-  leaderObservations,
-  lostUpdate,
-  mutualExclusion,
-} from '../../checkers/index.ts';
+import { leaderObservations } from '../../checkers/coordination/leader-observations.ts';
+import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
+import { fencing } from '../../checkers/locks/fencing.ts';
+import { lostUpdate } from '../../checkers/locks/lost-update.ts';
+import { mutualExclusion } from '../../checkers/locks/mutual-exclusion.ts';
 import {
   type Generator,
   concurrentKeys,

@@ -2,7 +2,7 @@
  * Whole files in a small tree, which several clients write, upload, rename and remove at once. Each key is a tree of
  * its own. It has few names, and each can be a file or a folder, so that changes often collide.
  */
-import { linearizable } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
 import { files as model } from '../../checkers/models/files.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';

@@ -4,7 +4,8 @@
  *
  * The popular key changes now and then, so that the load moves among the backends.
  */
-import { loadBalance, placement } from '../../checkers/index.ts';
+import { loadBalance } from '../../checkers/placement/load-balance.ts';
+import { placement } from '../../checkers/placement/placement.ts';
 import { keyAffinity } from '../../checkers/placement/key-affinity.ts';
 import { ownAnswer } from '../../checkers/workloads/own-answer.ts';
 import type { Random } from '../../harness/base/random.ts';

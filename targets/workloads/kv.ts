@@ -2,7 +2,8 @@
  * A key-value store as a whole: every other key is a register, and the rest are lists. Registers reveal stale
  * and lost values. Lists reveal, in every later read, an append that was lost, moved or applied twice.
  */
-import { linearizable, models } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { appendOperations, appendUpdates } from './append.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';

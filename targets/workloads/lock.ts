@@ -11,7 +11,10 @@
  * needs a client that implements the operations; targets/lib/guarded-resource/lock-client.ts is one for all
  * locks.
  */
-import { eventualRelease, fencing, lostUpdate, mutualExclusion } from '../../checkers/index.ts';
+import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
+import { fencing } from '../../checkers/locks/fencing.ts';
+import { lostUpdate } from '../../checkers/locks/lost-update.ts';
+import { mutualExclusion } from '../../checkers/locks/mutual-exclusion.ts';
 import {
   type Generator,
   concurrentKeys,

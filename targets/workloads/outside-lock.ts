@@ -3,7 +3,10 @@
  * lock.ts, and a generator of its own: a real lock may last as long as its holder's connection, so a holder never just
  * walks away. It releases the lock, or it dies.
  */
-import { eventualRelease, fencing, lostUpdate, mutualExclusion } from '../../checkers/index.ts';
+import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
+import { fencing } from '../../checkers/locks/fencing.ts';
+import { lostUpdate } from '../../checkers/locks/lost-update.ts';
+import { mutualExclusion } from '../../checkers/locks/mutual-exclusion.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import {
   concurrentKeys,

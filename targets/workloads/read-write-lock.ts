@@ -8,13 +8,11 @@
  * Otherwise a writer that was paused could write between the two reads of a later reader. Readers do not
  * exclude each other.
  */
-import {
-  eventualRelease,
-  fencing,
-  lostUpdate,
-  mutualExclusion,
-  readerIsolation,
-} from '../../checkers/index.ts';
+import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
+import { fencing } from '../../checkers/locks/fencing.ts';
+import { lostUpdate } from '../../checkers/locks/lost-update.ts';
+import { mutualExclusion } from '../../checkers/locks/mutual-exclusion.ts';
+import { readerIsolation } from '../../checkers/locks/reader-isolation.ts';
 import {
   type Generator,
   concurrentKeys,

@@ -3,7 +3,9 @@
  * once, so a stale read cannot look fresh. `readWrite` is for stores that promise linearizability. Others use the same
  * operations with checkers of their own.
  */
-import { durability, linearizable, models } from '../../checkers/index.ts';
+import { durability } from '../../checkers/durability/checker.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { fromFunction, type Generator } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import type { Workload } from '../../harness/run/target.ts';

@@ -3,7 +3,8 @@
  * read cannot look fresh. A compare-and-set expects one of the latest values, so a fair share of them
  * succeeds.
  */
-import { linearizable, models } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';

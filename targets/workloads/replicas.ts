@@ -2,7 +2,10 @@
  * Registers in a store that copies its writes to replicas later. Such a store may lose writes in a failover, and still
  * promises that its replicas agree in the end. So the test ends with a comparison of their copies.
  */
-import { convergence, durability, linearizable, models } from '../../checkers/index.ts';
+import { durability } from '../../checkers/durability/checker.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
+import { convergence } from '../../checkers/replication/convergence.ts';
 import { op, phases } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';

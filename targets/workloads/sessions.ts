@@ -3,7 +3,7 @@
  * send heartbeats, and sleep, some of them past the end of their session. Some close their session. They also
  * list the registered names.
  */
-import { sessions as sessionsChecker } from '../../checkers/index.ts';
+import { sessions as sessionsChecker } from '../../checkers/coordination/sessions.ts';
 import {
   type Generator,
   concurrentKeys,

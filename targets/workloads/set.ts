@@ -4,7 +4,8 @@
  * reveals a removal that was lost, or repeated after a later addition. (Whole reads of these sets would
  * connect all their elements, and make checking hard.)
  */
-import { linearizable, models } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { type Generator, fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';

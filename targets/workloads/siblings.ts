@@ -3,7 +3,8 @@
  * replicas of a key must become equal without a client's help. Only then is the key read: a read could repair it.
  */
 import { freshReads } from '../../checkers/durability/fresh-reads.ts';
-import { convergence, durability } from '../../checkers/index.ts';
+import { durability } from '../../checkers/durability/checker.ts';
+import { convergence } from '../../checkers/replication/convergence.ts';
 import type { Json } from '../../harness/base/json.ts';
 import {
   any,

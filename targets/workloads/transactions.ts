@@ -7,7 +7,9 @@
  *
  * A weak isolation level lets every read miss a write. So durability is a check of its own, on the final reads.
  */
-import { durability, isolation, type IsolationCheckerOptions, type Level } from '../../checkers/index.ts';
+import { durability } from '../../checkers/durability/checker.ts';
+import { isolation, type IsolationCheckerOptions } from '../../checkers/isolation/checker.ts';
+import type { Level } from '../../checkers/isolation/levels.ts';
 import { requireLevel } from '../../checkers/isolation/level-names.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import { fromFunction, op, repeat, sequence, sleep, type Generator } from '../../harness/generator/index.ts';

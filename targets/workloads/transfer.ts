@@ -5,7 +5,8 @@
  *
  * The value of each operation is the request for a saga, as in trip.ts. A read is a saga that adds 0 to each account.
  */
-import { bank, saga } from '../../checkers/index.ts';
+import { saga } from '../../checkers/commit/saga/checker.ts';
+import { bank } from '../../checkers/workloads/bank.ts';
 import type { Plan, Transaction } from '../../checkers/commit/saga/plan.ts';
 import {
   concurrentKeys,

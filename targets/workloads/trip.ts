@@ -6,7 +6,7 @@
  * The value of each operation is the request for a saga, with an id and a plan (checkers/commit/saga/plan.ts). In the
  * second workload, the services pass events on and need no orchestrator.
  */
-import { saga } from '../../checkers/index.ts';
+import { saga } from '../../checkers/commit/saga/checker.ts';
 import type { Plan, Transaction } from '../../checkers/commit/saga/plan.ts';
 import { fromFunction, op, repeat, type Generator } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';

@@ -3,7 +3,8 @@
  * lists of its group, atomically. If part of a transaction is lost, or another transaction sees it half done,
  * no order explains the reads.
  */
-import { linearizable, models } from '../../checkers/index.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import { type Generator, fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { defineWorkload } from '../../harness/run/define-workload.ts';

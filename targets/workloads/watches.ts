@@ -3,7 +3,7 @@
  * clients change the node, sometimes in quick succession. At the end, after all faults are healed, every
  * watch must report the last change.
  */
-import { watches as watchesChecker } from '../../checkers/index.ts';
+import { watches as watchesChecker } from '../../checkers/coordination/watches.ts';
 import {
   type Generator,
   concurrentKeys,

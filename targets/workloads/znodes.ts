@@ -8,7 +8,9 @@
  * `nested-znodes` uses a few nodes on three levels, and its refusals are judged too.
  */
 import { nestedNodes } from '../../checkers/coordination/nested-znodes.ts';
-import { linearizable, models, sequentialOrder } from '../../checkers/index.ts';
+import { sequentialOrder } from '../../checkers/coordination/sequential-order.ts';
+import { linearizable } from '../../checkers/linearizable/index.ts';
+import { models } from '../../checkers/models/index.ts';
 import {
   type Generator,
   concurrentKeys,

@@ -3,7 +3,7 @@
  * them. A key has so few operations that a failure is small from the start. The amounts are 1, 10 and 100, so each
  * digit of a total counts the effects of one request.
  */
-import { idempotence } from '../../../checkers/index.ts';
+import { idempotence } from '../../../checkers/messages/idempotence.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import {
   type Generator,

@@ -2,7 +2,7 @@
  * Queues under many keys. Clients enqueue more than they dequeue, so old queues keep messages that must
  * survive later faults. In the end, all queues are drained.
  */
-import { delivery } from '../../../checkers/index.ts';
+import { delivery } from '../../../checkers/messages/delivery.ts';
 import { fromFunction, onKey } from '../../../harness/generator/index.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { numbered, retried } from '../keys.ts';

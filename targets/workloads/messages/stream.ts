@@ -4,7 +4,7 @@
  *
  * The read is called `scan`, so that one client can also serve a workload whose `read` returns something else.
  */
-import { streamOrder } from '../../../checkers/index.ts';
+import { streamOrder } from '../../../checkers/messages/stream.ts';
 import { fromFunction, op, repeat } from '../../../harness/generator/index.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { numbered, updateAndRead } from '../keys.ts';

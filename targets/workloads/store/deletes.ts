@@ -5,7 +5,8 @@
  * A misnumbered write has the sequence number 0, or one that its session has used. The store may refuse it. But if the
  * store acknowledges it, it must take effect like any other write.
  */
-import { linearizable, models } from '../../../checkers/index.ts';
+import { linearizable } from '../../../checkers/linearizable/index.ts';
+import { models } from '../../../checkers/models/index.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
 import type { Workload } from '../../../harness/run/target.ts';
 import { MISNUMBERINGS } from '../../lib/replicated-log/client.ts';
