@@ -1,4 +1,4 @@
-/** How much memory is left, and how its lack shows. Work that runs out of memory must end before the system kills it. */
+/** How much memory is left, and how its lack shows. Work that runs out of it must end before the system kills it. */
 import { freemem, totalmem } from 'node:os';
 
 export const MIB = 2 ** 20;
@@ -9,12 +9,14 @@ export const OUT_OF_MEMORY =
   'or a shorter history';
 
 /** The words of V8, Node.js and C++ when the heap is full, or an array, a table or a text cannot grow. */
-const LACK =
-  /out of memory|allocation failed|(Map|Set) maximum size|Invalid string length|Invalid typed array length: \d|invalid size error|string longer than|bad_alloc|ENOMEM/i;
+const LACKS = [
+  /out of memory|allocation failed|invalid size error|bad_alloc|ENOMEM/,
+  /(Map|Set) maximum size|Invalid typed array length: \d|Invalid string length|string longer than/,
+];
 
 /** Whether an error or the last words of a process tell of a lack of memory. */
 export function tellsOfMemory(error: unknown): boolean {
-  if (!(error instanceof Error)) return typeof error === 'string' && LACK.test(error);
+  if (!(error instanceof Error)) return typeof error === 'string' && LACKS.some((lack) => lack.test(error));
   // These messages may quote a user's file.
   return tellsOfMemory(['UsageError', 'SyntaxError'].includes(error.name) ? error.cause : error.message);
 }

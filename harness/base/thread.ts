@@ -15,7 +15,7 @@ import { moduleBeside } from './module-url.ts';
 export interface ThreadOptions<Answer> {
   /** Sent to the thread by structured clone; the thread reads it as `insideThread().data`. */
   readonly data: unknown;
-  /** Largest heap of the thread in MiB. A thread that exceeds it ends; the process goes on. */
+  /** The heap that the thread may keep, in MiB. Default: half of the memory. One that needs more may be ended. */
   readonly heapMib?: number;
   /** Size of the heap for new objects in MiB, in addition to `heapMib`. */
   readonly youngMib?: number;
