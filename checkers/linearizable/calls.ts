@@ -8,6 +8,7 @@
  * crashed operations that could never change the state. Other crashed operations stay, as calls without a return.
  * An order may use them or not.
  */
+import { lowerBound } from '../../harness/base/searching.ts';
 import type { ModelOperation } from '../models/operation.ts';
 import type { Values } from '../common/values.ts';
 
@@ -62,19 +63,27 @@ export class Calls {
   }
 
   get completed(): number {
-    return this.columns.returned.reduce((count, returned) => (returned === NEVER ? count : count + 1), 0);
+    return this.length - this.crashed().length;
+  }
+
+  /** The calls that crashed. */
+  crashed(): number[] {
+    const { returned } = this.columns;
+    const calls: number[] = [];
+    for (let call = returned.indexOf(NEVER); call !== -1; call = returned.indexOf(NEVER, call + 1))
+      calls.push(call);
+    return calls;
   }
 
   operation(call: number): ModelOperation {
     const { f, argument, result, key } = this.columns;
     const given = result[call];
     const named = key[call];
-    const operation = {
-      f: this.functions[f[call]],
-      argument: this.values.at(argument[call]),
-      result: given === ABSENT ? undefined : this.values.at(given),
-    };
-    return named === ABSENT ? operation : { ...operation, key: this.values.at(named) };
+    const name = this.functions[f[call]];
+    const asked = this.values.at(argument[call]);
+    const answer = given === ABSENT ? undefined : this.values.at(given);
+    if (named === ABSENT) return { f: name, argument: asked, result: answer };
+    return { f: name, argument: asked, result: answer, key: this.values.at(named) };
   }
 
   operations(): ModelOperation[] {
@@ -100,10 +109,8 @@ export class Calls {
 
   /** The calls in the history before position `end`. A call that has not returned by then counts as crashed. */
   before(end: number): Calls {
-    const { invoked } = this.columns;
-    let count = 0;
-    while (count < this.length && invoked[count] < end) count++;
-    const prefix = this.pick(Array.from({ length: count }, (_, call) => call));
+    const count = lowerBound(this.columns.invoked, end);
+    const prefix = new Calls(resized(this.columns, count), this.functions, this.values);
     const { returned, result } = prefix.columns;
     for (let call = 0; call < count; call++) {
       if (returned[call] < end) continue;
@@ -123,12 +130,24 @@ export class Calls {
     return picked;
   }
 
+  /** Removes these calls, given in ascending order. The result takes over the memory, so this list is used up. */
+  drop(calls: readonly number[]): Calls {
+    if (calls.length === 0) return this;
+    const first = calls[0];
+    const moved = new Int32Array(this.length - first - calls.length);
+    for (let call = first, dropped = 0; call < this.length; call++) {
+      if (dropped < calls.length && calls[dropped] === call) dropped++;
+      else moved[call - first - dropped] = call;
+    }
+    for (const name of COLUMNS) gather(this.columns[name], moved, this.columns[name].subarray(first));
+    return this.range(0, this.length - calls.length);
+  }
+
   /** A copy of only these calls, in this order. */
   pick(calls: ArrayLike<number>): Calls {
     const picked = newColumns(calls.length);
-    for (let place = 0; place < calls.length; place++) {
-      copyCall(this.columns, calls[place], picked, place);
-    }
+    const places = calls instanceof Int32Array ? calls : new Int32Array(calls);
+    for (const name of COLUMNS) gather(this.columns[name], places, picked[name]);
     return new Calls(picked, this.functions, this.values);
   }
 }
@@ -146,27 +165,32 @@ export function newColumns(length: number): CallColumns {
   const float64 = (place: number): Float64Array => new Float64Array(buffer, 8 * length * place, length);
   const int32 = (place: number): Int32Array =>
     new Int32Array(buffer, 16 * length + 4 * length * place, length);
+  // The fields have the same order as in `range`. With two orders, V8 would compile every algorithm twice.
   return {
-    invokedAt: float64(0),
-    returnedAt: float64(1),
     invoked: int32(0),
     returned: int32(1),
+    f: new Uint16Array(buffer, 40 * length, length),
     argument: int32(2),
     result: int32(3),
     key: int32(4),
     process: int32(5),
-    f: new Uint16Array(buffer, 40 * length, length),
+    invokedAt: float64(0),
+    returnedAt: float64(1),
   };
 }
 
-export function copyCall(from: CallColumns, call: number, to: CallColumns, place: number): void {
-  to.invoked[place] = from.invoked[call];
-  to.returned[place] = from.returned[call];
-  to.f[place] = from.f[call];
-  to.argument[place] = from.argument[call];
-  to.result[place] = from.result[call];
-  to.key[place] = from.key[call];
-  to.process[place] = from.process[call];
-  to.invokedAt[place] = from.invokedAt[call];
-  to.returnedAt[place] = from.returnedAt[call];
+const COLUMNS = Object.keys(newColumns(0)) as readonly (keyof CallColumns)[];
+
+/** A copy of the columns, cut or extended to this length. */
+export function resized(columns: CallColumns, length: number): CallColumns {
+  const copy = newColumns(length);
+  for (const name of COLUMNS) copy[name].set(columns[name].subarray(0, length));
+  return copy;
+}
+
+type Column = CallColumns[keyof CallColumns];
+
+/** Copies one column at a time, because all columns together do not fit into the processor's cache. */
+function gather(from: Column, places: Int32Array, to: Column): void {
+  for (let at = 0; at < places.length; at++) to[at] = from[places[at]];
 }

@@ -2,9 +2,11 @@
  * The time at which a search ends, shared by all threads of this process.
  */
 
+const { timeOrigin } = performance;
+
 /** Milliseconds since the epoch. Monotonic, and the same in every thread of this process. */
 export function absoluteNow(): number {
-  return performance.timeOrigin + performance.now();
+  return timeOrigin + performance.now();
 }
 
 export class Deadline {

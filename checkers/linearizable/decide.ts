@@ -7,6 +7,7 @@
  * crashed, relaxed searches take part as well. A relaxed search does the same as an exact one until the first crashed
  * operation begins, so it starts only there.
  */
+import { guarded } from '../models/guard.ts';
 import { type Calls, NEVER } from './calls.ts';
 import { BreadthFirst } from './frontier/breadth-first.ts';
 import { DepthFirst } from './frontier/depth-first.ts';
@@ -20,6 +21,8 @@ import { WingGongLowe } from './wgl/search.ts';
 export interface DecideOptions extends SearchLimits {
   readonly algorithm: Algorithm;
   readonly without: ReadonlySet<Reduction>;
+  /** True: if there is no order, the caller does not ask how far orders get. */
+  readonly verdictOnly?: boolean;
 }
 
 export interface MonitorFound {
@@ -54,20 +57,26 @@ export const FOR_OPTIONAL: ReadonlySet<Reduction> = new Set(['look-ahead', 'comm
 
 /** Decides whether calls on one object are linearizable. */
 export class Decider {
-  /** A state machine without a `Foresight`. It prunes nothing, so it can be used for any history. */
-  readonly machine: StateMachine;
   readonly #started: StartedModel;
+  #machine: StateMachine | undefined;
 
   constructor(started: StartedModel) {
     this.#started = started;
-    this.machine = new StateMachine(started.model, started.init);
+  }
+
+  /**
+   * A state machine without a `Foresight`. It prunes nothing, so it can be used for any history. It is built on demand,
+   * because monitors need none.
+   */
+  get machine(): StateMachine {
+    return (this.#machine ??= new StateMachine(this.#started.model, this.#started.init));
   }
 
   /** Throws a ModelError if the model is at fault. */
   decide(calls: Calls, options: DecideOptions): MonitorFound | SearchFound | NoVerdict {
     const { algorithm } = options;
     if (algorithm === 'auto' || algorithm === 'monitor') {
-      const found = askMonitors(calls, this.machine);
+      const found = askMonitors(calls, this.#started);
       if (found.kind === 'monitor' || algorithm === 'monitor') return found;
     }
     const machine = this.machineFor(calls);
@@ -92,11 +101,11 @@ export class Decider {
   }
 }
 
-function askMonitors(calls: Calls, machine: StateMachine): MonitorFound | NoVerdict {
-  const { model } = machine;
+function askMonitors(calls: Calls, { model, init }: StartedModel): MonitorFound | NoVerdict {
+  const initial = guarded(model, 'init', undefined, () => model.init(init));
   const whys: string[] = [];
   for (const monitor of model.monitors ?? []) {
-    const verdict = monitor.check(calls, machine.initialValue);
+    const verdict = monitor.check(calls, initial);
     if (verdict.valid !== 'inapplicable') return { kind: 'monitor', by: monitor.name, verdict };
     whys.push(`${monitor.name}: ${verdict.why}`);
   }
@@ -132,11 +141,11 @@ function contenders(calls: Calls, machine: StateMachine, { algorithm, without }:
   }
 }
 
-/** Number of calls that return before the first crashed call begins. */
+/** Number of calls that return before the first crashed call begins. There must be one. */
 function returnsBeforeCrashes({ columns: { invoked, returned } }: Calls): number {
   const crashed = returned.indexOf(NEVER);
-  const first = crashed === -1 ? NEVER : invoked[crashed];
-  return returned.reduce((count, at) => (at < first ? count + 1 : count), 0);
+  const first = invoked[crashed];
+  return returned.subarray(0, crashed).reduce((count, at) => (at < first ? count + 1 : count), 0);
 }
 
 /** Steps of the first time slice. In each round, slices are SLICE_GROWTH times longer. */
@@ -149,7 +158,7 @@ const SLICE_GROWTH = 2;
 const STEPS_A_RETURN = 200;
 
 /** Runs searches on one machine in alternating time slices, until one decides or a limit is reached. */
-function race(makers: readonly Contender[], machine: StateMachine, limits: SearchLimits): SearchFound {
+function race(makers: readonly Contender[], machine: StateMachine, limits: DecideOptions): SearchFound {
   const begun = machine.stepsTaken;
   const searches = new Map<Contender, Search>();
   let running = [...makers];
@@ -159,7 +168,8 @@ function race(makers: readonly Contender[], machine: StateMachine, limits: Searc
     return { kind: 'search', by: search.name, decision, configurations, steps, search };
   };
   const limitPassed = (): Limit | undefined => {
-    const bytes = [...searches.values()].reduce((sum, search) => sum + search.bytes, machine.bytes);
+    let { bytes } = machine;
+    searches.forEach((search) => (bytes += search.bytes));
     if (bytes > limits.memoryBytes) return 'memory';
     if (machine.stepsTaken - begun > (limits.steps ?? Infinity)) return 'steps';
     return limits.remainingMs() < 0 ? 'deadline' : undefined;
@@ -168,6 +178,8 @@ function race(makers: readonly Contender[], machine: StateMachine, limits: Searc
     for (const contender of running.filter((each) => isDue(each, searches))) {
       const search = searches.get(contender) ?? contender.make();
       searches.set(contender, search);
+      if (limits.verdictOnly === true && search.isDoomed === true && limitPassed() === undefined)
+        return found(search, 'not-linearizable');
       const [start, from] = [machine.stepsTaken, search.position];
       const end = (): number => start + slice + STEPS_A_RETURN * Math.max(0, search.position - from);
       let limit: Limit | undefined;

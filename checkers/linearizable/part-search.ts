@@ -12,7 +12,7 @@ import { Decider, type Limit, type MonitorFound, type SearchFound } from './deci
 import { Explainer, NOTHING_EXPLAINED, type Explanation } from './explain/explain.ts';
 import type { Algorithm, Reduction, SearchLimits } from './search.ts';
 import { modelOfPart, type Part, type StartedModel } from './split.ts';
-import { priceOf } from './explain/trials.ts';
+import { isFailure, priceOf } from './explain/trials.ts';
 
 export interface PartSettings {
   readonly algorithm: Algorithm;
@@ -86,19 +86,19 @@ export function searchPart(
 
 /** The outcome of a search that ended before it found anything. */
 export function emptyOutcome(why: string, limit?: Limit): PartOutcome {
-  return {
-    ...NOTHING_EXPLAINED,
-    valid: 'unknown',
-    by: '',
-    why,
-    limit,
-    configurations: 0,
-    judged: 0,
-    tookMs: 0,
-  };
+  return { ...BLANK, why, limit };
 }
 
-type Outcome = Omit<PartOutcome, 'judged' | 'tookMs'>;
+/** Outcomes are copies of this one with some fields replaced, which is far cheaper than adding fields to a copy. */
+const BLANK: PartOutcome = {
+  ...NOTHING_EXPLAINED,
+  valid: 'unknown',
+  by: '',
+  limit: undefined,
+  configurations: 0,
+  judged: 0,
+  tookMs: 0,
+};
 
 class PartCheck {
   readonly #calls: Calls;
@@ -113,26 +113,33 @@ class PartCheck {
     this.#remainingMs = remainingMs;
   }
 
-  run(slice: TimeSlice): Outcome {
-    const { algorithm, memoryBytes, without } = this.#settings;
-    const options = { ...slice, algorithm, memoryBytes, without: new Set(without) };
+  run({ steps, remainingMs }: TimeSlice): PartOutcome {
+    const { algorithm, memoryBytes, without, explain } = this.#settings;
+    const options = {
+      steps,
+      remainingMs,
+      algorithm,
+      memoryBytes,
+      without: new Set(without),
+      verdictOnly: !explain,
+    };
     const found = this.#decider.decide(this.#calls, options);
     if (found.kind === 'none') return emptyOutcome(found.why);
-    const explainer = this.#explainer(priceOf(this.#calls, found));
+    const explainer = isFailure(found) === false ? undefined : this.#explainer(priceOf(this.#calls, found));
     return found.kind === 'monitor' ? this.#byMonitor(found, explainer) : this.#bySearch(found, explainer);
   }
 
-  #byMonitor(found: MonitorFound, explainer: Explainer | undefined): Outcome {
+  #byMonitor(found: MonitorFound, explainer: Explainer | undefined): PartOutcome {
     const { by, verdict } = found;
-    const base = { by, limit: undefined, configurations: 0, ...NOTHING_EXPLAINED };
+    const base = { ...BLANK, by };
     if (!verdict.valid)
       return { ...base, valid: false, ...explainer?.failure(found, this.#settings.algorithm) };
     return { ...base, valid: true, order: this.#settings.witness ? this.#witness(verdict.order) : [] };
   }
 
-  #bySearch(found: SearchFound, explainer: Explainer | undefined): Outcome {
+  #bySearch(found: SearchFound, explainer: Explainer | undefined): PartOutcome {
     const { by, decision, configurations, search } = found;
-    const base = { by, configurations, limit: undefined, ...NOTHING_EXPLAINED };
+    const base = { ...BLANK, by, configurations };
     switch (decision) {
       case 'linearizable':
         return { ...base, valid: true, order: this.#settings.witness ? search.longest() : [] };

@@ -12,6 +12,7 @@
  */
 import type { LoadedModel } from '../models/load.ts';
 import { absoluteNow, Deadline } from './deadline.ts';
+import { orderBy } from './monitors/order.ts';
 import {
   emptyOutcome,
   searchPart,
@@ -72,11 +73,12 @@ class PartsSearch {
     this.#parts = parts;
     this.#request = request;
     this.#deadline = Deadline.at(absoluteNow() + request.timeoutMs);
-    this.#outcomes = parts.map(() => emptyOutcome('the time was up before it was looked at', 'deadline'));
+    const unseen = emptyOutcome('the time was up before it was looked at', 'deadline');
+    this.#outcomes = parts.map(() => unseen);
   }
 
   async run(): Promise<readonly PartOutcome[]> {
-    let waiting = [...this.#parts.keys()].sort((a, b) => this.#sizeOf(a) - this.#sizeOf(b));
+    let waiting = [...orderBy(new Int32Array(this.#parts.map(({ calls }) => calls.length)))];
     for (let slice = FIRST_SLICE; waiting.length > 0; slice *= SLICE_GROWTH) {
       // A single part need not share the time with others.
       await this.#searchAll(waiting, waiting.length === 1 ? Infinity : slice);
@@ -124,9 +126,8 @@ class PartsSearch {
 
   /** Tries the part's time slice in the calling thread. False if that thread's time ran out first. */
   #searchBriefly(position: number, steps: number): boolean {
-    const end = Math.min(this.#ownEnd, absoluteNow() + OWN_PART_MS);
-    if (end <= absoluteNow()) return false;
-    const remainingMs = (): number => Math.min(end - absoluteNow(), this.#deadline.remainingMs);
+    const end = Math.min(this.#ownEnd, absoluteNow() + OWN_PART_MS, this.#deadline.moment);
+    const remainingMs = (): number => end - absoluteNow();
     return this.#searchHere(position, { steps, remainingMs }) !== 'deadline';
   }
 
@@ -154,10 +155,6 @@ class PartsSearch {
   /** Whether there is time for other threads, or for another round. */
   get #canGoOn(): boolean {
     return this.#deadline.remainingMs > THREAD_MS_MIN;
-  }
-
-  #sizeOf(position: number): number {
-    return this.#parts[position].calls.length;
   }
 }
 

@@ -3,14 +3,12 @@
  * one, so that the whole history need not be in memory.
  */
 import { type Operation, isClient, requireNumber } from '../../harness/history/operation.ts';
-import { ABSENT, Calls, copyCall, newColumns, NEVER, type CallColumns } from './calls.ts';
+import { ABSENT, Calls, newColumns, NEVER, resized } from './calls.ts';
 import { Values } from '../common/values.ts';
 
 const INITIAL_CAPACITY = 256;
 /** `returned` of an open call. A call that is still open at the end counts as crashed. */
 const OPEN = NEVER;
-/** `returned` of a failed call, which did not happen. */
-const FAILED = -1;
 
 class GrowingColumns {
   columns = newColumns(INITIAL_CAPACITY);
@@ -18,14 +16,8 @@ class GrowingColumns {
 
   /** Makes room for one more call, and returns its position. */
   add(): number {
-    if (this.length === this.columns.invoked.length) this.#grow();
+    if (this.length === this.columns.invoked.length) this.columns = resized(this.columns, 2 * this.length);
     return this.length++;
-  }
-
-  #grow(): void {
-    const grown = newColumns(2 * this.columns.invoked.length);
-    for (const name of Object.keys(grown) as (keyof CallColumns)[]) grown[name].set(this.columns[name]);
-    this.columns = grown;
   }
 }
 
@@ -33,8 +25,9 @@ export class CallRecorder {
   readonly #values = new Values();
   readonly #functions: string[] = [];
   readonly #growing = new GrowingColumns();
-  /** The open call of each process. */
-  readonly #open = new Map<number, number>();
+  readonly #failed: number[] = [];
+  /** The open call of each process. No entry is deleted, because a small map would be rebuilt again and again. */
+  readonly #open = new Map<number, number | undefined>();
 
   add(entry: Operation): void {
     if (!isClient(entry)) return;
@@ -46,13 +39,8 @@ export class CallRecorder {
   /** The calls, without those that failed. They share the recorder's memory, so this ends the recording. */
   calls(): Calls {
     const { columns, length } = this.#growing;
-    let count = 0;
-    for (let call = 0; call < length; call++) {
-      if (columns.returned[call] === FAILED) continue;
-      if (count < call) copyCall(columns, call, columns, count);
-      count++;
-    }
-    return new Calls(columns, this.#functions, this.#values).range(0, count);
+    const all = new Calls(columns, this.#functions, this.#values).range(0, length);
+    return all.drop(this.#failed.sort((a, b) => a - b));
   }
 
   #invoke({ index, time, f, value, key }: Operation, process: number): void {
@@ -72,9 +60,9 @@ export class CallRecorder {
   #complete({ index, time, type, value, key }: Operation, process: number): void {
     const call = this.#open.get(process);
     if (call === undefined) return;
-    this.#open.delete(process);
+    this.#open.set(process, undefined);
     const { columns } = this.#growing;
-    if (type === 'fail') columns.returned[call] = FAILED;
+    if (type === 'fail') this.#failed.push(call);
     if (type !== 'ok') return;
     columns.returned[call] = index;
     columns.returnedAt[call] = time;
@@ -93,7 +81,7 @@ export class CallRecorder {
  */
 export async function recordBatches(batches: AsyncIterable<readonly Operation[]>): Promise<Calls> {
   const recorder = new CallRecorder();
-  for await (const batch of batches) for (const entry of batch) recorder.add(entry);
+  for await (const batch of batches) batch.forEach((entry) => recorder.add(entry));
   return recorder.calls();
 }
 

@@ -150,11 +150,11 @@ export function keyResult(model: Model, { key = null, calls }: Part, outcome: Pa
     prefix: failedAt === undefined ? null : { end: returned[failedAt], exact: failedAtIsExact },
     core: core.map(inWords),
     coreIsMinimal: outcome.coreIsMinimal,
-    ...(core.length === 0 || outcome.coreIsMinimal ? {} : { coreNote: NOT_PROVED }),
     reason: reason === '' ? null : reason,
-    ...(outcome.diagnosis === undefined ? {} : { diagnosis: outcome.diagnosis }),
     window: windowOf(calls, wrong),
     configurations: outcome.configurations,
+    ...(core.length > 0 && !outcome.coreIsMinimal && { coreNote: NOT_PROVED }),
+    ...(outcome.diagnosis !== undefined && { diagnosis: outcome.diagnosis }),
   };
 }
 

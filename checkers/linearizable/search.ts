@@ -66,6 +66,8 @@ export interface Search {
    * ones. Undefined if the search does not know.
    */
   readonly failedAt: number | undefined;
+  /** True if it is known in advance that there is no order. The search then only finds out how far orders get. */
+  readonly isDoomed?: boolean;
 }
 
 export interface SearchLimits {
@@ -89,7 +91,8 @@ export function throttled(machine: StateMachine, paused: () => boolean): () => b
   let [asked, next] = [machine.stepsAsked, machine.stepsTaken];
   return () => {
     if (machine.stepsTaken < next && machine.stepsAsked === asked) return false;
-    [asked, next] = [machine.stepsAsked, machine.stepsTaken + INTERVAL];
+    asked = machine.stepsAsked;
+    next = machine.stepsTaken + INTERVAL;
     return paused();
   };
 }

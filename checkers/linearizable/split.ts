@@ -9,7 +9,7 @@ import type { Json } from '../../harness/base/json.ts';
 import { guarded } from '../models/guard.ts';
 import { defineModel, type Model } from '../models/model.ts';
 import { productModel } from './product-model.ts';
-import { ABSENT, type Calls, NEVER } from './calls.ts';
+import { ABSENT, type Calls } from './calls.ts';
 
 /** The calls on one independent part, in order of invocation. */
 export interface Part {
@@ -35,22 +35,19 @@ export function requireKnown(calls: Calls, model: Model): void {
   );
 }
 
-/** Leaves out crashed calls that never change any state. No client received their answers. */
+/** Leaves out crashed calls that never change any state. No client received their answers. Uses up `calls`. */
 export function withoutSilent(calls: Calls, model: Model): Calls {
-  const { returned } = calls.columns;
-  if (!returned.includes(NEVER)) return calls;
-  const telling = (call: number): boolean => {
-    if (returned[call] !== NEVER) return true;
+  const isSilent = (call: number): boolean => {
     const operation = calls.operation(call);
-    return !guarded(model, 'pure', operation, () => model.pure?.(operation) === true);
+    return guarded(model, 'pure', operation, () => model.pure?.(operation) === true);
   };
-  const kept: number[] = [];
-  for (let call = 0; call < calls.length; call++) if (telling(call)) kept.push(call);
-  return kept.length === calls.length ? calls : calls.pick(kept);
+  return calls.drop(calls.crashed().filter(isSilent));
 }
 
 /** Splits by key, and within a key by the model's own parts if every operation belongs to exactly one. */
 export function splitCalls(calls: Calls, model: Model): Part[] {
+  const isWhole = model.partition === undefined && calls.columns.key.every((key) => key === ABSENT);
+  if (isWhole && calls.length > 0) return [{ key: undefined, calls }];
   const parts = new PartNumbers(calls, partOf(calls, model));
   const starts = parts.starts();
   const sorted = sortByPart(calls, parts.ofCall, starts);
@@ -87,12 +84,14 @@ class PartNumbers {
 
   constructor(calls: Calls, partOf: Int32Array | undefined) {
     const { key } = calls.columns;
+    const width = partOf === undefined ? 1 : calls.values.size + 1;
     const numbers = new Map<number, number>();
     this.ofCall = new Int32Array(calls.length);
     for (let call = 0; call < calls.length; call++) {
-      const [named, within] = [key[call], partOf?.[call] ?? WHOLE];
-      // Packs both ids into one number, which is unique for up to 2^26 different values.
-      const name = (named + 1) * 2 ** 26 + (within + 1);
+      const named = key[call];
+      const within = partOf?.[call] ?? WHOLE;
+      // Packs both ids into one number. It is small, and so quick to look up, unless calls have both.
+      const name = (named + 1) * width + (within + 1);
       let part = numbers.get(name);
       if (part === undefined) {
         part = this.keys.push(keyOf(calls, named, within)) - 1;
@@ -107,7 +106,7 @@ class PartNumbers {
   /** The start of each part when all calls are sorted by part. The last entry is the end of the last part. */
   starts(): Int32Array {
     const starts = new Int32Array(this.#sizes.length + 1);
-    for (const [part, size] of this.#sizes.entries()) starts[part + 1] = starts[part] + size;
+    this.#sizes.forEach((size, part) => (starts[part + 1] = starts[part] + size));
     return starts;
   }
 }

@@ -246,7 +246,8 @@ export class StateMachine {
     this.#requireAsDeclared(next, state, operationClass, operation);
     this.stepsAsked++;
     this.stepsTaken +=
-      STEPS_OF_ASKING + (sizeOf(operation.argument) + sizeOf(operation.result)) / CHARACTERS_A_STEP;
+      STEPS_OF_ASKING +
+      Math.floor((sizeOf(operation.argument) + sizeOf(operation.result)) / CHARACTERS_A_STEP);
     if (this.stepsAsked <= TWICE_AT_FIRST || this.stepsAsked % TWICE_EVERY === 0) {
       this.#requireSame(next, this.#askModel(state, operation), state, operation);
     }
@@ -344,7 +345,7 @@ export class StateMachine {
   }
 
   #numberIn<Key>(ids: Map<Key, number>, key: Key, state: () => unknown): number {
-    if (typeof key === 'string') this.stepsTaken += key.length / CHARACTERS_A_STEP;
+    if (typeof key === 'string') this.stepsTaken += Math.floor(key.length / CHARACTERS_A_STEP);
     const known = ids.get(key);
     if (known !== undefined) return known;
     const id = this.#states.push(state()) - 1;

@@ -62,7 +62,7 @@ export class StepTable {
   /** The pair's slot, or the empty slot where it belongs. */
   #slotOf(state: number, operationClass: number): number {
     const last = this.#states.length - 1;
-    let slot = (Math.imul(state, 0x9e3779b1) ^ Math.imul(operationClass, 0x85ebca6b)) >>> 0;
+    let slot = Math.imul(state, 0x9e3779b1) ^ Math.imul(operationClass, 0x85ebca6b);
     slot = (slot ^ (slot >>> 15)) & last;
     while (
       this.#states[slot] !== EMPTY &&

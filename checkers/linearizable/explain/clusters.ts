@@ -15,24 +15,27 @@ const NONE = 'none';
 export class Clusters {
   readonly #machine: StateMachine;
   readonly #calls: readonly number[];
-  /** `#values` has the first value of each call. `#parents` is a union-find forest that merges values into clusters. */
+  readonly #classes: Int32Array;
+  /** `#values` has the first value of each class. `#parents` is a union-find forest of the values. */
   readonly #values = new Map<number, string>();
   readonly #parents = new Map<string, string>();
 
   constructor(all: Calls, machine: StateMachine, calls: readonly number[]) {
     this.#machine = machine;
     this.#calls = calls;
-    for (const call of calls) {
-      const [first = NONE, ...others] = this.#concerns(all, call)?.map(canonical) ?? [ALL];
-      this.#values.set(call, first);
-      for (const other of others) this.#unite(first, other);
-    }
+    this.#classes = machine.classesOf(all);
+    calls.forEach((call) => {
+      if (this.#values.has(this.#classes[call])) return;
+      const names = this.#concerns(all, call)?.map(canonical) ?? [ALL];
+      this.#values.set(this.#classes[call], names.at(0) ?? NONE);
+      for (let at = 1; at < names.length; at++) this.#unite(names[0], names[at]);
+    });
     const values = new Set(this.#values.values());
     if (values.has(ALL)) for (const value of values) this.#unite(value, ALL);
   }
 
   of(call: number): string {
-    return this.#find(this.#values.get(call) ?? ALL);
+    return this.#find(this.#values.get(this.#classes[call]) ?? ALL);
   }
 
   /** The clusters as lists of calls, without the clusters that cannot be left out. */

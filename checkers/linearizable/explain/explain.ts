@@ -61,7 +61,9 @@ export class Explainer {
     const prefixes = this.#trials(this.#calls, PREFIX_SHARE * steps);
     const isUsual = algorithm === 'auto' || found.kind === 'monitor';
     const whole = isUsual ? found : (prefixes.decide(this.#calls) ?? found);
-    const prefix = shortestFailingPrefix(this.#calls, whole, (calls) => prefixes.decide(calls));
+    const prefix = shortestFailingPrefix(this.#calls, whole, (calls, verdictOnly) =>
+      prefixes.decide(calls, verdictOnly),
+    );
     const selections = this.#trials(this.#prefixUpTo(prefix.last), prefixes.stepsLeft + CORE_SHARE * steps);
     const core = this.#coreOf(prefix, selections);
     const longest = longestOrder(this.#calls, this.#decider, prefix, {

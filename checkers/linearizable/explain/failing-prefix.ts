@@ -24,7 +24,7 @@ export interface FailingPrefix {
   readonly isExact: boolean;
   /** Contradictions that monitors found in this prefix and in longer ones, the longest prefix first. */
   readonly contradictions: readonly Contradiction[];
-  /** The result for the prefix that ends one return earlier. Undefined if that prefix was not decided. */
+  /** A result whose order gets past all earlier returns. Undefined if there is none. */
   readonly before: Found | undefined;
 }
 
@@ -42,9 +42,9 @@ export function prefixUpTo(calls: Calls, last: number): Calls {
 export function shortestFailingPrefix(
   calls: Calls,
   whole: Found,
-  decide: (prefix: Calls) => Found | undefined,
+  decide: (prefix: Calls, verdictOnly: boolean) => Found | undefined,
 ): FailingPrefix {
-  const returns = orderBy(calls.columns.returned).filter((call) => !calls.hasCrashed(call));
+  const returns = orderBy(calls.columns.returned).subarray(0, calls.completed);
   assert(returns.length > 0, 'a history that fails has a completed call');
   const contradictions: Contradiction[] = [];
   const suspects: number[] = [];
@@ -59,11 +59,11 @@ export function shortestFailingPrefix(
   learn(whole);
   let [passes, fails] = [certainlyPasses(whole, returns), returns.length - 1];
   const undecided: number[] = [];
-  let before: Found | undefined;
+  let before = passes === -1 ? undefined : whole;
   while (fails - passes > 1 && undecided.length < UNDECIDED_MAX) {
     const isOpen = (rank: number): boolean => rank > passes && rank < fails && !undecided.includes(rank);
     const rank = suspects.find(isOpen) ?? (passes + fails) >> 1;
-    const found = decide(prefixUpTo(calls, returns[rank]));
+    const found = decide(prefixUpTo(calls, returns[rank]), rank === passes + 1);
     if (found === undefined) {
       undecided.push(rank);
     } else if (isFailure(found) === true) {

@@ -32,14 +32,16 @@ export function longestOrder(
 ): LongestOrder {
   const { machine } = decider;
   const known = found === undefined ? undefined : orderIn(found);
-  if (known !== undefined && stateAfter(calls, machine, known, limits) !== ILLEGAL) {
+  // A replay takes less time than preparing a search, if the state is one value and cannot grow.
+  const isCheap = machine.model.cell !== undefined && machine.model.foresee === undefined;
+  const steps = isCheap ? Infinity : limits.steps;
+  if (known !== undefined && stateAfter(calls, machine, known, { ...limits, steps }) !== ILLEGAL) {
     return afterOrder(calls, machine, known);
   }
   const picked = callsBefore(calls, machine, last);
   const before = calls.pick(picked);
-  for (const [place, at] of before.columns.returned.entries()) {
-    if (at >= calls.columns.returned[last]) before.columns.returned[place] = NEVER;
-  }
+  const end = calls.columns.returned[last];
+  before.columns.returned.forEach((at, place, returned) => (returned[place] = at < end ? at : NEVER));
   machine.share(calls, before, (place) => picked[place]);
   // If all these calls have an order, a search with a look-ahead finds it soonest. If they have none, a look-ahead
   // would prune the longest order, so the second search runs without it.

@@ -7,6 +7,8 @@ import { NO_VALUE, type Uses } from './uses.ts';
 
 /** A position before every return, for the initial value. */
 const AT_FIRST = -1;
+/** The position of something that has not happened. It is before all others. */
+const NOT_YET = -2;
 
 /**
  * Tracks the latest invocation among the calls that have returned, and the value that this call left or found. Also
@@ -14,15 +16,17 @@ const AT_FIRST = -1;
  */
 class LatestCalls {
   #value = NO_VALUE;
-  #begun = -Infinity;
-  #begunOther = -Infinity;
+  #begun = NOT_YET;
+  #begunOther = NOT_YET;
 
   add(value: number, begun: number): void {
     if (value === NO_VALUE) return;
     if (value === this.#value) {
       this.#begun = Math.max(this.#begun, begun);
     } else if (begun > this.#begun) {
-      [this.#value, this.#begun, this.#begunOther] = [value, begun, this.#begun];
+      this.#begunOther = this.#begun;
+      this.#begun = begun;
+      this.#value = value;
     } else {
       this.#begunOther = Math.max(this.#begunOther, begun);
     }
@@ -52,21 +56,21 @@ export function findBarrier(
 ): number {
   const { invoked, returned } = calls.columns;
   const others = new LatestCalls();
-  const goneSince = new Map<number, number>();
+  const goneSince = new Int32Array(calls.length);
   /** For each value, the last return of a call that leaves it, among the calls invoked so far. */
   const lastLeft = new Map<number, number>([[first, AT_FIRST]]);
-  const lastReturn = (value: number): number => lastLeft.get(value) ?? -Infinity;
+  const lastReturn = (value: number): number => lastLeft.get(value) ?? NOT_YET;
   let position = 0;
-  for (const event of events) {
+  for (let at = 0; at < events.length; at++) {
+    const event = events[at];
     const call = event < 0 ? ~event : event;
     const { needs, leaves } = uses.access(classes[call]);
     if (event >= 0) {
-      if (needs !== NO_VALUE) goneSince.set(call, others.latestBut(needs));
+      if (needs !== NO_VALUE) goneSince[call] = others.latestBut(needs);
       if (leaves !== NO_VALUE) lastLeft.set(leaves, Math.max(lastReturn(leaves), returned[call]));
       continue;
     }
-    if (needs !== NO_VALUE && lastReturn(needs) <= (goneSince.get(call) ?? -Infinity)) return position;
-    goneSince.delete(call);
+    if (needs !== NO_VALUE && lastReturn(needs) <= goneSince[call]) return position;
     others.add(leaves === NO_VALUE ? needs : leaves, invoked[call]);
     position++;
   }

@@ -14,6 +14,9 @@
  *   fewer calls that change the state, has satisfied more pure calls, and has used or hidden every call that the
  *   other has used or hidden. Calls that leave a value that is written once cost nothing: if such a call was used
  *   and its value has been overwritten, all calls that needed the value have seen it.
+ *
+ * The inner loops of the searches avoid `for…of` and array destructuring. A check is often over before V8 has optimized
+ * them, and until then iterators cost more than the work itself.
  */
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import { NONE_USED, NOT_LEFT, type CrashAccounts } from './crashes.ts';
@@ -123,7 +126,8 @@ export class Configuration {
    * optional or change nothing.
    */
   enter(slots: readonly number[]): void {
-    for (const slot of slots) {
+    for (let at = 0; at < slots.length; at++) {
+      const slot = slots[at];
       if (hasBit(this.#open.optional, slot)) setBit(this.hidden, slot);
       else if (this.#open.isPure(slot)) this.#placeIfPure(slot);
       else this.#hideIfIdle(slot);
@@ -152,10 +156,13 @@ export class Configuration {
    */
   compare(words: Int32Array, at: number): Comparison {
     const { used, hidden } = this;
-    let [weaker, stronger] = [true, true];
+    let weaker = true;
+    let stronger = true;
     for (let word = 0; word < used.length; word++) {
-      const [theirUsed, theirHidden] = [words[at + HEADER + word], words[at + HEADER + used.length + word]];
-      const [ownUsed, ownHidden] = [used[word], hidden[word]];
+      const theirUsed = words[at + HEADER + word];
+      const theirHidden = words[at + HEADER + used.length + word];
+      const ownUsed = used[word];
+      const ownHidden = hidden[word];
       if (theirUsed === ownUsed && theirHidden === ownHidden) continue;
       weaker &&= this.#covers(word, theirUsed, theirHidden, ownUsed, ownHidden);
       stronger &&= this.#covers(word, ownUsed, ownHidden, theirUsed, theirHidden);
@@ -172,7 +179,8 @@ export class Configuration {
    * Whether a configuration with masks `a` can do everything that one with masks `b` can. See *dominance* above.
    */
   #covers(word: number, aUsed: number, aHidden: number, bUsed: number, bHidden: number): boolean {
-    const [pure, once] = [this.#open.pure[word], this.#open.once[word]];
+    const pure = this.#open.pure[word];
+    const once = this.#open.once[word];
     if ((aUsed & ~bUsed & ~pure & ~once) !== 0) return false;
     if ((bUsed & ~aUsed & pure) !== 0) return false;
     return ((bUsed | bHidden) & ~(aUsed | aHidden) & ~pure) === 0;
@@ -201,7 +209,7 @@ export class Configuration {
 
   #hideIfIdle(slot: number): void {
     if (!this.#open.isHiding || hasBit(this.used, slot) || hasBit(this.hidden, slot)) return;
-    if (this.#open.step(this.state, this.#open.classAt[slot]) !== this.state) return;
+    if (!this.#open.keeps(this.state, slot)) return;
     setBit(this.hidden, slot);
     this.gained = true;
     this.onIdle?.(slot);
@@ -209,7 +217,7 @@ export class Configuration {
 
   /** Places a pure call eagerly, unless it is not allowed or would rule out some of several possible states. */
   #placeIfPure(slot: number): void {
-    if (this.#machine.step(this.state, this.#open.classAt[slot]) !== this.state) return;
+    if (!this.#open.keeps(this.state, slot)) return;
     setBit(this.used, slot);
     this.gained = true;
     this.onEager?.(slot);

@@ -67,6 +67,10 @@ export class DepthFirst implements Search {
     return this.#entries.bytes + this.#lists.bytes;
   }
 
+  get isDoomed(): boolean {
+    return this.#timeline.ahead.barrier !== Infinity;
+  }
+
   get failedAt(): number | undefined {
     // A relaxed search may get past returns that no order gets past.
     if (this.#decision !== 'not-linearizable' || this.#options.relaxed) return undefined;
@@ -94,12 +98,10 @@ export class DepthFirst implements Search {
 
   /** Makes the entry's next move, or leaves the entry if it has none. */
   #moveOn(entry: number, depth: number): void {
-    const [entries, timeline, configuration, moves] = [
-      this.#entries,
-      this.#timeline,
-      this.#configuration,
-      this.#moves,
-    ];
+    const entries = this.#entries;
+    const timeline = this.#timeline;
+    const configuration = this.#configuration;
+    const moves = this.#moves;
     timeline.moveTo(entries.position[entry]);
     configuration.load(entries.words, entry * entries.stride);
     const last = entries.last[entry];
@@ -117,7 +119,9 @@ export class DepthFirst implements Search {
 
   /** Passes all returns of calls that have taken effect, then enters the configuration unless it can be pruned. */
   #enter(parent: number, via: Via): void {
-    const [timeline, configuration, entries] = [this.#timeline, this.#configuration, this.#entries];
+    const timeline = this.#timeline;
+    const configuration = this.#configuration;
+    const entries = this.#entries;
     while (timeline.response !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
     const { position } = timeline;
     if (timeline.response === NO_CALL && this.#accounts.overdrawn(configuration.account).length > 0) {
@@ -155,7 +159,8 @@ export class DepthFirst implements Search {
 
   /** False if an entry at this position dominates the configuration. Removes dominated entries from the list. */
   #admit(position: number): boolean {
-    const [entries, configuration] = [this.#entries, this.#configuration];
+    const entries = this.#entries;
+    const configuration = this.#configuration;
     const head = this.#lists.get(position, configuration.state);
     if (head === UNASKED) return true;
     let before = NO_ENTRY;

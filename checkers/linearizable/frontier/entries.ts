@@ -63,7 +63,8 @@ export class Entries {
 
   /** Puts the entry at the head of the list for its position and state. */
   linkTo(entry: number, lists: StepTable): void {
-    const [position, state] = [this.position[entry], this.words[entry * this.stride]];
+    const position = this.position[entry];
+    const state = this.words[entry * this.stride];
     const head = lists.get(position, state);
     this.next[entry] = head === UNASKED ? NO_ENTRY : head;
     lists.set(position, state, entry);

@@ -173,7 +173,9 @@ export class Frontier {
     }
     this.#expanded = NOT_BEGUN;
     this.#passed += entries.count;
-    [this.#now, this.#next] = [this.#next, this.#now];
+    const passed = this.#now;
+    this.#now = this.#next;
+    this.#next = passed;
     this.#dropDead();
     return true;
   }
@@ -250,7 +252,8 @@ export class Frontier {
 
   #expand(entry: number, slot: number): void {
     const { entries } = this.#seen;
-    const [trail, last] = [entries.parent[entry], entries.last[entry]];
+    const trail = entries.parent[entry];
+    const last = entries.last[entry];
     this.#configuration.load(entries.words, entry * entries.stride);
     // Move 0 passes the return of a hidden call. `#file` does that, so the loop starts at 1.
     for (let move = 1; move < this.#moves.count; move++) {

@@ -23,7 +23,7 @@ import type { Json } from '../../../harness/base/json.ts';
 import type { Calls } from '../calls.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { findBarrier } from './barrier.ts';
-import { type Use, Uses } from './uses.ts';
+import { NO_VALUE, type Use, Uses } from './uses.ts';
 
 const NO_STATE = -1;
 
@@ -70,6 +70,14 @@ export class LookAhead {
     if (left === undefined || left === use) return true;
     if (position < use.neededUntil) return false;
     return use.changers !== 1 || use.changerClass === operationClass;
+  }
+
+  /** Whether calls of this class certainly need or leave another value than that of the state. */
+  isAboutOther(state: number, operationClass: number): boolean {
+    const value = state === this.#spent ? NO_VALUE : this.#useOf(state)?.value;
+    if (this.#uses === undefined || value === undefined) return false;
+    const { needs, leaves } = this.#uses.access(operationClass);
+    return (needs !== NO_VALUE && needs !== value) || (leaves !== NO_VALUE && leaves !== value);
   }
 
   /** The state, or its representative. Both allow the same orders from this position on. */

@@ -58,9 +58,21 @@ export class OpenCalls {
 
   /** The state after an operation of this class. ILLEGAL if the model or the look-ahead rules it out. */
   step(state: number, operationClass: number): number {
-    const next = this.#machine.step(state, operationClass);
-    if (next === ILLEGAL || this.#ahead === undefined) return next;
-    return this.#ahead.admits(state, operationClass, this.position) ? next : ILLEGAL;
+    if (this.#ahead?.admits(state, operationClass, this.position) === false) return this.#refuse();
+    return this.#machine.step(state, operationClass);
+  }
+
+  /** Whether the call in this slot is allowed in the state and leaves it as it is. */
+  keeps(state: number, slot: number): boolean {
+    const operationClass = this.classAt[slot];
+    const isOther = this.#ahead?.isAboutOther(state, operationClass) === true;
+    return (isOther ? this.#refuse() : this.step(state, operationClass)) === state;
+  }
+
+  /** A step that the look-ahead answers. With unique values, the model would have to compute nearly every one. */
+  #refuse(): number {
+    this.#machine.stepsTaken++;
+    return ILLEGAL;
   }
 
   /** Makes room for this many slots. */
@@ -156,7 +168,7 @@ export class OpenCalls {
     let place = 0;
     while (this.byReturn[place] !== slot) place++;
     this.count--;
-    this.byReturn.copyWithin(place, place + 1, this.count + 1);
+    for (; place < this.count; place++) this.byReturn[place] = this.byReturn[place + 1];
   }
 
   /** Whether an unused call of the same class returns before the call at this place of `byReturn`. */

@@ -80,7 +80,8 @@ class Replay {
 
   /** Makes a move. False if it needs more crashed calls than there are, which can happen after a relaxed search. */
   make(via: Via): boolean {
-    const [timeline, configuration] = [this.#timeline, this.#configuration];
+    const timeline = this.#timeline;
+    const configuration = this.#configuration;
     if (via < PASSED_UNSEEN && !this.#hasCrashed(crashOf(via))) return false;
     if (via === PASSED_UNSEEN) {
       this.#placeHidden(timeline.response, timeline.slot);
@@ -109,14 +110,17 @@ class Replay {
 
   /** Records that the call at `place` overwrote each call that is hidden now but not in the mask `before`. */
   #noteHidden(before: Int32Array, place: number): void {
-    for (const slot of this.#timeline.open.byReturn.subarray(0, this.#timeline.open.count)) {
+    const { byReturn, count } = this.#timeline.open;
+    for (let at = 0; at < count; at++) {
+      const slot = byReturn[at];
       if (!hasBit(before, slot) && hasBit(this.#configuration.hidden, slot))
         this.#hiddenBehind.set(slot, place);
     }
   }
 
   #passAll(): void {
-    const [timeline, configuration] = [this.#timeline, this.#configuration];
+    const timeline = this.#timeline;
+    const configuration = this.#configuration;
     while (timeline.response !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
   }
 

@@ -30,7 +30,7 @@ export class Timeline {
   response = NO_CALL;
   slot = 0;
   /** Slots of the calls invoked since the previous return. Valid only directly after a move forward. */
-  readonly entered: number[] = [];
+  entered: number[] = [];
   /** A call's number for its invocation, and the bitwise complement for its return. */
   readonly #events: Int32Array;
   readonly #classes: Int32Array;
@@ -44,9 +44,10 @@ export class Timeline {
   constructor(calls: Calls, machine: StateMachine, options: TimelineOptions) {
     this.#calls = calls;
     this.#returned = calls.columns.returned;
-    this.#events = eventsOf(calls);
+    const { events, ahead } = prepare(calls, machine, options.lookAhead);
+    this.#events = events;
     this.returns = this.#events.length - calls.length;
-    this.ahead = new LookAhead(calls, machine, this.#events, options.lookAhead);
+    this.ahead = ahead;
     this.#classes = this.ahead.classes;
     this.open = new OpenCalls(machine, options, this.ahead);
     this.#slots = new Int32Array(calls.length);
@@ -79,8 +80,10 @@ export class Timeline {
   #assignSlots(crashCounts: boolean): void {
     const free: number[] = [];
     const indices = new Map<number, number>();
-    let [slots, crashed] = [0, 0];
-    for (const event of this.#events) {
+    let slots = 0;
+    let crashed = 0;
+    for (let at = 0; at < this.#events.length; at++) {
+      const event = this.#events[at];
       if (event < 0) {
         free.push(this.#slots[~event]);
       } else if (this.#returned[event] !== NEVER) {
@@ -97,7 +100,7 @@ export class Timeline {
 
   /** Opens the calls that are invoked before the next return. */
   #enter(): void {
-    this.entered.length = 0;
+    this.entered = [];
     const events = this.#events;
     for (; this.#next < events.length && events[this.#next] >= 0; this.#next++) {
       const event = events[this.#next];
@@ -136,17 +139,32 @@ export class Timeline {
   }
 }
 
+interface Prepared {
+  readonly calls: Calls;
+  readonly lookAhead: boolean;
+  readonly events: Int32Array;
+  readonly ahead: LookAhead;
+}
+
+/** Preparing costs as much as an easy search. So the searches of a race, and the replays of their orders, share it. */
+const lastPrepared = new WeakMap<StateMachine, Prepared>();
+
+function prepare(calls: Calls, machine: StateMachine, lookAhead: boolean): Prepared {
+  const last = lastPrepared.get(machine);
+  if (last?.calls === calls && last.lookAhead === lookAhead) return last;
+  const events = eventsOf(calls);
+  const prepared = { calls, lookAhead, events, ahead: new LookAhead(calls, machine, events, lookAhead) };
+  lastPrepared.set(machine, prepared);
+  return prepared;
+}
+
 /** Invocations and returns in order of time. */
 function eventsOf({ columns: { invoked, returned }, length, completed }: Calls): Int32Array {
-  const positions = new Int32Array(length + completed);
-  const labels = new Int32Array(length + completed);
-  positions.set(invoked);
-  let events = length;
-  for (let call = 0; call < length; call++) {
-    labels[call] = call;
-    if (returned[call] === NEVER) continue;
-    positions[events] = returned[call];
-    labels[events++] = ~call;
+  const byReturn = orderBy(returned);
+  const events = new Int32Array(length + completed);
+  for (let at = 0, call = 0; at < events.length; at++) {
+    const due = byReturn[at - call];
+    events[at] = call < length && invoked[call] <= returned[due] ? call++ : ~due;
   }
-  return orderBy(positions).map((event) => labels[event]);
+  return events;
 }

@@ -73,11 +73,11 @@ export class Uses {
     first.written++;
     first.matters = true;
     let position = 0;
-    for (const event of events) {
+    events.forEach((event) => {
       if (event < 0) position++;
       else uses.#countCall(event, classes[event], position);
-    }
-    for (const use of uses.#uses.values()) uses.#settle(use);
+    });
+    uses.#uses.forEach((use) => uses.#settle(use));
     return uses;
   }
 
@@ -168,7 +168,7 @@ export class Uses {
       next = next.changers === 1 ? this.access(next.changerClass).left : undefined;
     }
     let settledAt = next?.settledAt ?? 0;
-    for (const each of chain.reverse()) {
+    for (let each = chain.pop(); each !== undefined; each = chain.pop()) {
       settledAt = Math.max(settledAt, settledAlone(each));
       each.settledAt = settledAt;
     }

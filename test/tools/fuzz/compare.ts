@@ -39,6 +39,7 @@ export interface Tally {
 interface Way {
   readonly algorithm: Algorithm;
   readonly split: boolean;
+  readonly explain: boolean;
   readonly without: readonly Reduction[];
 }
 
@@ -70,6 +71,8 @@ export async function compare(batch: Batch): Promise<Tally[]> {
       const way = {
         algorithm: tally.algorithm,
         split,
+        // A bare verdict takes shortcuts of its own.
+        explain: number % 5 !== 0,
         without: switchedOff(tally.algorithm, number, random),
       };
       const actual = await verdict(subject, history, way);
@@ -114,7 +117,8 @@ async function verdict(subject: Subject, history: History, way: Way): Promise<An
   try {
     const result = await checkLinearizable(history, { model, init, ...way });
     const { valid, why, keys } = result;
-    if (valid !== 'unknown') return { valid, why: falseEvidence(subject, history, result) ?? '' };
+    if (valid !== 'unknown')
+      return { valid, why: way.explain ? (falseEvidence(subject, history, result) ?? '') : '' };
     const reason = why ?? keys.find((key) => key.valid === 'unknown')?.why ?? 'it does not say why';
     return { valid: undefined, why: reason };
   } catch (error) {

@@ -63,7 +63,7 @@ function orderCalls({ steps, periods, following }: Blocks, blocks: Int32Array): 
 
 function countCalls(periodOf: Int32Array, periods: number): Int32Array {
   const counts = new Int32Array(periods);
-  for (const period of periodOf) if (period !== NONE) counts[period]++;
+  for (let call = 0; call < periodOf.length; call++) if (periodOf[call] !== NONE) counts[periodOf[call]]++;
   return counts;
 }
 

@@ -48,8 +48,10 @@ function findGaps(blocks: Blocks, order: Int32Array): Int32Array | undefined {
   const latest = latestGaps(calls.length, order);
   const byReturn = orderBy(returned);
   const gaps = new Int32Array(misses.length);
-  let [ended, gap] = [0, 0];
-  for (const [at, miss] of misses.entries()) {
+  let ended = 0;
+  let gap = 0;
+  for (let at = 0; at < misses.length; at++) {
+    const miss = misses[at];
     for (; returned[byReturn[ended]] < invoked[miss]; ended++) {
       gap = Math.max(gap, after[byReturn[ended]]);
     }

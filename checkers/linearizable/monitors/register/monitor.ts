@@ -114,7 +114,8 @@ class RegisterReader {
     const { argument, result, returned } = this.#calls.columns;
     const pair = this.#calls.values.at(argument[call]);
     if (!Array.isArray(pair) || pair.length !== 2) return false;
-    const [expected, next] = (pair as readonly Json[]).map((value) => this.#numbers.ofValue(value));
+    const expected = this.#numbers.ofValue(pair[0] as Json);
+    const next = this.#numbers.ofValue(pair[1] as Json);
     this.#value[call] = expected;
     this.#next[call] = next;
     if (result[call] === this.#no) {

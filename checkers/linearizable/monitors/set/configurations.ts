@@ -121,8 +121,9 @@ class Sweep {
     this.#element = element;
     this.#sides = [new Side(element), new Side(element)];
     this.#slots = new Int8Array(element.values.length);
-    const first = { value: element.first, since: START, low: 0, high: 0, crashed: [0, 0] as const };
-    this.#frontier = [{ ...first, chain: undefined }];
+    this.#frontier = [
+      { value: element.first, since: START, low: 0, high: 0, crashed: [0, 0], chain: undefined },
+    ];
   }
 
   run(): Flips {
@@ -191,7 +192,8 @@ class Sweep {
       const slot = this.#slots[call];
       const bit = 1 << (slot % WORD_BITS);
       const chain = { flip: { call, at }, before: from.chain };
-      const [low, high] = slot < WORD_BITS ? [from.low | bit, from.high] : [from.low, from.high | bit];
+      const low = slot < WORD_BITS ? from.low | bit : from.low;
+      const high = slot < WORD_BITS ? from.high : from.high | bit;
       return { value, since: at, low, high, crashed: from.crashed, chain };
     }
     const [outs, ins] = from.crashed;

@@ -17,16 +17,17 @@ export interface SetFunctions {
   readonly contains: readonly string[];
 }
 
-type Kind = keyof SetFunctions;
+const KINDS = ['add', 'remove', 'contains'] as const;
+
+type Kind = (typeof KINDS)[number];
 
 class SetCheck {
   readonly #calls: Calls;
   readonly #kinds: readonly (Kind | undefined)[];
 
-  constructor(calls: Calls, names: SetFunctions) {
-    const kinds = Object.keys(names) as Kind[];
+  constructor(calls: Calls, kinds: ReadonlyMap<string, Kind>) {
     this.#calls = calls;
-    this.#kinds = calls.functions.map((name) => kinds.find((kind) => names[kind].includes(name)));
+    this.#kinds = calls.functions.map((name) => kinds.get(name));
   }
 
   run(isElementFirst: (element: string) => boolean): MonitorVerdict {
@@ -89,12 +90,13 @@ class SetCheck {
  * @example setMonitor({ add: ['add'], remove: ['remove'], contains: ['contains'] })
  */
 export function setMonitor(functions: SetFunctions): Monitor {
+  const kinds = new Map(KINDS.flatMap((kind) => functions[kind].map((name) => [name, kind] as const)));
   return {
     name: 'set-phases',
     check(calls, initial) {
       if (!Array.isArray(initial))
         return { valid: 'inapplicable', why: 'the first state is not a list of elements' };
-      return new SetCheck(calls, functions).run((element) => initial.includes(element));
+      return new SetCheck(calls, kinds).run((element) => initial.includes(element));
     },
   };
 }

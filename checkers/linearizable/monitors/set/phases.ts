@@ -23,12 +23,29 @@ export type Phases =
 
 /** Decides whether suitable phases exist. */
 export function decidePhases(element: ElementCalls): Phases {
+  if (fitsAsInvoked(element)) {
+    return {
+      valid: true,
+      order: () => [...element.required.keys()].filter((call) => element.required[call] === 1),
+    };
+  }
   const found = findFlips(element);
   if ('flips' in found) return { valid: true, order: () => place(element, found.flips()) };
   if (found.exhaustive) return { valid: false, at: found.at };
   const at = reusableFlips(element);
   if (at !== undefined) return { valid: false, at };
   return { valid: 'inapplicable', why: 'too many additions and removals of one element overlap' };
+}
+
+/** Whether the required calls fit in order of invocation. They usually do, because calls on one element rarely meet. */
+function fitsAsInvoked({ first, values, writes, required }: ElementCalls): boolean {
+  let value = first;
+  for (let call = 0; call < values.length; call++) {
+    if (required[call] === 0) continue;
+    if (writes[call] === 1) value = values[call];
+    else if (values[call] !== value) return false;
+  }
+  return true;
 }
 
 /** A linearization: the flips in order, and every other call in the first phase of its value that it meets. */

@@ -1,6 +1,7 @@
 /** The sentence, the figure and the proof for a history without an order. */
 import assert from 'node:assert/strict';
 import { linearizable } from '../../../../../checkers/index.ts';
+import { register } from '../../../../../checkers/models/register.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { randomHistory } from '../../../../tools/fuzz/random-history.ts';
 import { alone, history, TICK } from '../../histories.ts';
@@ -114,7 +115,12 @@ describe('diagnosis of a history without an order', () => {
 
   it('should walk up to the impossible step even if the explanation has too few steps for that', async () => {
     const writes = Array.from({ length: 5000 }, (_, value) => alone(0, 'write', value)).flat();
-    const [problem] = await problemsOf('register', history(...writes, ...read(4998)), { explainMs: 0 });
+    const entries = history(...writes, ...read(4998));
+    // The order of a plain register is replayed whatever the budget.
+    assert.match((await problemsOf('register', entries, { explainMs: 0 }))[0].explanation, /longest order/);
+    const [problem] = await problemsOf({ ...register, foresee: () => ({ admits: () => true }) }, entries, {
+      explainMs: 0,
+    });
     assert.doesNotMatch(problem.explanation, /longest order/);
     assert.match(problem.sentence, /missed write 4999/);
     assert.equal(problem.linearization.order.length, 5000);

@@ -67,12 +67,14 @@ describe('Trials', () => {
 });
 
 describe('Explainer', () => {
-  const { calls, decider, found } = recorded('explained');
-  const explain = (steps: number, remainingMs = 1000) =>
-    new Explainer(calls, decider, { ...LIMITS, steps, remainingMs: () => remainingMs }).failure(
+  const explain = (steps: number, remainingMs = 1000) => {
+    // Each explanation gets its own decider, as in a check, because cached steps cost less.
+    const { calls, decider, found } = recorded('explained');
+    return new Explainer(calls, decider, { ...LIMITS, steps, remainingMs: () => remainingMs }).failure(
       found,
       'auto',
     );
+  };
 
   it('should give less sharp evidence with fewer steps, and say so', () => {
     const best = explain(PLENTY);

@@ -121,7 +121,8 @@ describe('the monitor of an element of a set', () => {
     const clients = Array.from({ length: 70 }, (_, process) => process);
     const f = clients.map(() => random.pick(['add', 'remove']));
     const crowd = [clients.map((process) => begin(process, f[process])), clients.map((p) => end(p, f[p]))];
-    assert.equal(check(...crowd).valid, 'inapplicable');
+    assert.equal(check(...crowd, look(100, f.at(-1) === 'add')).valid, true);
+    assert.equal(check(...crowd, look(100, f.at(-1) !== 'add')).valid, 'inapplicable');
     requireConflict(check(...crowd, whole(99, 'add'), look(100, false)), [70, 71], /must be out/);
   });
 });
