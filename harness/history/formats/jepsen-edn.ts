@@ -3,6 +3,7 @@
  * or one big vector of maps, with or without a tag. The vector may stand in a field such as `:history`.
  */
 import type { Json } from '../../base/json.ts';
+import { EdnReader } from './edn/reader.ts';
 import { writeEdn, writeKeyword } from './edn/writer.ts';
 import { EntriesParser } from './entries/parser.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
@@ -43,7 +44,7 @@ export const jepsenEdn = {
   summary: "Jepsen's history.edn: one map a line, or a vector of maps",
   dialect: 'foreign',
   detect: (head) => /^(\s|,|;[^\n]*\n)*(#[\w.]+\s*)?([[(]\s*)?(#[\w.]+\s*)?\{\s*:/.test(head),
-  parser: (builder): HistoryParser => new EntriesParser('edn', builder),
+  parser: (builder): HistoryParser => new EntriesParser(EdnReader, builder),
   write: (history, options) =>
     history.map((operation, index) => writeLine(operation, index, options)).join(''),
 } as const satisfies HistoryFormat;

@@ -3,6 +3,7 @@
  * keywords become strings, and its sets become {"$set": […]}.
  * The array may stand in a field such as `history`.
  */
+import { JsonReader } from './entries/json-reader.ts';
 import { EntriesParser } from './entries/parser.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { writtenValue } from './independent.ts';
@@ -13,7 +14,7 @@ export const jepsenJson = {
   summary: "Jepsen's operations as JSON: an array, or one after another",
   dialect: 'foreign',
   detect: (head) => /^\s*(\[\s*)?(\{\s*["}]|\])/.test(head),
-  parser: (builder): HistoryParser => new EntriesParser('json', builder),
+  parser: (builder): HistoryParser => new EntriesParser(JsonReader, builder),
   write(history, options) {
     const lines = history.map((operation, index) => {
       const { key, ...rest } = ordered(operation, index);

@@ -94,6 +94,7 @@ export function onlyForm(text: string): Json | undefined {
 }
 
 export class EdnReader extends FormReader {
+  static readonly notation = 'edn';
   #depth = 0;
 
   /** The vector, list or map may have a tag. */

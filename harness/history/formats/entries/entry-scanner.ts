@@ -33,7 +33,7 @@ const OTHER = 1 << FIELDS.length;
 const END = -1;
 
 interface Joint {
-  /** The text as groups of four bytes, followed by the remaining single bytes. */
+  /** The text as groups of four bytes, of which the last two may overlap. A shorter text has single bytes. */
   readonly parts: Int32Array;
   readonly length: number;
   readonly lines: number;
@@ -110,12 +110,15 @@ export class EntryScanner {
     const { bytes, position } = this.cursor;
     const end = position + length;
     if (end > bytes.length) return false;
+    if (length < 4) {
+      for (let at = 0; at < length; at++) if (bytes[position + at] !== parts[at]) return false;
+      return true;
+    }
     const view = this.#view;
-    let at = position;
     let part = 0;
-    for (; at + 4 <= end; at += 4) if (view.getInt32(at, true) !== parts[part++]) return false;
-    for (; at < end; at++) if (bytes[at] !== parts[part++]) return false;
-    return true;
+    for (let at = position; at < end - 4; at += 4)
+      if (view.getInt32(at, true) !== parts[part++]) return false;
+    return view.getInt32(end - 4, true) === parts[part];
   }
 
   #learn(before: Joint): Joint | undefined {
@@ -166,9 +169,12 @@ export class EntryScanner {
 }
 
 function jointOf(text: Buffer, slot: number, slots: readonly number[]): Joint {
-  const groups = Array.from({ length: text.length >> 2 }, (_, group) => text.readInt32LE(4 * group));
+  const group = (_: unknown, at: number): number => text.readInt32LE(Math.min(4 * at, text.length - 4));
   return {
-    parts: Int32Array.of(...groups, ...text.subarray(4 * groups.length)),
+    parts:
+      text.length < 4
+        ? Int32Array.from(text)
+        : Int32Array.from({ length: Math.ceil(text.length / 4) }, group),
     length: text.length,
     lines: text.toString().split('\n').length - 1,
     slot,

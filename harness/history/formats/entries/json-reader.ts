@@ -35,6 +35,8 @@ export function endOf(text: string, start: number): number | 'open' | 'too deep'
 }
 
 export class JsonReader extends FormReader {
+  static readonly notation = 'json';
+
   /** Commas count as blanks, because writers that append entries leave one too many or too few. */
   skip(): number {
     this.match(BETWEEN);

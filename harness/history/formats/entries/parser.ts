@@ -6,24 +6,28 @@
  * decoded text: over a bracket, a comment or an unusual entry.
  */
 import type { HistoryBuilder } from '../builder.ts';
-import { EdnReader } from '../edn/reader.ts';
 import type { HistoryParser } from '../format.ts';
 import { HeldBytes, LENGTH_MAX, type TextBlock } from '../source.ts';
 import { EntryScanner } from './entry-scanner.ts';
-import { newlinesIn, type FormReader } from './form-reader.ts';
-import { endOf, JsonReader } from './json-reader.ts';
+import { newlinesIn, type FormReader, type Malformed } from './form-reader.ts';
+import { endOf } from './json-reader.ts';
 import { hasType, Wrapper } from './wrapper.ts';
 
-const READERS = { json: JsonReader, edn: EdnReader };
 const LINE_END = Buffer.from('\n');
 /** Number of characters that show whether the first map is one entry of several. */
 const HEAD_LENGTH = 1 << 14;
 const HUGE_BYTES = 1 << 24;
 
+/** The class of a notation's complete reader. */
+interface ReaderClass {
+  readonly notation: 'json' | 'edn';
+  new (text: string, malformed: Malformed): FormReader;
+}
+
 export type EntrySink = Pick<HistoryBuilder, 'source' | 'add' | 'note' | 'noteTorn'>;
 
 export class EntriesParser implements HistoryParser {
-  readonly #notation: keyof typeof READERS;
+  readonly #Reader: ReaderClass;
   readonly #sink: EntrySink;
   readonly #scanner: EntryScanner;
   readonly #held = new HeldBytes();
@@ -40,10 +44,10 @@ export class EntriesParser implements HistoryParser {
   #openLine = 1;
   #wrapper: Wrapper | undefined;
 
-  constructor(notation: keyof typeof READERS, sink: EntrySink) {
-    this.#notation = notation;
+  constructor(Reader: ReaderClass, sink: EntrySink) {
+    this.#Reader = Reader;
     this.#sink = sink;
-    this.#scanner = new EntryScanner(notation);
+    this.#scanner = new EntryScanner(Reader.notation);
   }
 
   take({ bytes, torn, continues }: TextBlock): void {
@@ -75,7 +79,7 @@ export class EntriesParser implements HistoryParser {
       this.#sink.noteTorn(this.#line);
     }
     if (this.#close === undefined) return;
-    if (this.#notation === 'edn' || this.#wrapper !== undefined) {
+    if (this.#Reader.notation === 'edn' || this.#wrapper !== undefined) {
       throw this.#sink.source.malformed(
         this.#openLine,
         `expected a closing ${this.#close}: it is never closed`,
@@ -116,9 +120,7 @@ export class EntriesParser implements HistoryParser {
     const isAscii = text.length === bytes.length - this.#offset;
     const linesBefore = this.#line - 1;
     const { source } = this.#sink;
-    const reader = new READERS[this.#notation](text, (line, why) =>
-      source.malformed(linesBefore + line, why),
-    );
+    const reader = new this.#Reader(text, (line, why) => source.malformed(linesBefore + line, why));
     try {
       for (let start = 0; reader.skip() < text.length; start = reader.position) {
         if (reader.position === start) this.#step(reader);
@@ -166,7 +168,7 @@ export class EntriesParser implements HistoryParser {
 
   /** An entry may have a list such as `ops` too. Unlike a wrapper, it has a type or is followed by others. */
   #beginsWithEntry(head: string): boolean {
-    const reader = new READERS[this.#notation](head, (_, why) => new SyntaxError(why));
+    const reader = new this.#Reader(head, (_, why) => new SyntaxError(why));
     try {
       return hasType(reader.form()) || reader.skip() < head.length;
     } catch {

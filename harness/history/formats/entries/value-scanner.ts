@@ -47,7 +47,10 @@ for (const [characters, classes] of [
 }
 
 /** Short strings by hash. Functions, nodes and keys occur again and again. */
-const CACHE = new Array<string>(1 << 14).fill('');
+const CACHE_BITS = 12;
+const CACHE = new Array<string>(1 << CACHE_BITS).fill('');
+/** The last eight bytes of each cached string, as two numbers. They identify a shorter string without a second pass. */
+const ENDINGS = new Int32Array(2 << CACHE_BITS);
 const CACHED_LENGTH_MAX = 40;
 /** Words that checkers compare often. V8 compares literals by address, and other strings by their characters. */
 const LITERALS = new Map(
@@ -114,6 +117,7 @@ export class ValueScanner {
   #list(close: number, depth: number, held: number): Json[] | undefined {
     const { bytes } = this;
     const items = this.#items;
+    const separator = this.#isEdn ? SPACE : COMMA;
     let end = held;
     this.position += 1;
     for (let code = this.#skip(this.#blank); code !== close;) {
@@ -121,7 +125,13 @@ export class ValueScanner {
       const item = code >= ZERO && code <= NINE ? this.#number() : this.value(depth, end);
       if (item === undefined) return undefined;
       items[end++] = item;
-      if (bytes[this.position] === close) break;
+      const behind = bytes[this.position];
+      if (behind === close) break;
+      code = bytes[this.position + 1];
+      if (behind === separator && code > COMMA && code !== close) {
+        this.position += 1;
+        continue;
+      }
       code = this.#skip(this.#blank);
       if (this.#isEdn || code === close) continue;
       if (code !== COMMA) return undefined;
@@ -130,8 +140,7 @@ export class ValueScanner {
       if (code === close) return undefined;
     }
     this.position += 1;
-    // The steps of transactions have three items, and a literal is faster than `slice`.
-    return end - held === 3 ? [items[held], items[held + 1], items[held + 2]] : items.slice(held, end);
+    return listOf(items, held, end);
   }
 
   #set(depth: number, held: number): Json | undefined {
@@ -193,6 +202,11 @@ export class ValueScanner {
     const start = this.position + 1;
     const short = this.#short(start, IN_STRING);
     if (short !== undefined && bytes[this.position++] === QUOTE) return short;
+    return this.#otherString(start);
+  }
+
+  #otherString(start: number): string | undefined {
+    const { bytes } = this;
     const end = bytes.indexOf(QUOTE, start);
     if (end === -1) return undefined;
     this.position = end + 1;
@@ -204,21 +218,38 @@ export class ValueScanner {
   #short(start: number, inside: number): string | undefined {
     const { bytes } = this;
     let end = start;
-    let hash = 0;
+    let high = 0;
+    let low = 0;
     for (let code = bytes[end]; (CLASSES[code] & inside) !== 0; code = bytes[++end]) {
       if (end - start === CACHED_LENGTH_MAX) return undefined;
-      hash = (31 * hash + code) & 0xffffff;
+      high = (high << 8) | (low >>> 24);
+      low = (low << 8) | code;
     }
     this.position = end;
-    const slot = hash & (CACHE.length - 1);
-    const cached = CACHE[slot];
-    if (cached.length === end - start) {
-      let at = start;
-      while (at < end && bytes[at] === cached.charCodeAt(at - start)) at += 1;
-      if (at === end) return cached;
-    }
-    const text = bytes.toString('latin1', start, end);
-    CACHE[slot] = LITERALS.get(text) ?? text;
-    return CACHE[slot];
+    const slot = Math.imul(low ^ Math.imul(high, 31), 0x61c88647) >>> (32 - CACHE_BITS);
+    if (end - start < 8 && ENDINGS[2 * slot] === high && ENDINGS[2 * slot + 1] === low) return CACHE[slot];
+    ENDINGS[2 * slot] = high;
+    ENDINGS[2 * slot + 1] = low;
+    return cached(slot, bytes, start, end);
   }
+}
+
+/** Tuples and transactions are short, and a literal is much faster than `slice`. */
+function listOf(items: readonly Json[], at: number, end: number): Json[] {
+  if (end - at === 3) return [items[at], items[at + 1], items[at + 2]];
+  if (end - at === 2) return [items[at], items[at + 1]];
+  return end - at === 4 ? [items[at], items[at + 1], items[at + 2], items[at + 3]] : items.slice(at, end);
+}
+
+function cached(slot: number, bytes: Buffer, start: number, end: number): string {
+  const known = CACHE[slot];
+  if (known.length === end - start) {
+    let at = start;
+    while (at < end && bytes[at] === known.charCodeAt(at - start)) at += 1;
+    if (at === end) return known;
+  }
+  const text = bytes.toString('latin1', start, end);
+  // None of the literals ends in a digit, as most unique values do.
+  CACHE[slot] = bytes[end - 1] > NINE ? (LITERALS.get(text) ?? text) : text;
+  return CACHE[slot];
 }

@@ -37,7 +37,11 @@ export class Wrapper {
       if (isType(name, value)) return undefined;
       before.push([name, value]);
     }
-    return undefined;
+    const unknown = before.find(([, value]) => Array.isArray(value) && value.some(hasType));
+    if (unknown === undefined) return undefined;
+    throw reader.fail(
+      `if the field ${JSON.stringify(unknown[0])} holds the operations, rename it to "history"`,
+    );
   }
 
   static #at(reader: FormReader, name: string): Wrapper | undefined {

@@ -68,8 +68,10 @@ export const WORKLOADS: readonly Workload[] = [
 
 // prettier-ignore
 const ATOMS: readonly Json[] = [
-  null, true, false, 0, -1, 7, 0.5, -2.5e-7, 2 ** 31, 2 ** 53, 1e300, '', 'r', 'ok', 'nemesis', ':a', 'Aa', 'BB', '12',
+  null, true, false, 0, -1, 7, 0.5, -2.5e-7, 2 ** 31, 2 ** 53, 1e300, '', 'r', 'ok', 'nemesis', ':a', '12',
   'constructor', '__proto__', 'a"b\\', '}\u00a0{', 'größer 𝄞', 'x'.repeat(50), '2024-05-01T10:00:00Z',
+  // These end alike, so they meet in the scanner's cache.
+  'same end', 'a same end', 'b same end',
 ];
 
 export function anyValue(random: Random, depth = 2): Json {

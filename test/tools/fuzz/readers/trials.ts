@@ -6,9 +6,9 @@ import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 import type { Random } from '../../../../harness/base/random.ts';
 import { checkFile } from '../../../../harness/cli/check/questions.ts';
 import { atLength } from '../../../../harness/cli/check/words.ts';
-import { onlyForm } from '../../../../harness/history/formats/edn/reader.ts';
+import { EdnReader, onlyForm } from '../../../../harness/history/formats/edn/reader.ts';
 import { EntryScanner } from '../../../../harness/history/formats/entries/entry-scanner.ts';
-import { parseExact } from '../../../../harness/history/formats/entries/json-reader.ts';
+import { JsonReader, parseExact } from '../../../../harness/history/formats/entries/json-reader.ts';
 import { EntriesParser } from '../../../../harness/history/formats/entries/parser.ts';
 import { formats } from '../../../../harness/history/formats/read.ts';
 import { HistorySource } from '../../../../harness/history/formats/source.ts';
@@ -92,7 +92,7 @@ interface Split {
 export function split(notation: Notation, text: string, blockBytes?: number): Split {
   const found: Split = { entries: [], lines: [], remarks: [] };
   const source = new HistorySource('h', Buffer.from(text), blockBytes);
-  const parser = new EntriesParser(notation, {
+  const parser = new EntriesParser(notation === 'json' ? JsonReader : EdnReader, {
     source,
     add(entry, line) {
       found.entries.push(entry);

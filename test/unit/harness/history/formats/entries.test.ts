@@ -31,6 +31,13 @@ for (const notation of ['json', 'edn'] as const) {
       }
     });
 
+    it('should be refused in a field with an unknown name', () => {
+      assert.match(
+        refusal(write({ errors: LIST })),
+        /^h:1: if the field "errors" .* rename it to "history"$/,
+      );
+    });
+
     it('should be refused if two lists could be meant', () => {
       const calls = [{ op: 'put', start: 1, end: 2 }];
       const maps: Json[] = [
