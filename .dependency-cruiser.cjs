@@ -21,6 +21,7 @@ const LAYERS = {
   'harness/cli': 'common pages shrink search',
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate',
+  'harness/history/formats': 'entries',
   'harness/outside': 'pods',
   'harness/run': 'faults',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
