@@ -46,7 +46,9 @@ function ownModules(entry) {
 
 /** An `import` would load a part of Node.js with all that it offers, even if no check ever needs it. */
 function withLateBuiltins(source) {
-  return source.replaceAll(
+  // Commander needs this module only for commands that are programs of their own.
+  const needed = source.replace("import childProcess from 'node:child_process';", '');
+  return needed.replaceAll(
     /^import (\w+|\{[^}]*\}) from ('node:.*');/gm,
     (_, names, from) =>
       `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule(${from});`,
