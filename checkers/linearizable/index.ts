@@ -36,7 +36,6 @@ export type {
   OperationEvidence,
   StuckEvidence,
 } from './result.ts';
-export { problemOf, summaryOf, wrongKeys } from './result.ts';
 export type { Progress } from './parts.ts';
 export { algorithms } from './search.ts';
 export type { Algorithm, Reduction } from './search.ts';
