@@ -35,6 +35,28 @@ export function guarded<T>(
   }
 }
 
+/**
+ * Adds the index of the operation to a model's refusal. Models do not know where their operations come from, so this
+ * looks for one that the model refuses in the same words. Any other error is returned as it is.
+ */
+export function withPlace(
+  error: unknown,
+  { model, init }: { readonly model: Model; readonly init?: Json | undefined },
+  operations: Iterable<ModelOperation & { readonly invoked: number }>,
+): unknown {
+  if (!(error instanceof UsageError)) return error;
+  const state = guarded(model, 'init', undefined, () => model.init(init));
+  for (const operation of operations) {
+    try {
+      model.step(state, operation);
+    } catch (refusal) {
+      if (!(refusal instanceof UsageError && error.message.startsWith(refusal.message))) continue;
+      return new UsageError(`operation ${operation.invoked}: ${error.message}`, { cause: error });
+    }
+  }
+  return error;
+}
+
 function asText({ f, argument, result, key }: ModelOperation): string {
   const fields: Record<string, Json> = { f, argument };
   if (result !== undefined) fields['result'] = result;

@@ -6,7 +6,14 @@
  * Elements never change, so a read shows the order of all earlier appends to its list.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import {
+  canonical,
+  equal,
+  isJsonObject,
+  ownField,
+  type Json,
+  type JsonObject,
+} from '../../harness/base/json.ts';
 import { multiListMonitor } from '../linearizable/monitors/multi-list/monitor.ts';
 import { foreseeGrowth } from './growing.ts';
 import { show } from '../../harness/history/words.ts';
@@ -82,7 +89,7 @@ export const multiList = defineModel<JsonObject>({
   step(lists, operation) {
     let next = lists;
     for (const { kind, list, value } of transaction(operation)) {
-      const held = (next[list] ?? []) as readonly Json[];
+      const held = (ownField(next, list) ?? []) as readonly Json[];
       if (kind === 'append') next = { ...next, [list]: [...held, value] };
       else if (operation.result !== undefined && !equal(held, value ?? [])) return undefined;
     }

@@ -5,7 +5,14 @@
  * The steps are Jepsen's: `["read", key, value]` and `["write", key, value]`, or `r` and `w` for short.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import {
+  canonical,
+  equal,
+  isJsonObject,
+  ownField,
+  type Json,
+  type JsonObject,
+} from '../../harness/base/json.ts';
 import { unwrittenMonitor, type RegisterStep } from '../linearizable/monitors/unwritten.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
@@ -48,7 +55,8 @@ export const multiRegister = defineModel<JsonObject>({
     let next = registers;
     for (const { kind, register, value } of transaction(operation)) {
       if (kind === 'write') next = { ...next, [register]: value };
-      else if (operation.result !== undefined && !equal(next[register] ?? null, value)) return undefined;
+      else if (operation.result !== undefined && !equal(ownField(next, register) ?? null, value))
+        return undefined;
     }
     return next;
   },

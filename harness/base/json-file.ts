@@ -41,7 +41,11 @@ export function readJson(file: string, name = file): unknown {
  * The value of a user's text, or the result of `otherwise` if the text is no JSON. Throws a UsageError if the value is
  * nested so deeply that it would overflow the stack of the code that uses it.
  */
-export function parseJson(text: string, name: string, otherwise: (error: unknown) => Json): Json {
+export function parseJson<Other>(
+  text: string,
+  name: string,
+  otherwise: (error: unknown) => Other,
+): Json | Other {
   let value: Json;
   try {
     value = JSON.parse(text) as Json;

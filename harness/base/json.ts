@@ -158,3 +158,8 @@ type Defined<T> = { [Field in keyof T]?: Exclude<T[Field], undefined> };
 export function defined<T extends object>(fields: T): Defined<T> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Defined<T>;
 }
+
+/** The field with a name that a user chose. A name such as `constructor` must not find what all objects inherit. */
+export function ownField(object: JsonObject, name: string): Json | undefined {
+  return Object.hasOwn(object, name) ? object[name] : undefined;
+}

@@ -9,6 +9,7 @@ import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
 import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT } from '../../base/errors.ts';
+import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { formats } from '../../history/formats/read.ts';
@@ -18,7 +19,7 @@ import { optionsOf, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from './question.ts';
 import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from './questions.ts';
 import { requireModel } from './source.ts';
-import { atLength, briefly, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
+import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
 
 const examples = (): string => `
 Examples:
@@ -208,9 +209,8 @@ interface Style {
 }
 
 function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVerdict {
-  const columns = process.stdout.isTTY ? process.stdout.columns : Number(process.env['COLUMNS']);
   // Programs parse the one-line results of several files, so these are never wrapped.
-  const width = isOne && Number.isInteger(columns) && columns > 0 ? columns : Infinity;
+  const width = (isOne ? knownWidth() : undefined) ?? Infinity;
   const write = (value: unknown, text: () => string): void =>
     void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {
@@ -218,6 +218,11 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVe
     process.stderr.write(`splitbrain: ${error.message}\n`);
     if (isJson) write({ path, error: error.message }, () => '');
     return { path, valid: undefined };
+  }
+  if (outcome.kind === 'ended') {
+    const { path, summary } = outcome;
+    write({ path, valid: 'unknown', summary }, () => endedWords(path, summary, isOne));
+    return { path, valid: 'unknown' };
   }
   if (outcome.kind === 'run') {
     const { rechecked, text } = outcome;

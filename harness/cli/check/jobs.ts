@@ -5,7 +5,6 @@
 import { existsSync } from 'node:fs';
 import type { Progress } from '../../../checkers/index.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
-import { LIMITS, within } from '../../base/limits.ts';
 import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/memory.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { moduleBeside } from '../../base/module-url.ts';
@@ -22,6 +21,8 @@ import type { CheckMessage, CheckOrder } from './worker.ts';
 export type CheckOutcome =
   | { readonly kind: 'history'; readonly checked: Checked }
   | { readonly kind: 'run'; readonly rechecked: Rechecked; readonly text: string }
+  /** The verdict is unknown, and perhaps even the format and the question. */
+  | { readonly kind: 'ended'; readonly path: string; readonly summary: string }
   | { readonly kind: 'error'; readonly path: string; readonly error: UsageError };
 
 export interface JobOptions {
@@ -34,7 +35,6 @@ export interface JobOptions {
 /** Does all jobs. Rejects only for a failure of the harness. */
 export async function runJobs(jobs: readonly CheckJob[], how: JobOptions): Promise<void> {
   const { options, progress, onOutcome } = how;
-  within(LIMITS.duration, '--timeout', options.timeoutMs, 'more');
   const outcomes = new Map<number, CheckOutcome>();
   let next = 0;
   let due = 0;
@@ -78,23 +78,11 @@ async function settle(
       checkFile(path, options, { onProgress: progress.reporter(path) }));
     return { kind, checked };
   } catch (error) {
-    if (tellsOfMemory(error)) return outOfMemory(path);
+    if (tellsOfMemory(error))
+      return { kind: 'ended', path, summary: `Undecided: the check ended early: ${OUT_OF_MEMORY}.` };
     if (!(error instanceof UsageError)) throw error;
     return { kind: 'error', path, error: naming(path, error) };
   }
-}
-
-/** Neither the format nor the question may be known yet. So the outcome brings its own words, as that of a run does. */
-function outOfMemory(path: string): CheckOutcome {
-  const summary = `Undecided: the check ended early: ${OUT_OF_MEMORY}.`;
-  const valid = 'unknown';
-  const checks = [{ checker: OUT_OF_MEMORY, valid, summary, problems: [], tookMs: 0 }] as const;
-  const rechecked = { path, directory: path, valid, summary, checks, claims: [], notes: [] } as const;
-  return {
-    kind: 'run',
-    rechecked,
-    text: `${path === STANDARD_INPUT ? 'standard input' : path}: ${valid}\n  ${summary}`,
-  };
 }
 
 /** Adds the file's path to an error. The model that threw the error does not know the path. */

@@ -6,6 +6,7 @@ import { levelNamed } from '../../../checkers/isolation/level-names.ts';
 import { levels as isolationLevels, type Level } from '../../../checkers/isolation/levels.ts';
 import { listWords } from '../../base/words.ts';
 import { didYouMean, UsageError } from '../../base/errors.ts';
+import { LIMITS, within } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { formatNamed } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
@@ -232,7 +233,7 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
 
 function durationOf(flag: string, text: string): number {
   const ms = parseDuration(text);
-  if (ms !== undefined) return ms;
+  if (ms !== undefined) return within(LIMITS.duration, flag, ms, text);
   throw new UsageError(`${flag}: "${text}" is not a duration; expected for example 500ms, 30s or 2m`);
 }
 

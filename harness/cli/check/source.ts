@@ -10,6 +10,7 @@ import type { ModelSource } from '../../../checkers/index.ts';
 import { models } from '../../../checkers/models/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
+import { parseJson } from '../../base/json-file.ts';
 import type { LeftOut, Validity } from '../../history/checker.ts';
 import { onlyForm } from '../../history/formats/edn/reader.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -224,11 +225,7 @@ function typedValue(text: string, format: FormatName): Json {
 }
 
 function jsonIn(text: string): Json | undefined {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return undefined;
-  }
+  return parseJson(text, '--init or --only-key', () => undefined);
 }
 
 /** Throws a UsageError if the text only begins like a composite value: `{"x":` is a typing mistake. */

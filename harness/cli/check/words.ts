@@ -38,13 +38,14 @@ function examinedLines({ valid, examined }: Checked): readonly string[] {
   return [`Judged: ${judgedWords(examined)}. Left out: ${leftOutWords(leftOut) || 'nothing'}.`];
 }
 
+const titleOf = (path: string): string => (path === STANDARD_INPUT ? 'standard input' : path);
+
 /** One history with its evidence. `witness`: the user asked for an order of the operations. */
 export function atLength(checked: Checked, witness = false): string {
   const { valid, notes } = checked;
-  const path = checked.path === STANDARD_INPUT ? 'standard input' : checked.path;
   const words = wordsOf(checked, witness);
   return [
-    `${path}: ${verdict(adjectiveOf(checked), valid)}`,
+    `${titleOf(checked.path)}: ${verdict(adjectiveOf(checked), valid)}`,
     `  ${words.summary}`,
     `  ${words.measured}`,
     ...examinedLines(checked).map((line) => `  ${line}`),
@@ -66,6 +67,11 @@ export function runBriefly({ directory, valid, checks }: Rechecked): string {
   const wrong = checks.filter((check) => check.valid !== true).map(({ checker }) => checker);
   const what = wrong.length === 0 ? `${checks.length} checkers` : wrong.join(', ');
   return line(RUN_WORDS[`${valid}`], directory, `(${what})`);
+}
+
+/** A check that ended without a result. `isOne`: no other file is checked. */
+export function endedWords(path: string, summary: string, isOne: boolean): string {
+  return isOne ? `${titleOf(path)}: unknown\n  ${summary}` : line('unknown', path, summary);
 }
 
 /** Aligns the lines of runs with those of histories that were checked for linearizability. */

@@ -3,6 +3,7 @@
  * overwrites the live line; other outputs repeat it every few seconds. Progress goes to standard error, so standard
  * output holds only results.
  */
+import { knownWidth } from '../../base/shell.ts';
 import { fromHere } from '../../base/shell.ts';
 import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
 import { printable } from '../../base/words.ts';
@@ -16,12 +17,6 @@ const CLEAR_LINE = '\r\u001b[2K';
 /** Whether to colour standard output: only on a terminal, and not if NO_COLOR is set. */
 export function useColour(): boolean {
   return process.stdout.isTTY && process.env['NO_COLOR'] === undefined;
-}
-
-/** Columns of the terminal. Other outputs have a width only if COLUMNS names one. */
-export function knownWidth(): number | undefined {
-  const columns = process.stdout.isTTY ? process.stdout.columns : Number(process.env['COLUMNS']);
-  return Number.isInteger(columns) && columns > 0 ? columns : undefined;
 }
 
 export function terminalWidth(): number {

@@ -9,7 +9,8 @@
 import { UsageError } from '../../base/errors.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
-import { EdnEntries } from './edn/entries.ts';
+import { EdnReader } from './edn/reader.ts';
+import { EntriesParser } from './entries/parser.ts';
 import { writeEdn } from './edn/writer.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { pairCalls, type History, type Operation } from '../operation.ts';
@@ -55,10 +56,11 @@ export const porcupineKv = {
   dialect: 'foreign',
   detect: (head) => /^\s*\{:process \d+, :type :\w+, :f :(get|put|append), :key "/.test(head),
   parser: (builder): HistoryParser =>
-    new EdnEntries(
-      builder.source,
-      (entry, line) => add(entry, line, builder),
-      (line) => builder.noteTorn(line),
-    ),
+    new EntriesParser(EdnReader, {
+      source: builder.source,
+      add: (entry, line) => add(entry, line, builder),
+      note: (sentence) => builder.note(sentence),
+      noteTorn: (line) => builder.noteTorn(line),
+    }),
   write,
 } as const satisfies HistoryFormat;

@@ -18,6 +18,8 @@ import { hashRing } from './hash-ring.ts';
 import { isolation } from './checkers/isolation.ts';
 import { weakIsolation } from './checkers/isolation-weak.ts';
 import { linearizable } from './checkers/linearizable.ts';
+import { reading } from './checkers/reading.ts';
+import { start } from './checkers/start.ts';
 import { links } from './links.ts';
 import { logWrites } from './log-writes.ts';
 import { moves } from './moves.ts';
@@ -35,6 +37,8 @@ const benchmarks = [
   ...linearizable,
   isolation,
   weakIsolation,
+  reading,
+  start,
   links,
   simulator,
   exploration,

@@ -38,7 +38,13 @@ export class Wrapper {
       before.push([name, value]);
     }
     const unknown = before.find(([, value]) => Array.isArray(value) && value.some(hasType));
-    if (unknown === undefined) return undefined;
+    if (unknown === undefined) {
+      const isEmpty = before.some(
+        ([name, value]) => name === 'history' && Array.isArray(value) && value.length === 0,
+      );
+      if (isEmpty) throw reader.fail('the field "history" holds no operations; expected at least one');
+      return undefined;
+    }
     throw reader.fail(
       `if the field ${JSON.stringify(unknown[0])} holds the operations, rename it to "history"`,
     );

@@ -38,6 +38,10 @@ for (const notation of ['json', 'edn'] as const) {
       );
     });
 
+    it('should be refused if the list is empty', () => {
+      assert.match(refusal(write({ history: [] })), /^h:1: the field "history" holds no operations/);
+    });
+
     it('should be refused if two lists could be meant', () => {
       const calls = [{ op: 'put', start: 1, end: 2 }];
       const maps: Json[] = [
