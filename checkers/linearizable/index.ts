@@ -16,7 +16,7 @@ import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { worst, type Checker, type Validity, type Verdict } from '../../harness/history/checker.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { guarded, ModelError } from '../models/guard.ts';
+import { guarded, ModelError, withPlace, type PlacedOperation } from '../models/guard.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
@@ -153,7 +153,11 @@ async function searchHistory(
   guarded(model, 'init', undefined, () => model.init(init));
   const parts = partsOf(await record(history), model, options);
   const settings = { algorithm, init, memoryBytes, witness, explain, explainMs, without };
-  const outcomes = await searchParts(parts, { loaded, settings, timeoutMs, threads, onProgress });
+  const outcomes = await searchParts(parts, { loaded, settings, timeoutMs, threads, onProgress }).catch(
+    (error: unknown) => {
+      throw withPlace(error, { model, init }, operationsIn(parts));
+    },
+  );
   const keys = parts.map((part, position) => keyResult(model, part, outcomes[position]));
   return {
     valid: worst(keys.map((key) => key.valid)),
@@ -174,9 +178,20 @@ function record(history: HistorySource): Calls | Promise<Calls> {
 function partsOf(recorded: Calls, model: Model, options: CheckOptions): Part[] {
   const { split = true, without = [], algorithm = DEFAULT_ALGORITHM } = options;
   requireKnown(recorded, model);
-  const calls = without.includes('silent') ? recorded : withoutSilent(recorded, model);
-  const isProduct = algorithm === 'auto' && model.perKey !== undefined;
-  return split || isProduct ? splitCalls(calls, model) : [{ key: undefined, calls }];
+  try {
+    const calls = without.includes('silent') ? recorded : withoutSilent(recorded, model);
+    const isProduct = algorithm === 'auto' && model.perKey !== undefined;
+    return split || isProduct ? splitCalls(calls, model) : [{ key: undefined, calls }];
+  } catch (error) {
+    throw withPlace(error, { model, init: options.init }, operationsIn([{ calls: recorded }]));
+  }
+}
+
+function* operationsIn(parts: readonly Pick<Part, 'calls'>[]): Generator<PlacedOperation, void> {
+  for (const { calls } of parts) {
+    for (const [call, invoked] of calls.columns.invoked.entries())
+      yield { ...calls.operation(call), invoked };
+  }
 }
 
 /** A checker for workloads: `linearizable('kv')`. Each key that is not linearizable is a problem. */

@@ -35,6 +35,8 @@ export function guarded<T>(
   }
 }
 
+export type PlacedOperation = ModelOperation & { readonly invoked: number };
+
 /**
  * Adds the index of the operation to a model's refusal. Models do not know where their operations come from, so this
  * looks for one that the model refuses in the same words. Any other error is returned as it is.
@@ -42,7 +44,7 @@ export function guarded<T>(
 export function withPlace(
   error: unknown,
   { model, init }: { readonly model: Model; readonly init?: Json | undefined },
-  operations: Iterable<ModelOperation & { readonly invoked: number }>,
+  operations: Iterable<PlacedOperation>,
 ): unknown {
   if (!(error instanceof UsageError)) return error;
   const state = guarded(model, 'init', undefined, () => model.init(init));

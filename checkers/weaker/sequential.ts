@@ -13,7 +13,7 @@ import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
-import { guarded, ModelError } from '../models/guard.ts';
+import { guarded, ModelError, withPlace } from '../models/guard.ts';
 import { show } from '../../harness/history/words.ts';
 import type { Model } from '../models/model.ts';
 import { countObserving, examinedAnswers } from '../models/observing.ts';
@@ -212,7 +212,7 @@ export function checkSequential(history: History, options: SequentialOptions): S
     if (failing !== undefined) return concluded(failing.found, failing.key);
     return concluded(decide(calls, options, within(timeoutMs)), null);
   } catch (error) {
-    if (!(error instanceof ModelError)) throw error;
+    if (!(error instanceof ModelError)) throw withPlace(error, options, calls);
     return concluded({ ...NOTHING_FOUND, why: error.message }, null);
   }
 }

@@ -2,7 +2,7 @@
  * Finds a read of a value that no operation wrote and that the register did not start with. No linearization can
  * explain such a read, but a search would find that out only after trying every order. This monitor decides only that.
  */
-import { canonical, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { canonical, ownField, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import type { ModelOperation } from '../../models/operation.ts';
 import type { Calls } from '../calls.ts';
 import type { Monitor, MonitorVerdict } from './monitor.ts';
@@ -35,7 +35,7 @@ function decide(
     for (const step of own) {
       const { kind, register, value } = step;
       if (kind === 'write' || written.has(nameOf(step))) continue;
-      if (canonical(initial[register] ?? null) === canonical(value)) continue;
+      if (canonical(ownField(initial, register) ?? null) === canonical(value)) continue;
       const reason = `${register} was never ${canonical(value)}: no operation wrote it`;
       return { valid: false, conflict: [call], reason };
     }

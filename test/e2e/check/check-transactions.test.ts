@@ -240,6 +240,17 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [edn(...WIDE, ...readAll()), '', 0],
     [edn(...WIDE, ...readAll(7)), '', 1, /\n {2}T1 .* r 0 → \[1\], r 7 → \[\], … 998 more\n/],
   ],
+  'keys with names that all objects have': [
+    [edn(...GOOD).replaceAll(':x', ':constructor'), '--model multi-list', 0],
+    [edn(...SKEW).replaceAll(':x', ':__proto__'), '--model multi-list', 1],
+    [edn(...readOf('nil'), ...WRITE).replaceAll(':x', ':constructor'), '--model multi-register', 0],
+    [edn(...WRITE, ...readOf('nil')).replaceAll(':x', ':constructor'), '--model multi-register', 1],
+  ],
+  "a model's refusal, and name the operation": [
+    [edn(...GOOD, ...WRITE), '--model multi-list', 254, /x: operation 6: txn takes a list/],
+    [edn(...GOOD, ...crashed('[[:w :x 1]]')), '--model multi-list', 254, /x: operation 6: txn takes a list/],
+    [edn(...GOOD, ...WRITE), '--model multi-list --consistency sequential', 254, /x: operation 6: txn takes/],
+  ],
   'options for single operations, or say what to do instead': [
     [edn(...GOOD), '--model multi-list', 0, /: linearizable\n/],
     [edn(...SKEW), '--model multi-list', 1],

@@ -3,7 +3,8 @@
  * if that is known. The length follows from the transaction's own reads, or from the place of its elements in the
  * reads of others.
  */
-import { canonical, equal, type Json, type JsonObject } from '../../../../harness/base/json.ts';
+import { canonical, equal, ownField, type Json, type JsonObject } from '../../../../harness/base/json.ts';
+import { addTo } from '../../../common/lists.ts';
 import { show } from '../../../../harness/history/words.ts';
 import type { MonitorVerdict } from '../monitor.ts';
 
@@ -61,10 +62,12 @@ export function touchesOf(
   const visits = new Map<string, Visit[]>();
   transactions.forEach((steps, call) => {
     for (const [list, own] of Map.groupBy(steps, (step) => step.list)) {
-      visits.set(list, [...(visits.get(list) ?? []), visitOf(call, own)]);
+      addTo(visits, list, visitOf(call, own));
     }
   });
-  return [...visits].map(([list, own]) => touchesOfList(own, (initial[list] ?? []) as readonly Json[]));
+  return [...visits].map(([list, own]) =>
+    touchesOfList(own, (ownField(initial, list) ?? []) as readonly Json[]),
+  );
 }
 
 function visitOf(call: number, steps: readonly ListSteps[]): Visit {

@@ -26,7 +26,7 @@ export const files: Benchmark = {
         const options = { operations, clients: CLIENTS, seed: `file ${operations}` };
         await writeHistory(path, (take) => void playHistory(kvSubject(KEYS), options, take));
         const name = `splitbrain check, kv, ${KEYS} keys, ${operations.toLocaleString('en')}`;
-        yield await measureCheck({
+        yield measureCheck({
           name,
           path,
           args: ['--model', 'kv'],

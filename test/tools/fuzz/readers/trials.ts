@@ -38,10 +38,6 @@ export async function tryCheck(random: Random, path: string, check = checkFile):
   } catch (error) {
     if (error instanceof UsageError && (error.message.includes(path) || PLACE.test(error.message)))
       return 'refusal';
-    // A model does not know where its operations come from.
-    if (error instanceof UsageError && error.stack?.includes('/checkers/models/') === true) {
-      return 'refusal by a model, with the value but without its line';
-    }
     throw new Error(`no verdict and no refusal with a place, for ${JSON.stringify(options)}`, {
       cause: error,
     });
