@@ -47,8 +47,25 @@ export interface Groups {
   readonly places: Int32Array;
 }
 
+const CACHED_GROUPS = 1 << 20;
+const LOW_BITS = 14;
+
 /** Groups the indices of a column by their value, which is below `groups`. Negative values are in no group. */
 export function groupBy(column: Int32Array, groups: number): Groups {
+  if (groups <= CACHED_GROUPS) return groupAtOnce(column, groups);
+  // Sorting by the high bits first keeps each pass within the cache.
+  const high = new Int32Array(column.length);
+  for (let place = 0; place < column.length; place++) high[place] = (column[place] >> LOW_BITS) + 1;
+  const coarse = groupAtOnce(high, (groups >> LOW_BITS) + 2);
+  const sorted = sortedBy(high, coarse.starts, column);
+  release(high);
+  const { starts, places } = groupAtOnce(sorted, groups);
+  for (let at = 0; at < places.length; at++) places[at] = coarse.places[places[at]];
+  release(sorted, coarse.places);
+  return { starts, places };
+}
+
+function groupAtOnce(column: Int32Array, groups: number): Groups {
   const starts = startsOf(column, groups);
   const next = starts.slice(0, groups);
   const places = new Int32Array(starts[groups]);
@@ -99,7 +116,10 @@ export function counting(length: number): Int32Array {
   return numbers;
 }
 
+/** The first detached buffer makes V8 compile all code on typed arrays again, which small checks should not pay for. */
+const RELEASED_MIN = 1 << 13;
+
 /** Frees large columns at once. The garbage collector would leave them until the next ones are allocated too. */
 export function release(...columns: readonly Int32Array[]): void {
-  for (const { buffer } of columns) (buffer as ArrayBuffer).transfer(0);
+  for (const column of columns) if (column.length > RELEASED_MIN) (column.buffer as ArrayBuffer).transfer(0);
 }

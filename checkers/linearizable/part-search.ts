@@ -6,7 +6,7 @@ import type { Json } from '../../harness/base/json.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { ModelError } from '../models/guard.ts';
 import type { Model } from '../models/model.ts';
-import { countObserving } from '../models/observing.ts';
+import { countObserving, Sample } from '../models/observing.ts';
 import type { Calls } from './calls.ts';
 import { Decider, type Limit, type MonitorFound, type SearchFound } from './decide.ts';
 import { Explainer, NOTHING_EXPLAINED, type Explanation } from './explain/explain.ts';
@@ -53,6 +53,9 @@ const STEPS_A_MS = 5000;
 /** An explanation may take this many times the steps of the verdict. */
 const EXPLAINED_FACTOR = 5;
 
+/** All parts of one check have the same settings. Trials for each of many small parts would cost more than the check. */
+const samples = new WeakMap<PartSettings, Sample>();
+
 const GAVE_UP = {
   deadline: 'the time was up before all orders were tried',
   steps: 'the time was up before all orders were tried',
@@ -76,7 +79,10 @@ export function searchPart(
     const started = modelOfPart({ model: whole, init: settings.init }, part);
     const check = new PartCheck(part.calls, started, settings, remainingMs);
     const outcome = check.run(slice);
-    const judged = outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, part.calls);
+    const sample = samples.get(settings) ?? new Sample();
+    samples.set(settings, sample);
+    const judged =
+      outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, part.calls, sample);
     return { ...outcome, judged, tookMs: performance.now() - begun };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;

@@ -371,8 +371,8 @@ function isPlain(value: unknown): boolean {
 
 function constructorOf(value: unknown): string {
   if (typeof value !== 'object' || value === null) return typeof value;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null ? 'Object' : value.constructor.name;
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  return prototype === null ? 'Object' : prototype.constructor.name;
 }
 
 function deepFreeze(value: unknown): unknown {

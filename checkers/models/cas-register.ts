@@ -6,10 +6,12 @@
  * both for a mismatch and for a refused connection.
  */
 import { equal, type Json } from '../../harness/base/json.ts';
-import { registerMonitor } from '../linearizable/monitors/register/monitor.ts';
+import { registerAttempt, registerMonitor } from '../linearizable/monitors/register/monitor.ts';
 import { casAccess, changesNothing, missed, readAccess, writeAccess } from './cells.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel, pairOf } from './model.ts';
+
+const FUNCTIONS = { read: ['read'], write: ['write'], cas: ['cas'] };
 
 /** The model of a register with compare-and-set. It starts with `init`, or nil. */
 export const casRegister = defineModel<Json>({
@@ -31,7 +33,7 @@ export const casRegister = defineModel<Json>({
     if (operation.f === 'write') return writeAccess(operation.argument);
     return operation.f === 'read' ? readAccess(operation) : casAccess(operation);
   },
-  monitors: [registerMonitor({ read: ['read'], write: ['write'], cas: ['cas'] })],
+  monitors: [registerMonitor(FUNCTIONS), registerAttempt(FUNCTIONS)],
   describe(operation) {
     const { f, argument, result } = operation;
     if (f === 'read') return `read → ${show(result)}`;

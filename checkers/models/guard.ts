@@ -51,6 +51,8 @@ export function withPlace(
   for (const operation of operations) {
     try {
       model.step(state, operation);
+      // An explanation also tries operations without their answers.
+      model.step(state, { ...operation, result: undefined });
     } catch (refusal) {
       if (!(refusal instanceof UsageError && error.message.startsWith(refusal.message))) continue;
       return new UsageError(`operation ${operation.invoked}: ${error.message}`, { cause: error });

@@ -26,30 +26,40 @@ const AGREED_MIN = 32;
 /** An answer that no object gives. It is a list, because models of collections accept nothing else. */
 const STRANGE: Json = ['never written'];
 
-/** Number of completed operations that observe the object. Throws a ModelError. */
-export function countObserving(model: Model, init: Json | undefined, operations: Operations): number {
-  let states: readonly unknown[] | undefined;
+/** What trials have shown so far. The parts of one history can share it. */
+export class Sample {
   /** For each function, the outcome of its first trial and how many trials agreed. -Infinity after one disagreed. */
-  const trials = new Map<string, { readonly observes: boolean; agreed: number }>();
-  let count = 0;
+  readonly trials = new Map<string, { readonly observes: boolean; agreed: number }>();
+  count = 0;
+}
+
+/** Number of completed operations that observe the object. Throws a ModelError. */
+export function countObserving(
+  model: Model,
+  init: Json | undefined,
+  operations: Operations,
+  sample = new Sample(),
+): number {
+  let states: readonly unknown[] | undefined;
+  const { trials, count: before } = sample;
   for (let place = 0; place < operations.length; place++) {
     const operation = operations.operation(place);
     if (operation.result === undefined || isDeclared(model, 'blind', operation)) continue;
     if (isDeclared(model, 'pure', operation)) {
-      count++;
+      sample.count++;
       continue;
     }
     const known = trials.get(operation.f);
     // A count of zero makes the verdict `unknown`, so it must never rest on a sample.
-    const isSure = known !== undefined && known.agreed >= AGREED_MIN && count > 0;
+    const isSure = known !== undefined && known.agreed >= AGREED_MIN && sample.count > 0;
     const observes = isSure
       ? known.observes
       : canBeRefused(model, (states ??= statesFor(model, init, operations)), operation);
     if (known === undefined) trials.set(operation.f, { observes, agreed: 1 });
     else known.agreed += observes === known.observes ? 1 : -Infinity;
-    if (observes) count++;
+    if (observes) sample.count++;
   }
-  return count;
+  return sample.count - before;
 }
 
 /** The `examined` field of a check against a model. */

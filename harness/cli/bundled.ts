@@ -11,7 +11,7 @@ const { createRequire } = process.getBuiltinModule('node:module');
 const { Script } = process.getBuiltinModule('node:vm');
 
 /** `words` are the command's arguments. Other options call other functions, so each set of them has its own cache. */
-export function bundledCommandLine(words: readonly string[]): typeof CommandLine {
+export function bundledCommandLine(words: readonly string[]): Pick<typeof CommandLine, 'main'> {
   const filename = `${import.meta.dirname}/main.bundle.js`;
   const source = readFileSync(filename, 'latin1');
   // V8 would take the cache of any other text of the same length.
@@ -24,5 +24,12 @@ export function bundledCommandLine(words: readonly string[]): typeof CommandLine
     if (script.cachedDataRejected !== false && code <= 1) writeCached(name, script.createCachedData());
   });
   const load = script.runInThisContext() as (require: NodeJS.Require, url: string) => typeof CommandLine;
-  return load(createRequire(filename), import.meta.url);
+  const { main } = load(createRequire(filename), import.meta.url);
+  return {
+    async main(argv) {
+      await main(argv);
+      // Left to itself, Node.js would first take its heap apart, which costs a tenth of a short check's time.
+      process.stderr.write('', () => process.stdout.write('', (error) => error ?? process.exit()));
+    },
+  };
 }

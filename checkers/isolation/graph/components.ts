@@ -6,6 +6,7 @@
  * may follow then depends on the edge before it. So a node is visited once for each state that the path can be in, and
  * the components consist of places: pairs of a node and a state.
  */
+import { release } from '../columns.ts';
 import { KIND_MASK, ONWARD, targetOf, type Graph } from './graph.ts';
 
 /** Which edges may follow each other on a cycle. */
@@ -35,6 +36,7 @@ export function cyclicComponents(graph: Graph, rules: Rules): readonly Int32Arra
   const size = graph.nodes * rules.allowed.length;
   const search = new ComponentSearch(graph, rules, size);
   for (let place = 0; place < size; place++) search.from(place);
+  search.end();
   return search.found;
 }
 
@@ -83,6 +85,10 @@ class ComponentSearch {
       if (this.#visited[target] === 0) this.#enter(target);
       else if (low[target] < low[place]) low[place] = low[target];
     }
+  }
+
+  end(): void {
+    release(this.#visited, this.#low, this.#next, this.#open, this.#path);
   }
 
   #enter(place: number): void {

@@ -70,8 +70,13 @@ export class FunctionNames implements Reading {
   }
 
   async *#convert(batches: Batches): Batches {
-    for await (const batch of batches)
-      yield batch.map((entry) => this.#take(entry)).filter((entry) => entry !== undefined);
+    const isCounted = this.#given.size + this.#ignore.length > 0;
+    for await (const batch of batches) {
+      const isAffected = isCounted || batch.some(({ f }) => this.#rename.has(f));
+      yield isAffected
+        ? batch.map((entry) => this.#take(entry)).filter((entry) => entry !== undefined)
+        : batch;
+    }
     const absent = [...this.#given.keys()].find((f) => !this.#counts.has(f));
     if (absent === undefined) return;
     const all = [...this.#counts.keys()];

@@ -1,10 +1,11 @@
 /**
- * The monitor for registers with read, write and compare-and-set. It needs each value that a call found to be
- * produced by a single call.
+ * The monitors for registers with read, write and compare-and-set. The exact one needs each value that a call found to
+ * be produced by a single call.
  */
 import type { Json } from '../../../../harness/base/json.ts';
 import { ABSENT, type Calls, NEVER } from '../../calls.ts';
 import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { attemptOrder } from './attempt.ts';
 import { decideRegister } from './decide.ts';
 import { SmallNumbers } from './numbers.ts';
 import { MISS, NOTHING, OBSERVE, SET, type Steps, SWAP } from './steps.ts';
@@ -23,13 +24,33 @@ const UNKNOWN = 0;
 
 /** A monitor for models whose state is the register's value. */
 export function registerMonitor(names: RegisterFunctions): Monitor {
+  return { name: 'register-zones', check: checkOfSteps(names, decideRegister) };
+}
+
+/** The general searches decide shorter histories at once. */
+const ATTEMPTED_MIN = 2000;
+
+/** For values that recur: passes a long history if an order is easy to find. */
+export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_MIN): Monitor {
+  const check = checkOfSteps(names, (steps) => {
+    const order = attemptOrder(steps);
+    if (order === undefined) return { valid: 'inapplicable', why: 'no order was found quickly' };
+    return { valid: true, order: () => [...order] };
+  });
   return {
-    name: 'register-zones',
-    check(calls, initial) {
-      if (!isJson(initial)) return { valid: 'inapplicable', why: 'the state is no JSON value' };
-      const steps = new RegisterReader(calls, names).read(initial);
-      return 'valid' in steps ? steps : decideRegister(steps);
-    },
+    name: 'register-attempt',
+    check: (calls, initial) =>
+      calls.length < lengthMin
+        ? { valid: 'inapplicable', why: 'the history is short' }
+        : check(calls, initial),
+  };
+}
+
+function checkOfSteps(names: RegisterFunctions, decide: (steps: Steps) => MonitorVerdict): Monitor['check'] {
+  return (calls, initial) => {
+    if (!isJson(initial)) return { valid: 'inapplicable', why: 'the state is no JSON value' };
+    const steps = new RegisterReader(calls, names).read(initial);
+    return 'valid' in steps ? steps : decide(steps);
   };
 }
 

@@ -4,10 +4,14 @@
 import assert from 'node:assert/strict';
 import type { Json } from '../../../../../harness/base/json.ts';
 import type { Random } from '../../../../../harness/base/random.ts';
-import { registerMonitor } from '../../../../../checkers/linearizable/monitors/register/monitor.ts';
+import {
+  registerAttempt,
+  registerMonitor,
+} from '../../../../../checkers/linearizable/monitors/register/monitor.ts';
 import { casRegister } from '../../../../../checkers/models/cas-register.ts';
 import { register } from '../../../../../checkers/models/register.ts';
 import { alone, type Entry } from '../../histories.ts';
+import { isLinearizable } from '../oracle.ts';
 import { Asserted, fuzz, requireFrequent, type Tally } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
 
@@ -15,12 +19,12 @@ const monitor = registerMonitor({ read: ['read'], write: ['write'], cas: ['cas']
 
 const asserted = new Asserted(monitor, null);
 
-/** Most written values are new. The share `cas` of the operations are compare-and-sets. */
-function specimen(random: Random, cas: number): Specimen {
+/** The share `novelty` of the written values are new. The share `cas` of the operations are compare-and-sets. */
+function specimen(random: Random, cas: number, novelty = 0.95): Specimen {
   let value: Json = random.chance(0.5) ? null : 0;
   let latest = 0;
   const init = value;
-  const fresh = (): Json => (random.chance(0.95) ? ++latest : random.int(latest + 1));
+  const fresh = (): Json => (random.chance(novelty) ? ++latest : random.int(latest + 1));
   const known = (): Json => (random.chance(0.1) ? init : random.int(latest + 1));
   return {
     init,
@@ -53,6 +57,21 @@ const fuzzed = (cas: number, seed: string, histories: number): Tally =>
     seed,
     histories,
   );
+
+describe('the attempt on a register', () => {
+  it('should find an order whenever the oracle does on a small history, and only then', () => {
+    const attempt = registerAttempt({ read: ['read'], write: ['write'], cas: ['cas'] }, 0);
+    let linearizable = 0;
+    const draw = (random: Random) => {
+      const drawn = useSpecimen(specimen(random, 0.4, 0.2), random);
+      if (isLinearizable(drawn.recorded, casRegister, drawn.init)) linearizable++;
+      return drawn;
+    };
+    const { verdicts } = fuzz({ model: casRegister, monitor: attempt }, draw, 'attempt', 3000);
+    assert.deepEqual(verdicts, { true: linearizable, false: 0, inapplicable: 3000 - linearizable });
+    assert.ok(linearizable > 300 && linearizable < 2700, `${linearizable}`);
+  });
+});
 
 describe('the monitor of a register', () => {
   it('should agree with the oracle on reads and writes', () => {

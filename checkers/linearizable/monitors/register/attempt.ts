@@ -1,0 +1,111 @@
+/**
+ * One quick attempt to find an order for a register whose values recur. It is the search of Wing and Gong in one small
+ * loop, which is compiled within milliseconds. On a long and easy history, it ends before the general searches have
+ * built their tables.
+ *
+ * The attempt proves an order by finding it, and never refutes one. So it may give up early, and it remembers
+ * configurations only by their hashes.
+ */
+import { NEVER } from '../../calls.ts';
+import { MISS, NOTHING, SET, SWAP, type Steps } from './steps.ts';
+
+/** The attempt may look at this many calls. Each longer order earns it some more, up to that number. */
+const CREDIT_MAX = 20_000;
+const CREDIT_A_CALL = 200;
+const HASH_BITS = 14;
+const REFUSED = -1;
+
+/** A linearization, or undefined if none was found quickly. */
+export function attemptOrder(steps: Steps): Int32Array | undefined {
+  const attempt = new Attempt(steps);
+  while (attempt.missing > 0) if (!attempt.move()) return undefined;
+  return attempt.order;
+}
+
+function hashOf(number: number): number {
+  const mixed = Math.imul(number + 1, 0x2c1b3c6d);
+  return Math.imul(mixed ^ (mixed >>> 15), 0x297a2d39);
+}
+
+class Attempt {
+  /** The number of completed calls that the order lacks. */
+  missing = 0;
+  readonly #steps: Steps;
+  /** The calls that the order lacks, as a ring in order of invocation. Its head comes after the last call. */
+  readonly #next: Int32Array;
+  readonly #seen = new Int32Array(1 << HASH_BITS);
+  /** For each call in the order: the call, the one before it in the ring, and the value before it. */
+  readonly #calls: Int32Array;
+  readonly #before: Int32Array;
+  readonly #values: Int32Array;
+  #depth = 0;
+  #deepest = 0;
+  #hash = 0;
+  /** The calls up to this one were tried at the current depth. */
+  #tried = -1;
+  #credit = CREDIT_MAX;
+
+  constructor(steps: Steps) {
+    const { length, completed } = steps.calls;
+    this.missing = completed;
+    this.#steps = steps;
+    this.#next = new Int32Array(length + 1);
+    for (let call = 0; call < length; call++) this.#next[call] = call + 1;
+    this.#calls = new Int32Array(length);
+    this.#before = new Int32Array(length);
+    this.#values = new Int32Array(length + 1);
+  }
+
+  get order(): Int32Array {
+    return this.#calls.subarray(0, this.#depth);
+  }
+
+  /** Places one more call, or takes the last one back. False if the attempt has failed. */
+  move(): boolean {
+    const { invoked, returned } = this.#steps.calls.columns;
+    const head = this.#calls.length;
+    let firstReturn = NEVER;
+    for (let before = head; ; before = this.#next[before]) {
+      const call = this.#next[before];
+      if (call === head || invoked[call] > firstReturn) break;
+      if (--this.#credit < 0) return false;
+      if (call > this.#tried && this.#place(call, before)) return true;
+      if (returned[call] < firstReturn) firstReturn = returned[call];
+    }
+    if (this.#depth === 0) return false;
+    const last = (this.#tried = this.#calls[--this.#depth]);
+    this.#next[this.#before[this.#depth]] = last;
+    this.#hash ^= hashOf(last);
+    if (returned[last] !== NEVER) this.missing++;
+    return true;
+  }
+
+  #place(call: number, before: number): boolean {
+    const value = this.#after(call, this.#values[this.#depth]);
+    if (value === REFUSED) return false;
+    const hash = this.#hash ^ hashOf(call);
+    const configuration = hash ^ hashOf(-2 - value);
+    const slot = configuration >>> (32 - HASH_BITS);
+    if (this.#seen[slot] === configuration) return false;
+    this.#seen[slot] = configuration;
+    this.#hash = hash;
+    this.#tried = -1;
+    this.#next[before] = this.#next[call];
+    this.#calls[this.#depth] = call;
+    this.#before[this.#depth] = before;
+    this.#values[++this.#depth] = value;
+    if (this.#steps.calls.columns.returned[call] !== NEVER) this.missing--;
+    if (this.#depth > this.#deepest) {
+      this.#deepest = this.#depth;
+      this.#credit = Math.min(CREDIT_MAX, this.#credit + CREDIT_A_CALL);
+    }
+    return true;
+  }
+
+  #after(call: number, held: number): number {
+    const { role, value, next } = this.#steps;
+    if (role[call] === SET) return value[call];
+    if (role[call] === NOTHING || (value[call] === held) === (role[call] === MISS)) return REFUSED;
+    return role[call] === SWAP ? next[call] : held;
+  }
+}
