@@ -68,7 +68,7 @@ const GAVE_UP = {
  * names the mistake.
  */
 export function searchPart(
-  part: Part,
+  { key, calls }: Part,
   whole: Model,
   settings: PartSettings,
   remainingMs: SearchLimits['remainingMs'],
@@ -76,13 +76,13 @@ export function searchPart(
 ): PartOutcome {
   const begun = performance.now();
   try {
-    const started = modelOfPart({ model: whole, init: settings.init }, part);
-    const check = new PartCheck(part.calls, started, settings, remainingMs);
+    const started = modelOfPart({ model: whole, init: settings.init }, { key, calls });
+    const check = new PartCheck(calls, started, settings, remainingMs);
     const outcome = check.run(slice);
     const sample = samples.get(settings) ?? new Sample();
     samples.set(settings, sample);
     const judged =
-      outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, part.calls, sample);
+      outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, calls, sample);
     return { ...outcome, judged, tookMs: performance.now() - begun };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;

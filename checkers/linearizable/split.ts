@@ -51,10 +51,30 @@ export function splitCalls(calls: Calls, model: Model): Part[] {
   const parts = new PartNumbers(calls, partOf(calls, model));
   const starts = parts.starts();
   const sorted = sortByPart(calls, parts.ofCall, starts);
-  return parts.keys.map((key, part) => ({
-    key,
-    calls: sorted.range(starts[part], starts[part + 1]),
-  }));
+  return parts.keys.map((key, part) => new PartView(key, sorted, starts[part], starts[part + 1]));
+}
+
+/** Makes its calls on each use. Keeping the views of thousands of parts would keep the garbage collector busy. */
+class PartView implements Part {
+  readonly key: Json | undefined;
+  readonly length: number;
+  readonly #all: Calls;
+  readonly #start: number;
+
+  constructor(key: Json | undefined, all: Calls, start: number, end: number) {
+    this.key = key;
+    this.length = end - start;
+    this.#all = all;
+    this.#start = start;
+  }
+
+  get calls(): Calls {
+    return this.#all.range(this.#start, this.#start + this.length);
+  }
+}
+
+export function lengthOf(part: Part): number {
+  return part instanceof PartView ? part.length : part.calls.length;
 }
 
 /**
