@@ -7,7 +7,7 @@
  * cycles may be hidden. The strongest level is checked first, because each answer settles other levels too.
  */
 import type { Validity } from '../../harness/history/checker.ts';
-import { concludeFromCausalPast } from './causal-past.ts';
+import { concludeFromCausalPast } from './visibility/causal-past.ts';
 import { gather, Ints, inverse } from './columns.ts';
 import { sortNodes } from './graph/sorting.ts';
 import { dependencies } from './graph/dependencies.ts';
@@ -30,12 +30,17 @@ import {
 } from './unknown-orders.ts';
 import { findVersionOrders, SIZE_MAX } from './version-orders/index.ts';
 import type { Refutation } from './version-orders/problem.ts';
-import { concludeFromReads, concludeFromSessions, Conclusions, type Conclusion } from './visibility.ts';
+import {
+  concludeFromReads,
+  concludeFromSessions,
+  Conclusions,
+  type Conclusion,
+} from './visibility/conclusions.ts';
 
 /** Why a level does not hold. */
 export type Evidence =
   | { readonly cycle: Cycle }
-  /** A cycle with edges that were inferred from what transactions saw (visibility.ts). */
+  /** A cycle with edges that were inferred from what transactions saw (visibility/). */
   | { readonly cycle: Cycle; readonly conclusions: readonly Conclusion[] }
   /** `members` and `keys` map the refutation's numbers back to transactions and keys. */
   | { readonly refutation: Refutation; readonly members: Int32Array; readonly keys: readonly number[] };

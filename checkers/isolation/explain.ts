@@ -9,7 +9,7 @@ import { isSearch } from './phantoms.ts';
 import { propertyOf } from './versions/predicates.ts';
 import { nameOfKey } from './versions/read-findings.ts';
 import { ABORTED, ASKED, NEVER, WRITE, type Contents, type Transactions } from './versions/transactions.ts';
-import type { Conclusion } from './visibility.ts';
+import type { Conclusion } from './visibility/conclusions.ts';
 
 export interface TransactionEvidence {
   /** T1, T2, … in the order of the explanation. */

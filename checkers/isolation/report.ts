@@ -8,7 +8,7 @@ import { CONCLUDED, isOrder, SESSION } from './graph/graph.ts';
 import { LEVELS, weakerThan, type KnownOrder, type Level } from './levels.ts';
 import type { Phantoms } from './phantoms.ts';
 import { ORDER, type Refutation } from './version-orders/problem.ts';
-import type { Conclusion } from './visibility.ts';
+import type { Conclusion } from './visibility/conclusions.ts';
 
 /** An anomaly of one kind, and how often it was found. */
 export interface Anomaly {

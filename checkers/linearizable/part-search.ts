@@ -53,7 +53,7 @@ const STEPS_A_MS = 5000;
 /** An explanation may take this many times the steps of the verdict. */
 const EXPLAINED_FACTOR = 5;
 
-/** All parts of one check have the same settings. Trials for each of many small parts would cost more than the check. */
+/** All parts of one check have the same settings. Trials for each small part would cost more than its check. */
 const samples = new WeakMap<PartSettings, Sample>();
 
 const GAVE_UP = {

@@ -8,7 +8,7 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { startThread, type Thread } from '../../harness/base/thread.ts';
+import { startThread, type Thread } from '../../harness/base/threads/thread.ts';
 import type { ModelReference } from '../models/load.ts';
 import { ABSENT, type CallColumns } from './calls.ts';
 import type { Deadline } from './deadline.ts';

@@ -1,7 +1,7 @@
 /**
  * The thread that searches parts for worker-pool.ts: it loads the model once, then answers each part with its outcome.
  */
-import { insideThread } from '../../harness/base/thread.ts';
+import { insideThread } from '../../harness/base/threads/thread.ts';
 import { loadModel } from '../models/load.ts';
 import { Calls } from './calls.ts';
 import { Deadline } from './deadline.ts';

@@ -38,7 +38,8 @@ export function linearization(
   const byInvocation = new Map(calls.map((call) => [call.invoked, call]));
   const orders: ClientCall[][] = [];
   for (const part of splitCalls(withoutSilent(all, model), model)) {
-    const slice = { steps: STEPS_MIN + STEPS_A_CALL * part.calls.length, remainingMs };
+    const { length, completed, columns } = part.calls;
+    const slice = { steps: STEPS_MIN + STEPS_A_CALL * length, remainingMs };
     const { valid, order } = searchPart(
       part,
       model,
@@ -47,8 +48,8 @@ export function linearization(
       slice,
     );
     // A monitor may know that there is an order and not find one in time.
-    if (valid !== true || order.length < part.calls.completed) return undefined;
-    orders.push(order.flatMap((call) => byInvocation.get(part.calls.columns.invoked[call]) ?? []));
+    if (valid !== true || order.length < completed) return undefined;
+    orders.push(order.flatMap((call) => byInvocation.get(columns.invoked[call]) ?? []));
   }
   const order = merged(orders);
   return isAllowed(order, started, limits) ? order : undefined;

@@ -2,7 +2,7 @@
  * Loads the bundle of `splitbrain check` that build.js makes. The compile cache of Node.js keeps only the top level of
  * a module. This one keeps every function that a check has called, which saves a fifth of a short check's time.
  */
-import { readCached, writeCached } from '../base/cache.ts';
+import { readCached, writeCached } from '../base/loading/cache.ts';
 import type * as CommandLine from './main.ts';
 
 // An `import` would load all that these modules offer, which takes several milliseconds.

@@ -42,7 +42,7 @@ async function commandLine() {
   const load = (path) => import(isCheckout ? `../${path}.ts` : `../../dist/harness/${path}.js`);
   const words = process.argv.slice(2);
   if (!isCheckout && isBundled(words)) return (await load('cli/bundled')).bundledCommandLine(words);
-  (await load('base/own-imports')).shortenOwnImports();
+  (await load('base/loading/own-imports')).shortenOwnImports();
   return load('cli/main');
 }
 

@@ -3,7 +3,7 @@
  * heap is limited, so that a function that uses up memory ends the thread and not the node. The next call starts a new
  * thread.
  */
-import { insideThread, startThread, type Thread } from '../base/thread.ts';
+import { insideThread, startThread, type Thread } from '../base/threads/thread.ts';
 import type { Logged } from './assertions.ts';
 import { copyOf, FunctionRunner, type FunctionCall } from './function-runner.ts';
 import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from './program.ts';

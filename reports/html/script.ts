@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type * as Esbuild from 'esbuild';
-import { readCached, writeCached } from '../../harness/base/cache.ts';
+import { readCached, writeCached } from '../../harness/base/loading/cache.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 
 interface Bundled {

@@ -5,7 +5,7 @@
 import { flushCompileCache } from 'node:module';
 import { relative } from 'node:path';
 import { SimCluster } from '../../harness/runtimes/sim/cluster.ts';
-import { shortenOwnImports } from '../../harness/base/own-imports.ts';
+import { shortenOwnImports } from '../../harness/base/loading/own-imports.ts';
 
 shortenOwnImports();
 

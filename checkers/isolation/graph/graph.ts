@@ -19,7 +19,7 @@ export const SESSION = 3;
 export const REAL_TIME = 4;
 /** An edge out of a junction. */
 export const ONWARD = 5;
-/** One transaction's version must be earlier than the other's, because of what a third one read (visibility.ts). */
+/** One transaction's version must be earlier than the other's, because of what a third one read (visibility/). */
 export const CONCLUDED = 6;
 
 /**

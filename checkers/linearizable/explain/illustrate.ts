@@ -62,7 +62,8 @@ export function proofOf(
 ): Pick<Problem, 'linearization' | 'secondOpinion'> {
   try {
     const decider = new Decider(modelOfPart(model, part));
-    return { ...walk(key, part.calls, decider, limits), ...secondOpinion(key, part.calls, decider, limits) };
+    const { calls } = part;
+    return { ...walk(key, calls, decider, limits), ...secondOpinion(key, calls, decider, limits) };
   } catch (error) {
     if (error instanceof ModelError) return {};
     throw error;

@@ -5,10 +5,10 @@
 import { existsSync } from 'node:fs';
 import type { Progress } from '../../../checkers/index.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
-import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/memory.ts';
+import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { startThread, startThreadApart, type Thread } from '../../base/thread.ts';
+import { startThread, startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { formatDuration, timerMs } from '../../base/time.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';

@@ -5,7 +5,7 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import { MIB, memoryLeft } from '../../base/memory.ts';
+import { MIB, memoryLeft } from '../../base/threads/memory.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { CheckJob } from './files.ts';
 import type { CheckOptions } from './question.ts';

@@ -1,8 +1,8 @@
 /** Runs in a thread of `splitbrain check` (jobs.ts): takes one file or run at a time, checks it and answers. */
 import type { Progress } from '../../../checkers/index.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
-import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/memory.ts';
-import { insideThread } from '../../base/thread.ts';
+import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
+import { insideThread } from '../../base/threads/thread.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
 import type { CheckOptions, ReadFile } from './question.ts';

@@ -4,7 +4,7 @@
  */
 import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
-import { shortenOwnImports } from '../../base/own-imports.ts';
+import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';

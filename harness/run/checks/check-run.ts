@@ -10,11 +10,11 @@ import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/che
 import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
 import { canonical, isJsonObject } from '../../base/json.ts';
-import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/memory.ts';
+import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
 import { thrownWords } from '../../base/mistake.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { startThread, type Thread } from '../../base/thread.ts';
+import { startThread, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, wellFormed } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 

@@ -4,8 +4,8 @@
  */
 import { messageOf } from '../../base/errors.ts';
 import type { Checker } from '../../history/checker.ts';
-import { shortenOwnImports } from '../../base/own-imports.ts';
-import { insideThread } from '../../base/thread.ts';
+import { shortenOwnImports } from '../../base/loading/own-imports.ts';
+import { insideThread } from '../../base/threads/thread.ts';
 import type { CheckMessage, CheckWork } from './check-run.ts';
 import type { CheckResult } from '../../store/results.ts';
 

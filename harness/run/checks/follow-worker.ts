@@ -2,8 +2,8 @@
  * The thread in which checks follow a run (see follow.ts). It loads the checks by name and shows them every entry.
  */
 import type { Operation } from '../../history/operation.ts';
-import { insideThread } from '../../base/thread.ts';
-import { shortenOwnImports } from '../../base/own-imports.ts';
+import { insideThread } from '../../base/threads/thread.ts';
+import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { checkersOfRun } from './checkers.ts';
 import type { FollowMessage, FollowTask } from './follow.ts';
 import { OnlineChecks } from './online-checks.ts';

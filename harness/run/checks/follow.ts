@@ -14,7 +14,7 @@ import type { Checker } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { timerMs } from '../../base/time.ts';
-import { startThread, type Thread } from '../../base/thread.ts';
+import { startThread, type Thread } from '../../base/threads/thread.ts';
 import { type Found, OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
 

@@ -5,7 +5,7 @@
 import { writeSync } from 'node:fs';
 import { Session, type Debugger } from 'node:inspector';
 import { isOfHarness, isOfNode, pathOf } from '../../../base/stack.ts';
-import { insideThread } from '../../../base/thread.ts';
+import { insideThread } from '../../../base/threads/thread.ts';
 import type { PausedFrame, WatchPlan } from './run-away.ts';
 
 const STDERR = 2;

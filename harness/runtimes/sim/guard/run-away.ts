@@ -17,7 +17,7 @@ import { moduleBeside } from '../../../base/module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../../base/time.ts';
 import { beginEvent, culpritNow, pulse } from './blame.ts';
 import { isOfHarness, isOfNode, sourceOf, placeName, type ScriptLocation } from '../../../base/stack.ts';
-import { startThread } from '../../../base/thread.ts';
+import { startThread } from '../../../base/threads/thread.ts';
 
 export interface RunAway {
   readonly node: string;

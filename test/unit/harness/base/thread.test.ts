@@ -1,7 +1,7 @@
 /** Threads that run out of memory. The caller must survive, and learn why. */
 import assert from 'node:assert/strict';
-import { OUT_OF_MEMORY } from '../../../../harness/base/memory.ts';
-import { startThread, startThreadApart } from '../../../../harness/base/thread.ts';
+import { OUT_OF_MEMORY } from '../../../../harness/base/threads/memory.ts';
+import { startThread, startThreadApart } from '../../../../harness/base/threads/thread.ts';
 
 function whyEnded(start: typeof startThreadApart, code: string, more: object = {}): Promise<string> {
   return new Promise((onEnded) => {

@@ -9,11 +9,11 @@
  * If a transaction reads a key from W, and sees V, which wrote the same key, then V came before W. A level holds
  * exactly if these conclusions contradict neither each other nor what else is known (Biswas and Enea 2019).
  */
-import { lowerBound } from '../../harness/base/searching.ts';
-import { gather, groupBy, Ints } from './columns.ts';
-import type { Footprints } from './graph/footprints.ts';
-import { NEVER, type Transactions } from './versions/transactions.ts';
-import { NO_WRITER } from './versions/versions.ts';
+import { lowerBound } from '../../../harness/base/searching.ts';
+import { gather, groupBy, Ints } from '../columns.ts';
+import type { Footprints } from '../graph/footprints.ts';
+import { NEVER, type Transactions } from '../versions/transactions.ts';
+import { NO_WRITER } from '../versions/versions.ts';
 
 const NONE = -1;
 

@@ -8,9 +8,9 @@
  */
 import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
-import { messageOf } from './errors.ts';
+import { messageOf } from '../errors.ts';
 import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, tellsOfMemory } from './memory.ts';
-import { moduleBeside } from './module-url.ts';
+import { moduleBeside } from '../module-url.ts';
 
 export interface ThreadOptions<Answer> {
   /** Sent to the thread by structured clone; the thread reads it as `insideThread().data`. */

@@ -1,20 +1,20 @@
 /**
- * Draws conclusions from each transaction's causal past: all that it saw, directly or through others (visibility.ts).
+ * Draws conclusions from each transaction's causal past: all that it saw, directly or through others (conclusions.ts).
  *
  * The transactions are split into chains, in which each one sees those before it. A session is such a chain. Of each
  * chain, only the latest writer that a reader sees matters, and only if the read's source did not see it too. Vector
  * clocks would tell that, but they need memory for each pair of a transaction and a chain. So this file computes one
  * component of the clocks at a time, in one pass for each chain.
  */
-import { lowerBound } from '../../harness/base/searching.ts';
-import { gather, groupBy, Ints, type Groups } from './columns.ts';
-import type { CyclicPart } from './graph/cycles.ts';
-import { kindOf, SESSION, targetOf } from './graph/graph.ts';
-import { rulesOf } from './graph/rules.ts';
-import { sortNodes } from './graph/sorting.ts';
-import type { KnownOrder } from './levels.ts';
-import { NO_WRITER } from './versions/versions.ts';
-import type { Conclusions } from './visibility.ts';
+import { lowerBound } from '../../../harness/base/searching.ts';
+import { gather, groupBy, Ints, type Groups } from '../columns.ts';
+import type { CyclicPart } from '../graph/cycles.ts';
+import { kindOf, SESSION, targetOf } from '../graph/graph.ts';
+import { rulesOf } from '../graph/rules.ts';
+import { sortNodes } from '../graph/sorting.ts';
+import type { KnownOrder } from '../levels.ts';
+import { NO_WRITER } from '../versions/versions.ts';
+import type { Conclusions } from './conclusions.ts';
 
 /** Transactions have positions from 1 on, in an order in which each comes after all that it sees. */
 const NOWHERE = 0;

@@ -8,7 +8,7 @@
  */
 import module from 'node:module';
 
-const ROOT = new URL('../../', import.meta.url).href;
+const ROOT = new URL('../../../', import.meta.url).href;
 const FOLDERS = ['harness', 'checkers', 'nemesis', 'reports', 'targets'].map((name) => `${ROOT}${name}/`);
 const EXTENSION = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
 const FORMAT = EXTENSION === '.ts' ? 'module-typescript' : 'module';
