@@ -17,14 +17,13 @@ import { faults } from '../../../nemesis/index.ts';
 import { roster } from '../../fixtures/targets/roster-target.ts';
 import { requireDocker } from './engine.ts';
 import { fixtureOf, type Fixture } from './fixture.ts';
-import { tryOut, type Trial } from './trial.ts';
+import { LEADER_MS, tryOut, type Trial } from './trial.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 /** In a ring of three nodes every node sees all others. */
 const FOUR = [...NODES, 'n4'];
 /** Milliseconds between two writes, so that nodes have data on their disks and pass their fail points. */
 const WRITE_EVERY_MS = 200;
-const LEADER_MS = 15_000;
 /** Clusters that run at the same time. */
 const AT_ONCE = 2;
 

@@ -10,10 +10,26 @@ export interface Trial {
   readonly healed: Confirmation;
 }
 
+export const LEADER_MS = 15_000;
+
+/**
+ * Waits until the fault has a leader to aim at. An earlier look is not enough: a leader that the last fault has deposed
+ * still claims its role until it hears of the new term.
+ */
+async function aimed(family: FaultFamily, kind: string, ledger: FaultLedger) {
+  const planned = family.plan(kind, ledger.cluster.nodes, createRandom(`${family.name}:${kind}`));
+  const deadline = performance.now() + LEADER_MS;
+  for (;;) {
+    const fault = await family.aim(planned, ledger);
+    if (typeof fault !== 'string') return fault;
+    if (fault !== 'no node says that it leads' || performance.now() > deadline)
+      throw new Error(`not aimed: ${fault}`);
+    await ledger.cluster.time.sleep(100);
+  }
+}
+
 export async function tryOut(family: FaultFamily, kind: string, ledger: FaultLedger): Promise<Trial> {
-  const { nodes } = ledger.cluster;
-  const fault = await family.aim(family.plan(kind, nodes, createRandom(`${family.name}:${kind}`)), ledger);
-  if (typeof fault === 'string') throw new Error(`not aimed: ${fault}`);
+  const fault = await aimed(family, kind, ledger);
   try {
     await fault.inject();
     const held = await confirmTwice(fault, () => true);

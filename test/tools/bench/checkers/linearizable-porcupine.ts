@@ -6,8 +6,8 @@
  * called as `driver FILE MODEL [INIT]`, with a history in our JSON lines, the name of one of our models, and its
  * initial value as JSON. It exits with 0 if the history is linearizable, and with 1 if not.
  *
- * Porcupine reaches the time limit on about half of these histories, which takes a quarter of an hour and many
- * gigabytes. So it is stopped once it has clearly lost. With PORCUPINE_WAIT=1 it always gets the whole limit.
+ * Porcupine reaches the time limit on many of these histories, which takes long and needs gigabytes. So it is stopped
+ * once it has clearly lost. With PORCUPINE_WAIT=1 it always gets the whole limit.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
