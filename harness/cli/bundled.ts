@@ -10,18 +10,28 @@ const { readFileSync } = process.getBuiltinModule('node:fs');
 const { createRequire } = process.getBuiltinModule('node:module');
 const { Script } = process.getBuiltinModule('node:vm');
 
-/** `words` are the command's arguments. Other options call other functions, so each set of them has its own cache. */
+/** An option, with its value if that chooses the algorithms. */
+const OPTION = /(?<= )--(?:(?:model|checker|consistency)[ =][a-z-]+|[a-z-]+)/g;
+
+/**
+ * `words` are the command's arguments. Other options call other functions, so each set of them has its own cache. The
+ * first violation renews that cache, because its explanation calls many more.
+ */
 export function bundledCommandLine(words: readonly string[]): Pick<typeof CommandLine, 'main'> {
   const filename = `${import.meta.dirname}/main.bundle.js`;
   const source = readFileSync(filename, 'latin1');
   // V8 would take the cache of any other text of the same length.
   const digest = source.slice(source.lastIndexOf(' ') + 1);
-  const options = new Set(words.flatMap((word) => /^--[a-z-]+/.exec(word) ?? []).sort());
-  const name = [digest, ...options].join('');
-  const script = new Script(source, { filename, cachedData: readCached(name, (bytes) => bytes) });
+  const options = new Set(words.join(' ').match(OPTION)?.sort());
+  const name = [digest, ...options].join('').replaceAll(' ', '=');
+  const explaining = readCached(`${name}.1`, (bytes) => bytes);
+  const cachedData = explaining ?? readCached(`${name}.0`, (bytes) => bytes);
+  const script = new Script(source, { filename, cachedData });
   process.once('exit', (code) => {
+    const level = explaining === undefined ? 0 : 1;
     // Only a check with a verdict has called the functions that the next one needs.
-    if (script.cachedDataRejected !== false && code <= 1) writeCached(name, script.createCachedData());
+    if (code <= 1 && (script.cachedDataRejected !== false || code > level))
+      writeCached(`${name}.${Math.max(code, level)}`, script.createCachedData());
   });
   const load = script.runInThisContext() as (require: NodeJS.Require, url: string) => typeof CommandLine;
   const { main } = load(createRequire(filename), import.meta.url);

@@ -211,6 +211,14 @@ describe('the package', function () {
         const { code, stdout, stderr } = await check(line);
         assert.equal(code, 0, stdout + stderr);
       }
+      // The first violation renews the cache.
+      writeFileSync(join(project, 'bad.jsonl'), entries.slice(2).join('\n'));
+      for (const [name, code] of [
+        ['bad', 1],
+        ['bad', 1],
+        ['good', 0],
+      ])
+        assert.equal((await check(`${name}.jsonl --model register`)).code, code);
       assert.equal((await check('good.jsonl --model rgister')).code, 254);
       const bundle = readFileSync(join(home, 'dist/harness/cli/main.bundle.js'), 'utf8');
       assert.deepEqual(new Set(bundle.match(/(?<=node_modules\/)[\w@-]+/g)), new Set(['commander']));
