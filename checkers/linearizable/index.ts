@@ -27,7 +27,7 @@ import type { Calls } from './calls.ts';
 import { recordBatches, recordCalls } from './record.ts';
 import { keyResult, problemOf, problemsOf, summaryOf, type LinearizableResult } from './result.ts';
 import type { Algorithm, Reduction } from './search.ts';
-import { lengthOf, requireKnown, splitCalls, withoutSilent, type Part } from './split.ts';
+import { requireKnown, sizeOf, splitCalls, withoutSilent, type Part } from './split.ts';
 
 export type {
   FailingPrefix,
@@ -162,7 +162,7 @@ async function searchHistory(
   return {
     valid: worst(keys.map((key) => key.valid)),
     why: null,
-    operations: parts.reduce((sum, part) => sum + lengthOf(part), 0),
+    operations: parts.reduce((sum, part) => sum + sizeOf(part).length, 0),
     examined: examinedAnswers(outcomes.reduce((sum, { judged }) => sum + judged, 0)),
     configurations: keys.reduce((sum, key) => sum + key.configurations, 0),
     keys,

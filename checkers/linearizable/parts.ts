@@ -20,7 +20,7 @@ import {
   type PartSettings,
   type TimeSlice,
 } from './part-search.ts';
-import { lengthOf, type Part } from './split.ts';
+import { sizeOf, type Part } from './split.ts';
 import { searchInWorkers, type PoolRequest } from './worker-pool.ts';
 
 /**
@@ -78,7 +78,7 @@ class PartsSearch {
   }
 
   async run(): Promise<readonly PartOutcome[]> {
-    let waiting = [...orderBy(new Int32Array(this.#parts.map(lengthOf)))];
+    let waiting = [...orderBy(new Int32Array(this.#parts.map((part) => sizeOf(part).length)))];
     for (let slice = FIRST_SLICE; waiting.length > 0; slice *= SLICE_GROWTH) {
       // A single part need not share the time with others.
       await this.#searchAll(waiting, waiting.length === 1 ? Infinity : slice);

@@ -7,6 +7,8 @@ import { ABSENT, Calls, newColumns, NEVER, resized } from './calls.ts';
 import { Values } from '../common/values.ts';
 
 const INITIAL_CAPACITY = 256;
+/** Up to this length, columns grow in large steps. That saves copies, and the unused end takes no real memory. */
+const SHORT = 1 << 17;
 /** `returned` of an open call. A call that is still open at the end counts as crashed. */
 const OPEN = NEVER;
 
@@ -16,7 +18,8 @@ class GrowingColumns {
 
   /** Makes room for one more call, and returns its position. */
   add(): number {
-    if (this.length === this.columns.invoked.length) this.columns = resized(this.columns, 2 * this.length);
+    const { columns, length } = this;
+    if (length === columns.invoked.length) this.columns = resized(columns, (length < SHORT ? 8 : 2) * length);
     return this.length++;
   }
 }

@@ -12,7 +12,7 @@ import type { Calls } from './calls.ts';
 import type { Diagnosis } from './explain/diagnose.ts';
 import type { PartOutcome } from './part-search.ts';
 import type { Algorithm } from './search.ts';
-import type { Part } from './split.ts';
+import { sizeOf, type Part } from './split.ts';
 
 /** One operation as evidence: the process, the operation in words, and its place in the history. */
 export interface OperationEvidence {
@@ -127,32 +127,48 @@ function evidence(model: Model, calls: Calls, call: number): OperationEvidence {
   };
 }
 
-export function keyResult(model: Model, { key = null, calls }: Part, outcome: PartOutcome): KeyResult {
-  const { order, stuck, core, valid, why, by, state, failedAt, failedAtIsExact, reason } = outcome;
-  const { completed } = calls;
+export function keyResult(model: Model, part: Part, outcome: PartOutcome): KeyResult {
+  const { valid, why = null, by, state, coreIsMinimal, configurations } = outcome;
+  const { length, completed } = sizeOf(part);
+  const bare: KeyResult = {
+    key: part.key ?? null,
+    valid,
+    why,
+    by,
+    completed,
+    crashed: length - completed,
+    explained: completed,
+    linearization: [],
+    last: [],
+    state,
+    stuck: [],
+    prefix: null,
+    core: [],
+    coreIsMinimal,
+    reason: null,
+    window: null,
+    configurations,
+  };
+  return valid === true && outcome.order.length === 0 ? bare : withEvidence(bare, model, part.calls, outcome);
+}
+
+function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: PartOutcome): KeyResult {
+  const { order, stuck, core, valid, failedAt, failedAtIsExact, reason } = outcome;
   const inWords = (call: number): OperationEvidence => evidence(model, calls, call);
   const { invoked, returned } = calls.columns;
   // If the step budget cut the order short, its stuck calls are not to blame.
   const isReached = stuck.some(({ call }) => invoked[call] === outcome.diagnosis?.culprit.invoked);
   const wrong = isReached || core.length === 0 ? stuck.map(({ call }) => call) : core;
   return {
-    key,
-    valid,
-    why: why ?? null,
-    by,
-    completed,
-    crashed: calls.length - completed,
-    explained: valid === true ? completed : order.filter((call) => !calls.hasCrashed(call)).length,
+    ...bare,
+    explained: valid === true ? bare.completed : order.filter((call) => !calls.hasCrashed(call)).length,
     linearization: order.map((call) => invoked[call]),
     last: valid === true ? [] : order.slice(-LAST_SHOWN).map(inWords),
-    state,
     stuck: stuck.map(({ call, why: whyNot }) => ({ ...inWords(call), why: whyNot })),
     prefix: failedAt === undefined ? null : { end: returned[failedAt], exact: failedAtIsExact },
     core: core.map(inWords),
-    coreIsMinimal: outcome.coreIsMinimal,
     reason: reason === '' ? null : reason,
     window: windowOf(calls, wrong),
-    configurations: outcome.configurations,
     ...(core.length > 0 && !outcome.coreIsMinimal && { coreNote: NOT_PROVED }),
     ...(outcome.diagnosis !== undefined && { diagnosis: outcome.diagnosis }),
   };

@@ -9,7 +9,7 @@ import type { Json } from '../../harness/base/json.ts';
 import { guarded } from '../models/guard.ts';
 import { defineModel, type Model } from '../models/model.ts';
 import { productModel } from './product-model.ts';
-import { ABSENT, type Calls } from './calls.ts';
+import { ABSENT, NEVER, type Calls } from './calls.ts';
 
 /** The calls on one independent part, in order of invocation. */
 export interface Part {
@@ -71,10 +71,18 @@ class PartView implements Part {
   get calls(): Calls {
     return this.#all.range(this.#start, this.#start + this.length);
   }
+
+  get completed(): number {
+    const { returned } = this.#all.columns;
+    let count = 0;
+    for (let call = this.#start; call < this.#start + this.length; call++)
+      if (returned[call] !== NEVER) count++;
+    return count;
+  }
 }
 
-export function lengthOf(part: Part): number {
-  return part instanceof PartView ? part.length : part.calls.length;
+export function sizeOf(part: Part): Pick<Calls, 'length' | 'completed'> {
+  return part instanceof PartView ? part : part.calls;
 }
 
 /**

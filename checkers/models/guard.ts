@@ -27,12 +27,20 @@ export function guarded<T>(
   try {
     return run();
   } catch (error) {
-    const where = operation === undefined ? '' : ` for ${asText(operation)}`;
-    if (error instanceof UsageError) throw new UsageError(`${error.message}${where}`, { cause: error });
-    throw new ModelError(`${what} of the model ${model.name} threw${where}: ${thrownWords(error)}`, {
-      cause: error,
-    });
+    throw errorOfModel(model, what, operation, error);
   }
+}
+
+/** The error that `guarded` throws, for loops in which a closure for each operation would cost too much. */
+export function errorOfModel(
+  model: Model,
+  what: keyof Model,
+  operation: ModelOperation | undefined,
+  cause: unknown,
+): Error {
+  const where = operation === undefined ? '' : ` for ${asText(operation)}`;
+  if (cause instanceof UsageError) return new UsageError(`${cause.message}${where}`, { cause });
+  return new ModelError(`${what} of the model ${model.name} threw${where}: ${thrownWords(cause)}`, { cause });
 }
 
 export type PlacedOperation = ModelOperation & { readonly invoked: number };

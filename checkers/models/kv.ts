@@ -103,16 +103,17 @@ const MONITORS = [
   textMonitor({ read: ['get', 'read'], write: ['put', 'write'], append: ['append'] }),
 ];
 
+const isBlind = ({ f }: ModelOperation): boolean => overwrites(f);
+
 /** The model of one key of a store that starts with `init`. */
 function oneKey(key: Json, init: Json | undefined): Model {
   const store = storeFrom(init);
   const name = canonical(key);
   const held = heldIn(store, name);
   return defineModel<Json>({
-    ...shared,
     init: () => held,
     step: (value, operation) => stepKey(value, operation, store.absent),
-    blind: ({ f }) => overwrites(f),
+    blind: isBlind,
     cell(operation) {
       const { f, argument } = operation;
       if (reads(f)) return readAccess(operation);
@@ -122,6 +123,8 @@ function oneKey(key: Json, init: Json | undefined): Model {
     monitors: MONITORS,
     foresee: foreseeKey,
     describeState: (value) => `${name} = ${show(value)}`,
+    // With the spread first, V8 would give the model of each key a shape of its own.
+    ...shared,
   });
 }
 

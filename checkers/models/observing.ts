@@ -9,7 +9,7 @@
  */
 import type { Examined } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { guarded } from './guard.ts';
+import { errorOfModel } from './guard.ts';
 import { Choice, type Model } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
@@ -71,7 +71,11 @@ export function examinedAnswers(judged: number): Examined {
 }
 
 function isDeclared(model: Model, property: 'blind' | 'pure', operation: ModelOperation): boolean {
-  return guarded(model, property, operation, () => model[property]?.(operation) === true);
+  try {
+    return (property === 'blind' ? model.blind?.(operation) : model.pure?.(operation)) === true;
+  } catch (error) {
+    throw errorOfModel(model, property, operation, error);
+  }
 }
 
 /** The initial state, and one more for each function that can change it. */

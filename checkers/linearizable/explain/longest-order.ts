@@ -31,16 +31,18 @@ export function longestOrder(
   limits: Required<SearchLimits>,
 ): LongestOrder {
   const { machine } = decider;
+  const end = calls.columns.returned[last];
+  const matters = matteringBefore(calls, machine, end);
   const known = found === undefined ? undefined : orderIn(found);
   // A replay takes less time than preparing a search, if the state is one value and cannot grow.
   const isCheap = machine.model.cell !== undefined && machine.model.foresee === undefined;
   const steps = isCheap ? Infinity : limits.steps;
-  if (known !== undefined && stateAfter(calls, machine, known, { ...limits, steps }) !== ILLEGAL) {
-    return afterOrder(calls, machine, known);
-  }
-  const picked = callsBefore(calls, machine, last);
+  const isLegal = (order: readonly number[]): boolean =>
+    stateAfter(calls, machine, order, { ...limits, steps }) !== ILLEGAL;
+  const legal = known && (isCheap ? [known, known.filter(matters)] : [known]).find(isLegal);
+  if (legal !== undefined) return afterOrder(calls, machine, legal);
+  const picked = Array.from(calls.columns.invoked.keys()).filter(matters);
   const before = calls.pick(picked);
-  const end = calls.columns.returned[last];
   before.columns.returned.forEach((at, place, returned) => (returned[place] = at < end ? at : NEVER));
   machine.share(calls, before, (place) => picked[place]);
   // If all these calls have an order, a search with a look-ahead finds it soonest. If they have none, a look-ahead
@@ -81,16 +83,13 @@ function search(
 }
 
 /**
- * The calls that began before `last` returned. A call that was still open then need not take effect, but if it does, it
+ * Selects the calls that began before `end`. A call that was still open then need not take effect, but if it does, it
  * has its recorded answer. So open calls that never change the state are left out.
  */
-function callsBefore(calls: Calls, machine: StateMachine, last: number): number[] {
+function matteringBefore(calls: Calls, machine: StateMachine, end: number): (call: number) => boolean {
   const { invoked, returned } = calls.columns;
   const classes = machine.classesOf(calls);
-  const end = returned[last];
-  return Array.from(invoked.keys()).filter(
-    (call) => invoked[call] < end && (returned[call] < end || !machine.isPure(classes[call])),
-  );
+  return (call) => invoked[call] < end && (returned[call] < end || !machine.isPure(classes[call]));
 }
 
 /**

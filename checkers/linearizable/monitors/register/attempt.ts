@@ -3,23 +3,51 @@
  * loop, which is compiled within milliseconds. On a long and easy history, it ends before the general searches have
  * built their tables.
  *
- * The attempt proves an order by finding it, and never refutes one. So it may give up early, and it remembers
- * configurations only by their hashes.
+ * A failed attempt proves nothing. So it may give up early, and it remembers configurations only by their hashes. But
+ * it shows where to look: the call that it never got past is often a stale read, which a linear pass can prove.
  */
+import { show } from '../../../../harness/history/words.ts';
 import { NEVER } from '../../calls.ts';
-import { MISS, NOTHING, SET, SWAP, type Steps } from './steps.ts';
+import type { MonitorVerdict } from '../monitor.ts';
+import { MISS, NOTHING, OBSERVE, SET, SWAP, type Steps } from './steps.ts';
 
 /** The attempt may look at this many calls. Each longer order earns it some more, up to that number. */
 const CREDIT_MAX = 20_000;
 const CREDIT_A_CALL = 200;
 const HASH_BITS = 14;
 const REFUSED = -1;
+const NONE = -1;
 
-/** A linearization, or undefined if none was found quickly. */
-export function attemptOrder(steps: Steps): Int32Array | undefined {
+export function attemptRegister(steps: Steps): MonitorVerdict {
   const attempt = new Attempt(steps);
-  while (attempt.missing > 0) if (!attempt.move()) return undefined;
-  return attempt.order;
+  while (attempt.missing > 0) {
+    if (attempt.move()) continue;
+    const stuck = steps.calls.columns.returned.indexOf(attempt.furthest);
+    return refuteStale(steps, stuck) ?? { valid: 'inapplicable', why: 'no order was found quickly' };
+  }
+  return { valid: true, order: () => [...attempt.order] };
+}
+
+/** A contradiction, if the register held another value after all writes of the one that this call found. */
+function refuteStale(steps: Steps, stuck: number): MonitorVerdict | undefined {
+  const { role, value, next } = steps;
+  if (stuck === NONE || (role[stuck] !== OBSERVE && role[stuck] !== SWAP)) return undefined;
+  const { invoked, returned } = steps.calls.columns;
+  const found = value[stuck];
+  const leftBy = (call: number): number => (role[call] === SWAP ? next[call] : value[call]);
+  let [writer, later] = [NONE, NONE];
+  for (let call = 0; call < role.length && invoked[call] < returned[stuck]; call++) {
+    if (role[call] === MISS || role[call] === NOTHING) continue;
+    if (leftBy(call) !== found) {
+      if (returned[call] < invoked[stuck]) later = call;
+    } else if (role[call] !== OBSERVE && (writer === NONE || returned[call] > returned[writer]))
+      writer = call;
+  }
+  if (writer === NONE || later === NONE || invoked[later] < returned[writer]) return undefined;
+  const [old, other] = [found, leftBy(later)].map((each) => show(steps.valueAt(each)));
+  const reason = `the value ${old} was there again after ${other}, and no call had written it again`;
+  // The writer may lie far back. With it, the explanation would search all calls in between.
+  return { valid: false, conflict: [later, stuck], reason };
 }
 
 function hashOf(number: number): number {
@@ -30,6 +58,8 @@ function hashOf(number: number): number {
 class Attempt {
   /** The number of completed calls that the order lacks. */
   missing = 0;
+  /** The position of the latest return at which an order had to turn back. */
+  furthest = NONE;
   readonly #steps: Steps;
   /** The calls that the order lacks, as a ring in order of invocation. Its head comes after the last call. */
   readonly #next: Int32Array;
@@ -72,6 +102,7 @@ class Attempt {
       if (call > this.#tried && this.#place(call, before)) return true;
       if (returned[call] < firstReturn) firstReturn = returned[call];
     }
+    if (firstReturn > this.furthest) this.furthest = firstReturn;
     if (this.#depth === 0) return false;
     const last = (this.#tried = this.#calls[--this.#depth]);
     this.#next[this.#before[this.#depth]] = last;

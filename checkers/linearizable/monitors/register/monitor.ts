@@ -5,7 +5,7 @@
 import type { Json } from '../../../../harness/base/json.ts';
 import { ABSENT, type Calls, NEVER } from '../../calls.ts';
 import type { Monitor, MonitorVerdict } from '../monitor.ts';
-import { attemptOrder } from './attempt.ts';
+import { attemptRegister } from './attempt.ts';
 import { decideRegister } from './decide.ts';
 import { SmallNumbers } from './numbers.ts';
 import { MISS, NOTHING, OBSERVE, SET, type Steps, SWAP } from './steps.ts';
@@ -30,13 +30,9 @@ export function registerMonitor(names: RegisterFunctions): Monitor {
 /** The general searches decide shorter histories at once. */
 const ATTEMPTED_MIN = 2000;
 
-/** For values that recur: passes a long history if an order is easy to find. */
+/** For values that recur: decides a long history if an order or a stale read is easy to find. */
 export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_MIN): Monitor {
-  const check = checkOfSteps(names, (steps) => {
-    const order = attemptOrder(steps);
-    if (order === undefined) return { valid: 'inapplicable', why: 'no order was found quickly' };
-    return { valid: true, order: () => [...order] };
-  });
+  const check = checkOfSteps(names, attemptRegister);
   return {
     name: 'register-attempt',
     check: (calls, initial) =>

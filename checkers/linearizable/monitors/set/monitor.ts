@@ -30,7 +30,7 @@ class SetCheck {
     this.#kinds = calls.functions.map((name) => kinds.get(name));
   }
 
-  run(isElementFirst: (element: string) => boolean): MonitorVerdict {
+  run(initial: readonly unknown[]): MonitorVerdict {
     const { length, values, columns } = this.#calls;
     const { argument, f, result, invoked, returned } = columns;
     const values01 = new Uint8Array(length);
@@ -52,7 +52,7 @@ class SetCheck {
         values01[call] = found ? 1 : 0;
       }
     }
-    const isIn = length > 0 && isElementFirst(canonical(values.at(argument[0])));
+    const isIn = length > 0 && initial.length > 0 && initial.includes(canonical(values.at(argument[0])));
     return this.#judge({ first: isIn ? 1 : 0, values: values01, writes, required, invoked, returned });
   }
 
@@ -96,7 +96,7 @@ export function setMonitor(functions: SetFunctions): Monitor {
     check(calls, initial) {
       if (!Array.isArray(initial))
         return { valid: 'inapplicable', why: 'the first state is not a list of elements' };
-      return new SetCheck(calls, kinds).run((element) => initial.includes(element));
+      return new SetCheck(calls, kinds).run(initial);
     },
   };
 }

@@ -148,6 +148,8 @@ export class EntryScanner {
     const type = values[TYPE];
     const f = values[F];
     const value = values[VALUE];
+    if (fields === (REQUIRED | (1 << KEY)))
+      return { index: values[INDEX], time: values[TIME], process, type, f, value, key: values[KEY] };
     let entry: Record<string, Json>;
     if ((fields & REQUIRED) === REQUIRED) {
       entry = { index: values[INDEX], time: values[TIME], process, type, f, value };

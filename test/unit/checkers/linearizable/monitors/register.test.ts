@@ -59,7 +59,7 @@ const fuzzed = (cas: number, seed: string, histories: number): Tally =>
   );
 
 describe('the attempt on a register', () => {
-  it('should find an order whenever the oracle does on a small history, and only then', () => {
+  it('should find an order whenever the oracle does on a small history, and refute only what the oracle refutes', () => {
     const attempt = registerAttempt({ read: ['read'], write: ['write'], cas: ['cas'] }, 0);
     let linearizable = 0;
     const draw = (random: Random) => {
@@ -68,7 +68,8 @@ describe('the attempt on a register', () => {
       return drawn;
     };
     const { verdicts } = fuzz({ model: casRegister, monitor: attempt }, draw, 'attempt', 3000);
-    assert.deepEqual(verdicts, { true: linearizable, false: 0, inapplicable: 3000 - linearizable });
+    assert.equal(verdicts.true, linearizable);
+    assert.ok(verdicts.false > 50, `${verdicts.false}`);
     assert.ok(linearizable > 300 && linearizable < 2700, `${linearizable}`);
   });
 });
