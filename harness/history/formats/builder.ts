@@ -186,16 +186,17 @@ export class HistoryBuilder {
     const { unused } = this.#translation;
     if (unused.length > 0)
       this.note(`fields without a known meaning: ${unused.join(', ')}; --field gives them one`);
-    if (this.#calls !== undefined && this.#calls.length > 0) {
-      this.#batches = this.#calls.batches();
-      return;
-    }
     if (this.#order !== undefined) {
       const entries = sorted(this.#unsorted, this.#order, (sentence) => this.note(sentence));
       this.#unsorted = [];
       for (const { entry, line } of entries) this.#read(entry, line);
     }
     if (this.#independent === undefined) this.#settleTuples(this.#tuples.end());
+    this.#translation.requireNoDoubt(this.#independent === true);
+    if (this.#calls !== undefined && this.#calls.length > 0) {
+      this.#batches = this.#calls.batches();
+      return;
+    }
     if (this.#count > 0) return;
     const torn = [...this.#notes].map((note) => ` (${note})`).join('');
     throw new UsageError(`${this.source.name}: holds no operations${torn}; expected at least one`);

@@ -30,13 +30,15 @@ const OWN: readonly Field[] = ['index', 'time', 'process', 'type', 'f', 'key', '
 const LAST_RANK = 9;
 /** The most names that a message lists. */
 const NAMED_MAX = 8;
+/** A map with more unknown names than this is a value, such as balances by account. */
+const UNUSED_MAX = 64;
 
 export class Layout {
   readonly paths = Object.fromEntries(
     [...FIELDS, 'argument', 'result'].map((place) => [place, undefined]),
   ) as Record<Place, Path | undefined>;
   /** The first names in the file that stand for no field. */
-  readonly unused: string[] = [];
+  readonly unusedPaths: Path[] = [];
   readonly #source: SourceName;
   readonly #given: FieldNames;
   readonly #ranks = new Map<Place, number>();
@@ -53,6 +55,11 @@ export class Layout {
     this.#source = source;
     this.#given = given;
     this.#missing = FIELDS.filter((field) => (given[field] ?? '') !== '');
+  }
+
+  /** Some of the unused names, for a message. */
+  get unused(): readonly string[] {
+    return this.unusedPaths.slice(0, NAMED_MAX).map((path) => path.join('.'));
   }
 
   /** Takes the fields of an operation from their own names only. Jepsen's tests add fields with any other name. */
@@ -128,9 +135,9 @@ export class Layout {
         if (this.#offer(place, [...above, name], rank)) free.delete(name);
     }
     for (const name of free.keys()) {
-      const isGiven = given.some((path) => `${path}.`.startsWith(`${whole(name)}.`));
+      const isGiven = given.some((path) => `${path}.`.startsWith(`${whole(name)}.`) || path === above[0]);
       seen.set(name, isGiven);
-      if (!isGiven && this.unused.length < NAMED_MAX) this.unused.push(whole(name));
+      if (!isGiven && this.unusedPaths.length < UNUSED_MAX) this.unusedPaths.push([...above, name]);
     }
   }
 

@@ -13,6 +13,7 @@ import type { SourceName } from '../source.ts';
 import type { CallRecord } from './call-records.ts';
 import { isTransaction, withoutAnswers, type Entry } from './entry-fields.ts';
 import { at, Layout, type Path } from './layout.ts';
+import { UnusedFields } from './unused-fields.ts';
 import { isType, meaningOf, plainName, rankOf, WRITING, type Field, type FieldNames } from './vocabulary.ts';
 
 export interface TranslationOptions {
@@ -40,6 +41,7 @@ export class Translation {
   #isPlain = false;
   #isBegun = false;
   readonly #source: SourceName;
+  readonly #unusedFields: UnusedFields;
   readonly #given: FieldNames;
   readonly #rename: ReadonlyMap<string, string> | undefined;
   readonly #functions = new Map<Json | undefined, Named>();
@@ -55,6 +57,7 @@ export class Translation {
 
   constructor(source: SourceName, { fields = {}, rename }: TranslationOptions) {
     this.layout = new Layout(source, fields);
+    this.#unusedFields = new UnusedFields(this.layout);
     this.#source = source;
     this.#given = fields;
     this.#rename = rename;
@@ -113,6 +116,7 @@ export class Translation {
     let value = at(entry, paths.value);
     if (type === 'invoke') value = this.#argument(entry, named, value);
     else if (type === 'ok') value = outcome === 'absent' ? null : this.#result(entry, named, value, line);
+    if (type === 'invoke') this.#seeKey(entry, value, line);
     return {
       index: at(entry, paths.index),
       time: at(entry, paths.time),
@@ -135,6 +139,7 @@ export class Translation {
     if (named === undefined && !hasSteps) {
       throw this.#malformed(line, 'f', "the function's name (--field f=<name> says where it is)", undefined);
     }
+    this.#seeKey(entry, argument, line);
     const outcome = this.#outcome(entry, line);
     const result = outcome === 'ok' ? this.#result(entry, named, value, line) : undefined;
     return {
@@ -163,6 +168,16 @@ export class Translation {
     );
   }
 
+  /** Throws a UsageError if an unused field may be the outcome or the key. Jepsen's tests add fields of any kind. */
+  requireNoDoubt(hasTuples: boolean): void {
+    const lacksKey =
+      (this.#given.key ?? this.layout.paths.key) === undefined && !hasTuples && !this.areJepsens;
+    const doubt =
+      (this.#given.outcome === undefined ? this.#unusedFields.doubtOnOutcome : undefined) ??
+      (lacksKey ? this.#unusedFields.doubtOnKey : undefined);
+    if (doubt !== undefined) throw this.#source.malformed(doubt.line, doubt.message);
+  }
+
   /** Throws a UsageError if the entries name no client, and one of their other fields may do so. */
   requireClients(line: number): void {
     const { paths, unused } = this.layout;
@@ -175,6 +190,11 @@ export class Translation {
       `the verdict depends on the order of each client's operations, but no field names the client; add ` +
         `--field process=<name>${listed}, or --field process= if there was only one client`,
     );
+  }
+
+  #seeKey(entry: JsonObject, argument: Json | undefined, line: number): void {
+    if (this.layout.paths.key === undefined && !isTransaction(argument))
+      this.#unusedFields.seeKeyless(entry, line);
   }
 
   #function(entry: JsonObject, line: number): Named | undefined {
@@ -286,8 +306,10 @@ export class Translation {
     const meaning = word === true || word === 1 ? 'ok' : meaningOf(word);
     const isPlainReturn = error === undefined && !(this.areCalls && isEmpty(at(entry, paths.end)));
     if (meaning === 'return' || (paths[field] === undefined && !isChosen)) {
-      if (isPlainReturn) this.#assumedLine ??= line;
-      return byError;
+      if (!isPlainReturn) return byError;
+      this.#assumedLine ??= line;
+      this.#unusedFields.seeAssumed(entry, line);
+      return 'ok';
     }
     // The field appears only in calls that succeeded, so the earlier ones did not.
     if (meaning === 'ok' && field === 'outcome' && this.#assumedLine !== undefined) {

@@ -169,6 +169,17 @@ describe('names of fields', () => {
     assert.match(refusal(text, { fields: { ...fields, key: 'dit' } }), /--field key=dit: found no "dit"/);
   });
 
+  it('should be left unused if they cannot be a key or an outcome', () => {
+    const others = [
+      (id: number) => ({ id, run: 'nightly', latency_ms: id % 2, level: 'info', state: 'done' }),
+      (id: number) => ({ key: 'k', zone: id % 2 }),
+      (id: number) => ({ op: 'txn', value: [['w', 1, id]], zone: id % 2 }),
+      (id: number) => ({ input: { amount: id % 2 } }),
+    ];
+    for (const other of others)
+      assert.equal(read(serial(...[1, 2, 3].map((id) => ({ ...PUT, ...other(id) })))).length, 3);
+  });
+
   const cas = { op: 'cas', value: [1, 2] };
   const doubts = {
     'two fields for the client': [serial({ ...PUT, thread: 2 }), { process: 'thread' }, '2 put - 7 ok 7'],
@@ -209,6 +220,36 @@ describe('names of fields', () => {
       serial({ op: 'get', value: 7, result: 'ok' }),
       { outcome: 'result' },
       '1 get - null ok 7',
+    ],
+    'a key with an unusual name': [
+      serial({ ...PUT, account: 'a' }, { ...PUT, account: 'b' }),
+      { key: 'account' },
+      '1 put a 7 ok 7',
+    ],
+    'such a key inside the input': [
+      serial(...[1, 2, 1].map((id) => ({ input: { ...PUT, id } }))),
+      { key: 'input.id' },
+      '1 put 1 7 ok 7',
+    ],
+    'such a key in events': [
+      lines(...['a', 'b'].flatMap((row) => ['call', 'ok'].map((type) => ({ client: 1, type, row, ...PUT })))),
+      { key: 'row' },
+      '1 put a 7 ok 7',
+    ],
+    'a field that only looks like a key': [
+      serial({ ...PUT, zone: 'a' }, { ...PUT, zone: 'b' }),
+      { key: '' },
+      '1 put - 7 ok 7',
+    ],
+    'an outcome with an unusual name': [
+      serial({ ...PUT, state: 'aborted' }),
+      { outcome: 'state' },
+      '1 put - 7 fail 7',
+    ],
+    'a field that only looks like an outcome': [
+      serial({ ...PUT, phase2: 'pending' }),
+      { outcome: '' },
+      '1 put - 7 ok 7',
     ],
     'reads without results': [serial({ op: 'get', saw: 7 }), { output: 'saw' }, '1 get - null ok 7'],
     'calls without ends': [

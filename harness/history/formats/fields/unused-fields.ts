@@ -1,0 +1,106 @@
+/**
+ * Watches the fields that have no usual name, for values that look like keys or outcomes. Ignoring such a field could
+ * pass a broken history: a read would be explained by a write to another key, or by one that failed.
+ */
+import type { Json, JsonObject } from '../../../base/json.ts';
+import { at, type Layout, type Path } from './layout.ts';
+import { meaningOf, plainName } from './vocabulary.ts';
+
+/** Names of measurements, servers and the parts of a log line. */
+const HARMLESS = new RegExp(
+  '^(?:latency|duration|elapsed|took|attempt|retr[iy]|seq|trace|span|(?:request|req|op|call)id|uuid)|' +
+    '^(?:server|host|endpoint|replica|leader|term|revision|version|level|severity|msg|message|caller|note|comment)$',
+);
+/** A field that has this many values before one recurs numbers the calls. */
+const DISTINCT_MAX = 10_000;
+/** In so few calls, no key need recur. */
+const FEW = 10;
+
+class Watched {
+  readonly path: Path;
+  readonly #values = new Set<string | number>();
+  #recurs = false;
+  /** The first lines with a second value, and with a word for a call that did not succeed. */
+  #differsLine: number | undefined;
+  failsLine: number | undefined;
+
+  constructor(path: Path) {
+    this.path = path;
+  }
+
+  /** Where the field shows that it may tell objects apart. */
+  get keyLine(): number | undefined {
+    const areFewNames =
+      this.#values.size < FEW && this.#values.values().some((value) => typeof value === 'string');
+    return this.#recurs || areFewNames ? this.#differsLine : undefined;
+  }
+
+  begin(value: Json | undefined, line: number): void {
+    const { size } = this.#values;
+    if ((typeof value !== 'string' && typeof value !== 'number') || size === DISTINCT_MAX) return;
+    if (this.#values.add(value).size === size) this.#recurs = true;
+    else if (size === 1) this.#differsLine = line;
+  }
+
+  end(value: Json | undefined, line: number): void {
+    const meaning = meaningOf(value);
+    if (meaning === 'fail' || meaning === 'info') this.failsLine ??= line;
+  }
+}
+
+export interface Doubt {
+  readonly line: number;
+  readonly message: string;
+}
+
+export class UnusedFields {
+  readonly #layout: Layout;
+  readonly #watched: Watched[] = [];
+  #known = 0;
+
+  constructor(layout: Layout) {
+    this.#layout = layout;
+  }
+
+  /** Looks at an entry that begins a call without a key. */
+  seeKeyless(entry: JsonObject, line: number): void {
+    for (const field of this.#all()) field.begin(at(entry, field.path), line);
+  }
+
+  /** Looks at an entry that counts as a success, because no known field says otherwise. */
+  seeAssumed(entry: JsonObject, line: number): void {
+    for (const field of this.#all()) field.end(at(entry, field.path), line);
+  }
+
+  get doubtOnKey(): Doubt | undefined {
+    const { argument, process } = this.#layout.paths;
+    for (const { path, keyLine: line } of this.#watched) {
+      // An output has no key, and an input without a plain value reaches the model whole.
+      if (line === undefined || (path.length > 1 && path[0] !== argument?.[0])) continue;
+      const name = path.join('.');
+      const asClient = process === undefined ? `--field process=${name} if it names the client, ` : '';
+      const remedy = `add --field key=${name}, ${asClient}or --field key= if there is only one object`;
+      return { line, message: `"${name}" may tell objects apart; ${remedy}` };
+    }
+    return undefined;
+  }
+
+  get doubtOnOutcome(): Doubt | undefined {
+    const found = this.#watched.find(({ failsLine }) => failsLine !== undefined);
+    if (found?.failsLine === undefined) return undefined;
+    const name = found.path.join('.');
+    const remedy =
+      `add --field outcome=${name}, --field error=${name} if only such calls have it, ` +
+      'or --field outcome= if the call succeeded';
+    return { line: found.failsLine, message: `"${name}" may say that this call did not succeed; ${remedy}` };
+  }
+
+  #all(): readonly Watched[] {
+    const { unusedPaths } = this.#layout;
+    while (this.#known < unusedPaths.length) {
+      const path = unusedPaths[this.#known++];
+      if (!HARMLESS.test(plainName(path[path.length - 1]))) this.#watched.push(new Watched(path));
+    }
+    return this.#watched;
+  }
+}
