@@ -72,6 +72,7 @@ function groupAtOnce(column: Int32Array, groups: number): Groups {
   for (let place = 0; place < column.length; place++) {
     if (column[place] >= 0) places[next[column[place]]++] = place;
   }
+  release(next);
   return { starts, places };
 }
 
@@ -92,6 +93,7 @@ export function sortedBy(column: Int32Array, starts: Int32Array, values: Int32Ar
   const next = starts.slice();
   const sorted = new Int32Array(values.length);
   for (let place = 0; place < column.length; place++) sorted[next[column[place]]++] = values[place];
+  release(next);
   return sorted;
 }
 

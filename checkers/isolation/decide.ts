@@ -8,7 +8,7 @@
  */
 import type { Validity } from '../../harness/history/checker.ts';
 import { concludeFromCausalPast } from './visibility/causal-past.ts';
-import { gather, Ints, inverse } from './columns.ts';
+import { gather, Ints, inverse, release } from './columns.ts';
 import { sortNodes } from './graph/sorting.ts';
 import { dependencies } from './graph/dependencies.ts';
 import { cycleIn, unfoldedView, updateView, withLikelyOrder, type View } from './graph/views.ts';
@@ -16,7 +16,7 @@ import { cyclicComponents } from './graph/components.ts';
 import { cyclicPart, wholePart, type Cycle, type CyclicPart } from './graph/cycles.ts';
 import { CyclicParts, SearchedPart } from './graph/cyclic-parts.ts';
 import type { Footprints } from './graph/footprints.ts';
-import { CONCLUDED, edgeOf, GraphBuilder, RW, WR, WW, WW_UNSURE, type Graph } from './graph/graph.ts';
+import { CONCLUDED, edgeOf, RW, withEdges, WR, WW, WW_UNSURE, type Graph } from './graph/graph.ts';
 import { levels, strongerThan, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
 import { rulesOf, type PathPattern } from './graph/rules.ts';
 import { allowsNoSingleMiss } from './version-orders/single-misses.ts';
@@ -254,9 +254,8 @@ export class Judge {
     let fitting = 0;
     while (fitting < later.length && rank[earlier[fitting]] < rank[later[fitting]]) fitting++;
     if (fitting === later.length) return true;
-    const builder = GraphBuilder.from(whole, later.length);
-    for (let at = 0; at < later.length; at++) builder.add(earlier[at], later[at], CONCLUDED);
-    const graph = builder.end();
+    release(rank);
+    const graph = withEdges(whole, earlier, later, CONCLUDED);
     const cyclic = cyclicComponents(graph, rules);
     if (cyclic.length === 0) return true;
     const part = cyclicPart(graph, cyclic.slice(0, 1), whole.transactions);

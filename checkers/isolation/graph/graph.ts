@@ -48,6 +48,23 @@ export interface Graph {
   readonly edges: Int32Array;
 }
 
+/** A copy of the graph, with a further edge from each node of `from` to the one at the same place of `to`. */
+export function withEdges(graph: Graph, from: Int32Array, to: Int32Array, kind: number): Graph {
+  const { nodes } = graph;
+  const starts = startsOf(from, nodes);
+  const edges = new Int32Array(graph.edges.length + from.length);
+  const next = new Int32Array(nodes);
+  for (let node = 0; node < nodes; node++) {
+    let place = starts[node];
+    for (let at = graph.starts[node]; at < graph.starts[node + 1]; at++) edges[place++] = graph.edges[at];
+    next[node] = place;
+    starts[node + 1] += graph.starts[node + 1];
+  }
+  for (let at = 0; at < from.length; at++) edges[next[from[at]]++] = edgeOf(to[at], kind);
+  release(next);
+  return { nodes, starts, edges };
+}
+
 /** Collects edges in any order. */
 export class GraphBuilder {
   #nodes: number;
@@ -58,18 +75,6 @@ export class GraphBuilder {
     this.#nodes = nodes;
     this.#from = new Ints(edges);
     this.#edges = new Ints(edges);
-  }
-
-  /** Begins with the edges of a graph, and with room for some more. */
-  static from({ nodes, starts, edges }: Graph, more: number): GraphBuilder {
-    const builder = new GraphBuilder(nodes, edges.length + more);
-    for (let node = 0; node < nodes; node++) {
-      for (let at = starts[node]; at < starts[node + 1]; at++) {
-        builder.#from.push(node);
-        builder.#edges.push(edges[at]);
-      }
-    }
-    return builder;
   }
 
   addJunction(): number {

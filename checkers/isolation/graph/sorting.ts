@@ -1,5 +1,5 @@
 /** Sorts the nodes of a graph topologically, in linear time and close to an order that the caller prefers. */
-import { counting } from '../columns.ts';
+import { counting, release } from '../columns.ts';
 import type { Rules } from './components.ts';
 import { kindOf, targetOf, type Graph } from './graph.ts';
 
@@ -28,5 +28,6 @@ export function sortNodes(
       }
     }
   }
+  release(waiting);
   return sorted.subarray(0, end);
 }

@@ -13,7 +13,7 @@ import type { HistoryBuilder } from './builder.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { pairCalls, type Call, type History, type StepSink } from '../operation.ts';
 import { ProcessNumbers } from './process-numbers.ts';
-import type { TextBlock } from './source.ts';
+import type { SourceName, TextBlock } from './source.ts';
 
 const LINE = /^\s*([rw])\((-?\d+),\s*(-?\d+),\s*(\d+),\s*(-1|\d+)\)\s*$/;
 const ABORTED = -1;
@@ -23,9 +23,51 @@ const [NEWLINE, SPACE, OPEN, CLOSE, COMMA, ZERO, LETTER_R, LETTER_W] = Buffer.fr
 /** Numbers with this many digits are always exact. */
 const DIGITS_MAX = 15;
 const NOT_PLAIN = -1;
+const FIRST_LENGTH = 1 << 14;
 
 /** An integer, or its text if a number would round it and could make two different values equal. */
 type Integer = number | string;
+
+/**
+ * The number and the first line of each committed transaction, to find one whose lines are apart. Sorting finds it with
+ * far less memory than a set of all numbers. Plain lists would make V8 enlarge its heap by megabytes.
+ */
+class Beginnings {
+  #pairs = new Float64Array(FIRST_LENGTH);
+  #length = 0;
+  /** The numbers that `#pairs` has rounded, by place. */
+  readonly #long = new Map<number, string>();
+
+  add(txn: Integer, line: number): void {
+    const { buffer, length } = this.#pairs;
+    if (this.#length === length) this.#pairs = new Float64Array(buffer.transfer(2 * buffer.byteLength));
+    if (typeof txn === 'string') this.#long.set(this.#length, txn);
+    this.#pairs[this.#length++] = Number(txn);
+    this.#pairs[this.#length++] = line;
+  }
+
+  /** Throws a UsageError if a transaction began twice. */
+  requireDistinct(source: SourceName): void {
+    const pairs = this.#pairs;
+    const sorted = new Float64Array(this.#length / 2).map((_, at) => pairs[2 * at]).sort();
+    const repeated = new Set<number>();
+    for (let at = 1; at < sorted.length; at++) if (sorted[at] === sorted[at - 1]) repeated.add(sorted[at]);
+    const begun = new Map<Integer, number>();
+    for (let at = 0; at < this.#length && repeated.size > 0; at += 2) {
+      const txn = this.#long.get(at) ?? pairs[at];
+      const earlier = begun.get(txn);
+      if (earlier !== undefined) {
+        throw source.malformed(
+          pairs[at + 1],
+          `transaction ${txn} began on line ${earlier}: expected its lines one after another, in one session`,
+        );
+      }
+      if (repeated.has(pairs[at])) begun.set(txn, pairs[at + 1]);
+    }
+    // The check needs the memory before the garbage collector would free it.
+    if (this.#length > FIRST_LENGTH) for (const { buffer } of [pairs, sorted]) buffer.transfer(0);
+  }
+}
 
 /** Reads the lines, and gives their steps to a sink. */
 class StepParser implements HistoryParser {
@@ -37,9 +79,7 @@ class StepParser implements HistoryParser {
   /** The transaction that the next line may continue. */
   #session: Integer = -1;
   #txn: Integer = ABORTED;
-  /** The number and the first line of each committed transaction. */
-  readonly #txns: Integer[] = [];
-  readonly #lines: number[] = [];
+  readonly #beginnings = new Beginnings();
   line = 0;
 
   constructor(builder: HistoryBuilder, sink: StepSink) {
@@ -61,23 +101,8 @@ class StepParser implements HistoryParser {
     }
   }
 
-  /** Refuses a transaction whose lines are apart. Sorting finds one with far less memory than a set of all numbers. */
   end(): void {
-    const sorted = new Float64Array(this.#txns as number[]).sort();
-    const repeated = new Set<number>();
-    for (let at = 1; at < sorted.length; at++) if (sorted[at] === sorted[at - 1]) repeated.add(sorted[at]);
-    if (repeated.size === 0) return;
-    const begun = new Map<Integer, number>();
-    for (const [at, txn] of this.#txns.entries()) {
-      const earlier = begun.get(txn);
-      if (earlier !== undefined) {
-        throw this.#builder.source.malformed(
-          this.#lines[at],
-          `transaction ${txn} began on line ${earlier}: expected its lines one after another, in one session`,
-        );
-      }
-      if (repeated.has(Number(txn))) begun.set(txn, this.#lines[at]);
-    }
+    this.#beginnings.requireDistinct(this.#builder.source);
   }
 
   /** Reads a line of four plain numbers straight from its bytes. Returns where it ends, or NOT_PLAIN. */
@@ -130,9 +155,7 @@ class StepParser implements HistoryParser {
     this.#session = session;
     this.#txn = txn;
     this.#sink.begin(this.#processOf(session), txn !== ABORTED);
-    if (txn === ABORTED) return;
-    this.#txns.push(txn);
-    this.#lines.push(this.line);
+    if (txn !== ABORTED) this.#beginnings.add(txn, this.line);
   }
 }
 
