@@ -66,6 +66,14 @@ export class Explainer {
     );
     const selections = this.#trials(this.#prefixUpTo(prefix.last), prefixes.stepsLeft + CORE_SHARE * steps);
     const core = this.#coreOf(prefix, selections);
+    const isSuspect =
+      prefix.isExact || prefix.contradictions.some(({ conflict }) => conflict.includes(prefix.last));
+    if (!isSuspect && core.core.length === 0) {
+      // The call that ends such a prefix may be innocent. All that is known is how far the search got.
+      const reached =
+        whole.kind === 'search' && afterOrder(this.#calls, this.#decider.machine, whole.search.longest());
+      return { ...NOTHING_EXPLAINED, ...reached, failedAt: prefix.last };
+    }
     const longest = longestOrder(this.#calls, this.#decider, prefix, {
       ...this.#limits,
       steps: ORDER_SHARE * steps,

@@ -76,7 +76,10 @@ function firstOf(wrong: readonly KeyResult[]): string[] {
 }
 
 /** A minimal set of operations that cannot be ordered, if it is small, and where the longest valid order ends. */
-function searched({ explained, last, stuck, state, core }: KeyResult): string[] {
+function searched({ explained, last, stuck, state, core, diagnosis }: KeyResult): string[] {
+  // If the step budget cut the order short, its end tells us nothing about the culprit.
+  const isCutShort =
+    diagnosis !== undefined && !stuck.some(({ invoked }) => invoked === diagnosis.culprit.invoked);
   const few = core.length > ROWS_SHOWN ? [] : core.map((operation) => row('✗', operation));
   const more = explained - last.length;
   const end = [
@@ -87,7 +90,9 @@ function searched({ explained, last, stuck, state, core }: KeyResult): string[] 
   ];
   return [
     ...(few.length === 0 ? [] : ['', '  Impossible by themselves:', ...table(OPERATION_COLUMNS, ...few)]),
-    ...(end.length === 0 ? [] : ['', '  Where the longest order ends:', ...table(OPERATION_COLUMNS, ...end)]),
+    ...(end.length === 0 || isCutShort
+      ? []
+      : ['', '  Where the longest order ends:', ...table(OPERATION_COLUMNS, ...end)]),
   ];
 }
 
