@@ -4,6 +4,7 @@
 import { bank } from './bank.ts';
 import { casRegister } from './cas-register.ts';
 import { counter } from './counter.ts';
+import { etcd } from './etcd/model.ts';
 import { fencedLock } from './fenced-lock.ts';
 import { fifoQueue } from './fifo-queue.ts';
 import { kv } from './kv.ts';
@@ -39,4 +40,5 @@ export const models = {
   'multi-list': multiList,
   bank,
   znodes,
+  etcd,
 } as const satisfies Readonly<Record<string, Model>>;

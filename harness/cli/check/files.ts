@@ -77,11 +77,11 @@ class JobFinder implements FoundJobs {
   async #addDirectory(directory: string): Promise<void> {
     const run = await runIn(directory);
     if (run !== undefined) {
-      const history = await statOf(run.file);
+      const parts = await Promise.all((run.parts ?? [run.file]).map(statOf));
       this.jobs.push({
         path: directory,
         kind: this.#asRuns && run.of === 'splitbrain' ? 'run' : 'history',
-        bytes: history?.size ?? 0,
+        bytes: parts.reduce((sum, part) => sum + (part?.size ?? 0), 0),
       });
       return;
     }
@@ -122,6 +122,8 @@ async function ownHistoryIn(directory: string): Promise<string | undefined> {
 export interface HistoryFile {
   readonly file: string;
   readonly of?: 'splitbrain' | 'jepsen' | 'etcd';
+  /** The files of the clients, if each has its own. */
+  readonly parts?: readonly string[];
 }
 
 /** Jepsen's binary files with a whole test. */
@@ -142,23 +144,18 @@ async function runIn(directory: string): Promise<HistoryFile | undefined> {
     JEPSEN_SIGNS.some((name) => names.includes(name)) ||
     (copies.length > 1 && copies.length === names.length);
   if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), of: 'jepsen' };
-  const isEtcds = names.some(
-    (name) => /^client-\d+$/.test(name) && existsSync(join(directory, name, 'operations.json')),
-  );
-  return isEtcds ? { file: join(directory, 'client-*', 'operations.json'), of: 'etcd' } : undefined;
+  const parts = names
+    .filter((name) => /^client-\d+$/.test(name))
+    .map((name) => join(directory, name, 'operations.json'))
+    .filter(existsSync);
+  if (parts.length === 0) return undefined;
+  return { file: `${join(directory, 'client-*', 'operations.json')} (joined)`, of: 'etcd', parts };
 }
 
 /** The file that a job's path stands for. Throws a UsageError if the path is a run without one such file. */
 export async function historyAt(path: string): Promise<HistoryFile> {
   const found = await statOf(path);
-  if (found?.isDirectory() === true) {
-    const run = (await runIn(path)) ?? { file: join(path, 'history.jsonl') };
-    if (run.of !== 'etcd') return run;
-    throw new UsageError(
-      `${path}: each client has a file of its own, and they only make sense together; ` +
-        `join them: cat ${run.file} | splitbrain check - --model <your model>`,
-    );
-  }
+  if (found?.isDirectory() === true) return (await runIn(path)) ?? { file: join(path, 'history.jsonl') };
   if (found !== undefined && isJepsenTest(path)) {
     const run = await runIn(dirname(path));
     if (run?.of === 'jepsen') return run;

@@ -81,27 +81,32 @@ const FORMAT_DEFAULTS: Partial<Record<FormatName, { readonly model: string; read
   plume: { model: 'multi-register', init: null },
 };
 
+/** The model of etcd takes whole requests and responses. */
+const ETCD_FIELDS = { input: 'Input', output: 'Output', key: '' };
+
 /**
  * Opens the history in this file, in this run's directory or, for `-`, on standard input, and closes it after the use.
  * Throws a UsageError if it cannot be read.
  */
 export async function withSource<T>(
   path: string,
-  options: SourceOptions,
+  given: SourceOptions,
   use: (source: CheckSource) => Promise<T>,
 ): Promise<T> {
   const found = await historyAt(path);
-  return withHistory(found.file, readOptions(found.of === 'splitbrain', options), (stream) =>
+  const isEtcds = (given.model ?? given.checker ?? found.of) === 'etcd';
+  const options = isEtcds ? { ...given, model: 'etcd', fields: { ...ETCD_FIELDS, ...given.fields } } : given;
+  return withHistory(found.file, readOptions(found, options), (stream) =>
     use(sourceOf(path, found, stream, options)),
   );
 }
 
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
-function readOptions(isOwn: boolean, options: SourceOptions): ReadOptions {
+function readOptions({ of, parts }: HistoryFile, options: SourceOptions): ReadOptions {
   const { format, key, model, order, fields, rename, needsClients, mayLackInvocations = false } = options;
-  const found = format ?? (isOwn ? 'jsonl' : undefined);
+  const found = format ?? (of === 'splitbrain' ? 'jsonl' : undefined);
   return {
-    ...defined({ format: found, fields, rename, needsClients }),
+    ...defined({ format: found, parts, fields, rename, needsClients }),
     ...(order === 'time' && { order }),
     mayLackInvocations,
     ...(key !== undefined && { independent: key === 'tuple' }),
@@ -164,6 +169,7 @@ function sourceOf(
       ...(outcome?.valid === false && !areTransactions ? beginning.suspicions() : []),
       ...writes.notes,
       ...(of === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
+      ...(model === 'etcd' ? ['watches, and the keys in reads of past revisions, were not checked'] : []),
       ...stream.notes,
       ...clientNotes(stream.clients, outcome),
       ...readings.flatMap((reading) => reading.notes),

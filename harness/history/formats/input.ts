@@ -17,14 +17,22 @@ const PIECE_BYTES = 1 << 19;
  * The text of a file, in blocks. Each is valid until the next is asked for. Throws a UsageError if it is not text.
  *
  * @param name how errors refer to the file
+ * @param parts files to read as one, in place of `path`
  */
-export async function* readBlocks(path: string, name: string): AsyncGenerator<TextBlock, void> {
+export async function* readBlocks(
+  path: string,
+  name: string,
+  parts: readonly string[] = [path],
+): AsyncGenerator<TextBlock, void> {
   const canReadAgain = path !== STANDARD_INPUT && (await isFile(path));
+  async function* pieces(): Pieces {
+    for (const part of parts) yield* readPieces(part, part === path ? name : part, canReadAgain);
+  }
   try {
-    yield* cutBlocks(readPieces(path, name, canReadAgain), name, !canReadAgain);
+    yield* cutBlocks(pieces(), name, !canReadAgain);
   } catch (error) {
     if (!(error instanceof UncountedLine)) throw error;
-    for await (const _ of cutBlocks(readPieces(path, name, true), name, true));
+    for await (const _ of cutBlocks(pieces(), name, true));
     throw error;
   }
 }

@@ -41,6 +41,8 @@ const HEAD_LENGTH = 1 << 16;
 export interface ReadOptions extends BuildOptions {
   /** Detected from the content by default. With `jsonl`, the file must follow all rules of our recorder. */
   readonly format?: FormatName;
+  /** Files that together hold the history. The path then only names them in messages. */
+  readonly parts?: readonly string[];
 }
 
 export interface ReadHistory {
@@ -100,7 +102,7 @@ export interface HistoryStream {
  */
 export async function openHistory(path: string, options: ReadOptions = {}): Promise<HistoryStream> {
   const name = path === STANDARD_INPUT ? 'standard input' : path;
-  const blocks = readBlocks(path, name);
+  const blocks = readBlocks(path, name, options.parts);
   const first = await blocks.next();
   const close = async (): Promise<void> => {
     await blocks.return();
@@ -174,7 +176,7 @@ export async function withHistory<T>(
     return await use(stream);
   } catch (error) {
     if (!(error instanceof OutOfOrder)) throw error;
-    if (path === STANDARD_INPUT || !(await stat(path)).isFile()) {
+    if (path === STANDARD_INPUT || options.parts !== undefined || !(await stat(path)).isFile()) {
       const remedy = 'if entries are only out of order, save them to a file, which can be read twice';
       throw new UsageError(`${error.message}; ${remedy}`, { cause: error });
     }

@@ -31,7 +31,7 @@ class Watched {
   /** Where the field shows that it may tell objects apart. */
   get keyLine(): number | undefined {
     const areFewNames =
-      this.#values.size < FEW && this.#values.values().some((value) => typeof value === 'string');
+      this.#values.size < FEW && [...this.#values].some((value) => typeof value === 'string');
     return this.#recurs || areFewNames ? this.#differsLine : undefined;
   }
 

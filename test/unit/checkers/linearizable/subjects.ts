@@ -7,6 +7,7 @@ import { defineModel, models, type Model } from '../../../../checkers/index.ts';
 import { oneOf } from '../../../../checkers/models/model.ts';
 import { canonical, equal, type Json } from '../../../../harness/base/json.ts';
 import type { Random } from '../../../../harness/base/random.ts';
+import { done, found, get, put, range, remove, txn } from '../models/etcd-calls.ts';
 
 /** A request with its possible answers. */
 export interface Sample {
@@ -273,6 +274,30 @@ const queueUnder = (key: string): Draw[] => {
   return under(key, [doesWith('enqueue'), asks('dequeue', head, [null])]);
 };
 
+const ETCD: Draw = (value, random) => {
+  const [key, text] = [random.pick(['a', 'b']), String(value())];
+  const held = ({ entries }) =>
+    found(
+      ...entries
+        .filter((entry) => entry.key === key)
+        .map((entry) => [key, JSON.parse(entry.value), entry.modified]),
+    );
+  const [argument, answers] = random.pick([
+    [range(key), (store) => [{ Revision: store.revision, Range: held(store) }]],
+    [txn([put(key, text)]), ({ revision }) => [done(revision + 1)]],
+    [txn([remove(key)]), ({ revision }) => [done(revision), done(revision + 1, [{ Deleted: 1 }])]],
+    [
+      txn([get(key), put(key, 'x'), put(key, text)]),
+      (store) => [done(store.revision + 1, [held(store), {}, {}])],
+    ],
+    [
+      txn([put(key, text)], [{ Key: key }], [get(key)]),
+      (store) => [done(store.revision + 1), done(store.revision, [held(store)], true)],
+    ],
+  ]);
+  return { f: argument.Type, argument, results: (states) => states.flatMap(answers) };
+};
+
 export const SUBJECTS: Readonly<Record<string, Subject>> = {
   register: { model: models.register, init: 0, draws: REGISTER },
   'cas-register': { model: models['cas-register'], init: 0, draws: [...REGISTER, CAS, CAS] },
@@ -340,6 +365,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   'multi-list': { model: models['multi-list'], init: { x: [0] }, draws: [LISTS] },
   bank: { model: models.bank, init: { a: 3, b: 2, c: 0 }, draws: [TRANSFER, asks('read', itself)] },
   znodes: { model: models.znodes, init: null, draws: NODES },
+  etcd: { model: models.etcd, init: null, draws: [ETCD] },
   'a coin': {
     model: coin,
     init: 0,

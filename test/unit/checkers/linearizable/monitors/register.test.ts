@@ -59,7 +59,7 @@ const fuzzed = (cas: number, seed: string, histories: number): Tally =>
   );
 
 describe('the attempt on a register', () => {
-  it('should find an order whenever the oracle does on a small history, and refute only what the oracle refutes', () => {
+  it('should find an order whenever the oracle does on a small history, and refute some others', () => {
     const attempt = registerAttempt({ read: ['read'], write: ['write'], cas: ['cas'] }, 0);
     let linearizable = 0;
     const draw = (random: Random) => {

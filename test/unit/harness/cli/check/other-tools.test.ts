@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { findJobs } from '../../../../../harness/cli/check/files.ts';
 import { optionsOf } from '../../../../../harness/cli/check/options.ts';
 import { checkFile } from '../../../../../harness/cli/check/questions.ts';
+import { done, found, put, range, txn } from '../../../checkers/models/etcd-calls.ts';
 
 const call = (f: string, argument: string, result = argument, type = 'ok'): string =>
   `{:process 0 :type :invoke :f :${f} :value ${argument}}\n{:process 0 :type :${type} :f :${f} :value ${result}}\n`;
@@ -39,10 +40,21 @@ describe('files of other tools', () => {
     await assert.rejects(checkFile(file('bare/test.jepsen', 'JEPSEN\0')), /expected the history.edn/);
   });
 
-  it("should not check the clients of etcd's report one by one", async () => {
-    for (const client of [1, 2]) file(`etcd/client-${client}/operations.json`, '{}');
+  it("should check the clients of etcd's report together", async () => {
+    const save = (ClientId: number, Input: object, Output: object): string =>
+      file(
+        `etcd/client-${ClientId}/operations.json`,
+        JSON.stringify({ ClientId, Input, Output, Call: 2 * ClientId, Return: 2 * ClientId + 1 }),
+      );
+    save(1, txn([put('a', '1')]), done(2));
+    save(2, range('a'), { Revision: 2, Range: found(['a', '1', 2]) });
+    file('etcd/client-3/watch.json', '{}');
     assert.equal(await jobsIn('etcd'), 1);
-    await assert.rejects(checkFile(join(directory, 'etcd')), /join them: cat /);
+    const { valid, notes } = await checkFile(join(directory, 'etcd'));
+    assert.equal(valid, true);
+    assert.match(notes.join(), /watches.* were not checked/);
+    save(2, range('a'), { Revision: 1, Range: found() });
+    assert.equal((await checkFile(join(directory, 'etcd'))).valid, false);
   });
 
   it('should find tables of calls in a directory, even ambiguous ones, and skip other tables', async () => {

@@ -1,0 +1,182 @@
+/**
+ * Reads requests and responses as etcd's robustness tests save them. Go leaves out empty fields or writes them as null,
+ * so a missing number is 0, and a missing text or list is empty.
+ */
+import { UsageError } from '../../../harness/base/errors.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { show } from '../../../harness/history/words.ts';
+import type { ModelOperation } from '../operation.ts';
+
+export interface Range {
+  readonly does: 'get';
+  readonly key: string;
+  /** Exclusive. Empty for a single key. */
+  readonly end: string;
+  /** 0 for no limit. */
+  readonly limit: number;
+  readonly hasValues: boolean;
+}
+
+export type Action =
+  | Range
+  | { readonly does: 'put'; readonly key: string; readonly value: string; readonly lease: string }
+  | { readonly does: 'delete'; readonly key: string };
+
+export interface Condition {
+  readonly key: string;
+  readonly field: 'version' | 'modified';
+  readonly expected: number;
+}
+
+/** A range is a transaction of one action. Fields that do not belong to the function are empty. */
+export interface Request {
+  readonly conditions: readonly Condition[];
+  readonly onSuccess: readonly Action[];
+  readonly onFailure: readonly Action[];
+  /** The revision to read or to compact. A range reads the latest one if this is 0. */
+  readonly revision: number;
+  readonly lease: string;
+}
+
+export interface Entry {
+  readonly key: string;
+  /** As JSON, or `#` and the hash that stands for a long value. */
+  readonly value: string;
+  /** The revision of the last put. */
+  readonly modified: number;
+  /** Number of puts since the key was created. 0 in older reports, which lack it. */
+  readonly version: number;
+}
+
+export interface ActionResult {
+  readonly entries: readonly Entry[];
+  /** The keys in a range, also beyond its limit; or the deleted keys. */
+  readonly count: number;
+}
+
+export interface Response {
+  readonly revision: number;
+  readonly hasSucceeded: boolean;
+  readonly results: readonly ActionResult[];
+  /** Why etcd refused a compaction. Empty if it did not. */
+  readonly refusal: string;
+}
+
+export const NO_LEASE = '0';
+
+/** A search asks about each operation many times. */
+const requests = new WeakMap<JsonObject, Request>();
+const responses = new WeakMap<JsonObject, Response>();
+
+export function requestOf({ f, argument }: ModelOperation): Request {
+  return once(requests, argument, (input) => {
+    const name = f[0].toUpperCase() + f.slice(1);
+    const body = map(input[name], name);
+    return {
+      conditions: maps(body, 'Conditions').map(conditionOf),
+      onSuccess: f === 'range' ? [rangeOf(body)] : maps(body, 'OperationsOnSuccess').map(actionOf),
+      onFailure: maps(body, 'OperationsOnFailure').map(actionOf),
+      revision: number(body, 'Revision'),
+      lease: leaseOf(body),
+    };
+  });
+}
+
+/** Undefined if the outcome is unknown. */
+export function responseOf({ result }: ModelOperation): Response | undefined {
+  if (result === undefined) return undefined;
+  return once(responses, result, (output) => {
+    const { Range: range } = output;
+    const txn = map(output['Txn'] ?? {}, 'Txn');
+    return {
+      revision: number(output, 'Revision'),
+      hasSucceeded: txn['Failure'] !== true,
+      results: (isJsonObject(range) ? [range] : maps(txn, 'Results')).map(resultOf),
+      refusal: text(output, 'ClientError'),
+    };
+  });
+}
+
+/** The actions that ran, according to the response. */
+export function actionsOf({ onSuccess, onFailure }: Request, { hasSucceeded }: Response): readonly Action[] {
+  return hasSucceeded ? onSuccess : onFailure;
+}
+
+function conditionOf(condition: JsonObject): Condition {
+  const [key, version] = [text(condition, 'Key'), number(condition, 'ExpectedVersion')];
+  if (version > 0) return { key, field: 'version', expected: version };
+  return { key, field: 'modified', expected: number(condition, 'ExpectedRevision') };
+}
+
+function actionOf(action: JsonObject): Action {
+  const { Type: type } = action;
+  if (type === 'range-operation') return rangeOf(map(action['Range'], 'Range'));
+  if (type === 'delete-operation')
+    return { does: 'delete', key: text(map(action['Delete'], 'Delete'), 'Key') };
+  if (type !== 'put-operation')
+    throw unreadable('Type', 'range-operation, put-operation or delete-operation', type);
+  const put = map(action['Put'], 'Put');
+  return { does: 'put', key: text(put, 'Key'), value: valueOf(put), lease: leaseOf(put) };
+}
+
+function rangeOf(range: JsonObject): Range {
+  const [key, end] = [text(range, 'Start'), text(range, 'End')];
+  return { does: 'get', key, end, limit: number(range, 'Limit'), hasValues: range['KeysOnly'] !== true };
+}
+
+function resultOf(result: JsonObject): ActionResult {
+  const entries = maps(result, 'KVs').map((entry) => ({
+    key: text(entry, 'Key'),
+    value: valueOf(entry),
+    modified: number(entry, 'ModRevision'),
+    version: number(entry, 'Version'),
+  }));
+  return { entries, count: number(result, 'Count') + number(result, 'Deleted') };
+}
+
+function valueOf(holder: JsonObject): string {
+  const value = map(holder['Value'] ?? {}, 'Value');
+  const hash = number(value, 'Hash');
+  return hash === 0 ? JSON.stringify(text(value, 'Value')) : `#${hash}`;
+}
+
+/** Ids have 64 bits, so the readers give most of them as text. */
+function leaseOf(holder: JsonObject): string {
+  return typeof holder['LeaseID'] === 'string' ? holder['LeaseID'] : String(number(holder, 'LeaseID'));
+}
+
+function once<T>(known: WeakMap<JsonObject, T>, value: Json, read: (whole: JsonObject) => T): T {
+  const whole = map(value, 'Input and Output');
+  let made = known.get(whole);
+  if (made === undefined) known.set(whole, (made = read(whole)));
+  return made;
+}
+
+function map(value: Json | undefined, name: string): JsonObject {
+  if (isJsonObject(value)) return value;
+  throw unreadable(name, 'a map', value);
+}
+
+function maps(holder: JsonObject, name: string): JsonObject[] {
+  const value = holder[name] ?? [];
+  if (Array.isArray(value)) return (value as readonly Json[]).map((item) => map(item, name));
+  throw unreadable(name, 'a list', value);
+}
+
+function number(holder: JsonObject, name: string): number {
+  const value = holder[name] ?? 0;
+  if (typeof value === 'number') return value;
+  throw unreadable(name, 'a number', value);
+}
+
+function text(holder: JsonObject, name: string): string {
+  const value = holder[name] ?? '';
+  if (typeof value === 'string') return value;
+  throw unreadable(name, 'a text', value);
+}
+
+function unreadable(name: string, expected: string, got: Json = null): UsageError {
+  return new UsageError(
+    `expected ${expected} in ${name}, as etcd's robustness tests write it, got ${show(got)}`,
+  );
+}
