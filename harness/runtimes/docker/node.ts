@@ -23,6 +23,7 @@ import type { NodeNetwork, Place } from './node-network.ts';
 import { quotaOf, setLimits } from '../../engine/docker/quota.ts';
 import { isPortConflict, LOCAL, onFreePorts, type PublishedPorts } from '../../engine/docker/reach.ts';
 import type { Volume } from '../../engine/docker/volumes.ts';
+import { wholeLog } from './whole-log.ts';
 
 const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 50;
@@ -190,7 +191,15 @@ export class DockerNode {
   async collectLog(directory: string): Promise<void> {
     if (this.#container === undefined) return;
     await mkdir(directory, { recursive: true });
-    await writeFile(join(directory, 'node.log'), await this.log());
+    const { text, doubt } = await wholeLog({
+      write: (line) =>
+        this.#runInside(['sh', '-c', 'echo "$LINE" > /proc/1/fd/1'], 'its output took no mark', {
+          LINE: line,
+        }),
+      read: () => this.log(),
+    });
+    await writeFile(join(directory, 'node.log'), text);
+    if (doubt !== undefined) throw this.#error(`the end of its log may be missing. ${doubt}`);
   }
 
   /** Copies the node's files to `<directory>/data/`. */

@@ -1,0 +1,37 @@
+/**
+ * Reads all that a running container has written so far. The engine copies output to its log with a delay, and the last
+ * line may be the error that fails the run. So a mark follows the output, and the log is read until it has that mark.
+ */
+import { randomUUID } from 'node:crypto';
+import { messageOf } from '../../base/errors.ts';
+import { poll, type Polling } from '../../base/polling.ts';
+import { formatDuration } from '../../base/time.ts';
+
+const MARK = 'splitbrain-log-mark-';
+/** A mark can land within a long line, which a pipe takes in pieces. */
+const MARKS = new RegExp(`${MARK}[\\da-f-]{36}\n`, 'g');
+const PATIENCE = { withinMs: 30_000, everyMs: 100 };
+
+export interface Output {
+  /** Adds a line to the output. False if the container is paused or down, and so has stopped writing. */
+  readonly write: (line: string) => Promise<boolean>;
+  readonly read: () => Promise<string>;
+}
+
+/** The log without marks. If its end may be missing, `doubt` says why. */
+export async function wholeLog(
+  { write, read }: Output,
+  polling: Polling = PATIENCE,
+): Promise<{ readonly text: string; readonly doubt: string | undefined }> {
+  const mark = MARK + randomUUID();
+  let doubt: string | undefined;
+  const isMarked = await write(mark).catch((error: unknown) => {
+    doubt = messageOf(error);
+    return false;
+  });
+  const isWhole = (text: string): boolean => !isMarked || text.includes(`${mark}\n`);
+  const text = await poll(read, isWhole, polling);
+  if (!isWhole(text))
+    doubt = `Docker did not deliver it in ${formatDuration(polling.withinMs)}; see whether its log driver drops lines`;
+  return { text: text.replaceAll(MARKS, ''), doubt };
+}
