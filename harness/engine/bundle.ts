@@ -62,6 +62,8 @@ async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints'>): Promi
   const { build } = await import('esbuild');
   const result = await build({
     ...entry,
+    // The default is the directory in which the process was when it loaded esbuild.
+    absWorkingDir: ROOT,
     bundle: true,
     write: false,
     platform: 'node',
@@ -121,5 +123,5 @@ function explain(program: string, error: unknown): string {
 function locate({ text, location }: Message): string {
   return location === null
     ? text
-    : `${resolve(location.file)}:${location.line}:${location.column + 1}: ${text}`;
+    : `${resolve(ROOT, location.file)}:${location.line}:${location.column + 1}: ${text}`;
 }

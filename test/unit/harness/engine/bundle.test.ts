@@ -1,6 +1,6 @@
 /** Bundles node programs, including a user's program outside the repository. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -72,6 +72,18 @@ describe('bundleNode', () => {
     await assert.rejects(
       bundleNode(broken),
       usageError(/program\.ts:1:15: Could not resolve "\.\/absent\.ts"/),
+    );
+  });
+
+  it('should name the same file after the process has changed its directory', async () => {
+    const broken = moduleOf('export const node = ;');
+    const isNamed = ({ message }) => message.includes(`  ${realpathSync(new URL(broken))}:1:21`);
+    await assert.rejects(bundleNode(broken), isNamed);
+    const cwd = process.cwd();
+    process.chdir(import.meta.dirname);
+    await assert.rejects(
+      bundleNode(broken).finally(() => process.chdir(cwd)),
+      isNamed,
     );
   });
 
