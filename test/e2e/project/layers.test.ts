@@ -9,19 +9,18 @@ import { join } from 'node:path';
 import { colourless } from '../../support/e2e/cli.ts';
 import { copyOfProject } from '../../support/e2e/copy.ts';
 
-const LAYERS = ['harness', 'targets', 'checkers', 'nemesis', 'reports'];
-
 describe('the layers', function () {
   const copy = copyOfProject();
   after(() => copy.remove());
-  const cruise = (): { status: number | null; output: string } => {
+  const cruise = (files: string[]): { status: number | null; output: string } => {
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
       [
         join(copy.path, 'node_modules/dependency-cruiser/bin/dependency-cruise.mjs'),
         '--config',
         '.dependency-cruiser.cjs',
-        ...LAYERS,
+        `--include-only=${files.join('|')}`,
+        ...files,
       ],
       { cwd: copy.path, encoding: 'utf8', env: colourless() },
     );
@@ -43,7 +42,9 @@ describe('the layers', function () {
       ['targets/abd-register/node.ts', '../hash-ring/views.ts', 'folders-run-one-way'],
     ];
     for (const [file, module] of forbidden) appendFileSync(join(copy.path, file), `\nimport '${module}';\n`);
-    const { status, output } = cruise();
+    const { status, output } = cruise(
+      forbidden.flatMap(([file, module]) => [file, join(file, '..', module)]),
+    );
     assert.notEqual(status, 0);
     for (const [file, , rule] of forbidden) assert.match(output, new RegExp(`${rule}: ${file}`), output);
   });
