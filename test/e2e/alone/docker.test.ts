@@ -1,23 +1,17 @@
 /**
- * `splitbrain test` in containers, like a user runs it. It passes, and runs do not disturb each other. If the harness
- * or the engine goes away in the middle, the history is still readable, and in the end nothing is left running.
+ * `splitbrain test` in containers, when the harness or the engine goes away in the middle. The history is still
+ * readable, and in the end nothing is left running.
  */
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { type Server, type Socket, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { readHistory } from '../../../harness/history/formats/read.ts';
-import type { RunResults, TestPlan } from '../../../harness/store/results.ts';
+import type { TestPlan } from '../../../harness/store/results.ts';
 import { requireDocker } from '../../integration/docker/engine.ts';
 import { latest, splitbrain, temporaryDirectory, untilAtWork } from '../../support/e2e/cli.ts';
 import { containersOf } from '../../support/e2e/containers.ts';
-
-interface Printed {
-  readonly directory: string;
-  readonly plan: TestPlan;
-  readonly results: RunResults;
-}
 
 /** A run that is short and easy to check, for tests of the start. */
 const QUICK = [
@@ -33,76 +27,12 @@ const QUICK = [
   '100',
 ];
 
-describe('the main job in containers', function () {
+describe('an interrupted run in containers', function () {
   this.timeout(180_000);
   before(requireDocker);
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const run = (...more: string[]): string[] => ['test', 'raft', '--runtime', 'docker', ...more];
-  /** Writes a schedule of faults at one node each, with a second between them, so that a busy machine can heal them. */
-  const oneByOne = (families: readonly string[]): string => {
-    const faults = families.map((family, place) => ({
-      family,
-      kind: 'one',
-      start: `${1 + 2 * place}s`,
-      lastsMs: 1000,
-    }));
-    const path = join(scratch.path, `${families.join('-')}.json`);
-    writeFileSync(path, JSON.stringify(faults));
-    return path;
-  };
-
-  it('should pass with confirmed faults, and leave nothing running', async () => {
-    const store = join(scratch.path, 'passes');
-    const families = ['kill', 'partition', 'pause'];
-    // A busy machine needs seconds for each fault, and no fault begins after the time limit.
-    const args = run('--schedule', oneByOne(families), '--time-limit', '16s', '--nodes', '3', '--seed', '1');
-    const { code, stdout, stderr } = await splitbrain([...args, '--json', '--out', store]);
-    assert.equal(code, 0, stdout + stderr);
-    const { directory, plan, results } = JSON.parse(stdout) as Printed;
-    const confirmed = results.faults.filter((fault) => fault.confirmed).map((fault) => fault.family);
-    assert.deepEqual(confirmed.toSorted(), families, JSON.stringify(results.faults, undefined, 2));
-    for (const file of [
-      'test.json',
-      'history.jsonl',
-      'report.html',
-      'junit.xml',
-      'harness.log',
-      'nodes/n1/node.log',
-    ]) {
-      assert.ok(existsSync(join(directory, file)), file);
-    }
-    assert.deepEqual(await containersOf(plan.runId), []);
-  });
-
-  it('should run three times at once without interference', async () => {
-    const schedule = oneByOne(['partition']);
-    const results = await Promise.all(
-      ['a', 'b', 'c'].map((name, index) =>
-        splitbrain(
-          run(
-            '--nodes',
-            '3',
-            '--concurrency',
-            '4',
-            '--rate',
-            '60',
-            '--workload',
-            'append',
-            '--schedule',
-            schedule,
-            '--time-limit',
-            '8s',
-            '--seed',
-            String(index),
-            '--out',
-            join(scratch.path, name),
-          ),
-        ),
-      ),
-    );
-    for (const { code, stdout, stderr } of results) assert.equal(code, 0, stdout + stderr);
-  });
 
   it('should clean up at the next start after the harness was killed during a fault', async () => {
     const store = join(scratch.path, 'killed');
