@@ -64,7 +64,7 @@ export async function readEarlier(path: string): Promise<Earlier> {
   if (statSync(real).isDirectory()) return ofRun(real);
   if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
   const repro = readRepro(real);
-  const { shrunk: _shrunk, fails: _fails, ...same } = repro;
+  const { shrunk: _shrunk, fails: _fails, certain: _certain, ...same } = repro;
   // On real nodes a fault can miss, and a run without one does not show that the bug is mended.
   const nemesis = [...new Set(repro.scenario.faults.map(({ plan }) => plan.family))].join(',');
   const isStruck = nemesis !== '' && (repro.runtime ?? simRuntime.name) !== simRuntime.name;

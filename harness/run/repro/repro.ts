@@ -37,6 +37,8 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly runtime?: string;
   /** How often it failed on fresh clusters of that runtime. */
   readonly fails?: Share;
+  /** The event at which the failure became certain: its node, and nanoseconds since the start of the test. */
+  readonly certain?: { readonly node: string; readonly time: number };
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
@@ -52,6 +54,7 @@ const shape = z.looseObject({
     .object({ times: z.int().min(0), of: z.int().min(1) })
     .refine(({ times, of }) => times <= of, 'expected that times is not above of')
     .optional(),
+  certain: z.object({ node: z.string(), time: z.number() }).optional(),
   scenario: z.unknown(),
 });
 
@@ -108,6 +111,7 @@ export function readRepro(file: string): Repro {
     versions: data.versions,
     ...(data.runtime === undefined ? {} : { runtime: data.runtime }),
     ...(data.fails === undefined ? {} : { fails: data.fails }),
+    ...(data.certain === undefined ? {} : { certain: data.certain }),
     ...(data.shrunk === undefined ? {} : { shrunk: data.shrunk }),
   };
 }
@@ -117,7 +121,7 @@ export function repeatOn(runtime = 'sim'): string {
 }
 
 export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
-  const { scenario, failure, runtime, shrunk, fails, versions } = repro;
+  const { scenario, failure, runtime, shrunk, fails, certain, versions } = repro;
   const { operations, faults, ...rest } = scenario;
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
@@ -128,6 +132,7 @@ export function reproText(repro: Repro, command = repeatOn(repro.runtime)): stri
     ...(runtime === undefined ? [] : [`  "runtime": ${JSON.stringify(runtime)},`]),
     ...(shrunk === undefined ? [] : [`  "shrunk": ${JSON.stringify(shrunk)},`]),
     ...(fails === undefined ? [] : [`  "fails": ${JSON.stringify(fails)},`]),
+    ...(certain === undefined ? [] : [`  "certain": ${JSON.stringify(certain)},`]),
     `  "versions": ${JSON.stringify(versions)},`,
     '  "scenario": {',
     [...Object.entries(rest).flatMap(field), ...Object.entries(lists).map(list)].join(',\n'),
