@@ -20,6 +20,7 @@ export type {
   Verdict,
   Violation,
 } from './history/checker.ts';
+export type { CodePlace } from './history/code-place.ts';
 export type { Figure, Lane, Mark, Moment } from './history/figure.ts';
 export type { History, Operation } from './history/operation.ts';
 export type { Json, JsonObject } from './base/json.ts';

@@ -7,6 +7,7 @@ import {
   assertionsIn,
   brokenIn,
   brokenInClient,
+  brokenTitle,
   type AssertionEntry,
   type Broken,
 } from '../../harness/history/assertions.ts';
@@ -18,7 +19,7 @@ import type { Marked } from '../../harness/history/recovery.ts';
 /** A name may contain values. Its kind omits them, so that shrinking takes the failures for one bug. */
 function problemOf(name: string, sentence: string, more = ''): Problem {
   const kind = kindOf({ title: name, explanation: '' });
-  return { title: `Broken invariant: ${name}`, kind, sentence, explanation: `${sentence}${more}` };
+  return { title: brokenTitle(name), kind, sentence, explanation: `${sentence}${more}` };
 }
 
 function timeOf({ time, trueTime }: AssertionEntry): number {
@@ -34,6 +35,7 @@ function ofLog(node: string, entry: AssertionEntry, startedMs: number | undefine
   const marks = [{ from: { logged: timeOf(entry) }, label: name, look: 'wrong' } as const];
   return {
     ...problemOf(name, `${node} broke its invariant "${name}"${when}${at}.`, details),
+    ...(typeof entry['at'] === 'string' && { stack: entry['at'] }),
     nodes: [node],
     figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes: [{ name: node, node, marks }] }],
   };

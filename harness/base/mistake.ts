@@ -5,7 +5,7 @@
 import type { Session } from 'node:inspector';
 import { inspect } from 'node:util';
 import { UsageError, messageOf } from './errors.ts';
-import { type CodePlace, placeName, sourceOf, userPlaceIn } from './stack.ts';
+import { type StackFrame, placeName, sourceOf, userPlaceIn } from './stack.ts';
 
 /** The global name under which the debugger finds the function. */
 const SUBJECT = 'splitbrainSubject';
@@ -34,7 +34,7 @@ export function isSlip(error: unknown): boolean {
 }
 
 /** Returns ` (at /home/me/target.ts:12)`, or an empty text if the place is unknown. */
-export function atPlace(place: CodePlace | undefined): string {
+export function atPlace(place: StackFrame | undefined): string {
   return place === undefined ? '' : ` (at ${placeName(place)})`;
 }
 
@@ -44,7 +44,7 @@ export function atPlace(place: CodePlace | undefined): string {
  */
 export function atFunction(code: unknown): string {
   if (typeof code !== 'function') return '';
-  const words = known.get(code) ?? atPlace(placeOf(code));
+  const words = known.get(code) ?? atPlace(definitionOf(code));
   known.set(code, words);
   return words;
 }
@@ -60,9 +60,9 @@ export function givenWords(value: unknown): string {
  * Asks the inspector, the only way to find out where a function is defined. It needs a tenth of a second to list the
  * scripts, so it lists them only when a script is new.
  */
-function placeOf(code: object): CodePlace | undefined {
+export function definitionOf(code: object): StackFrame | undefined {
   const session = new (process.getBuiltinModule('node:inspector').Session)();
-  let place: CodePlace | undefined;
+  let place: StackFrame | undefined;
   session.connect();
   Reflect.set(globalThis, SUBJECT, code);
   try {

@@ -7,12 +7,14 @@ import { sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** A line of code on the stack. */
-export interface CodePlace {
+export interface StackFrame {
   /** Empty for a function without a name. */
   readonly function: string;
   /** A path; `node:…` for the internals of Node.js; empty for JavaScript built-ins. */
   readonly file: string;
+  /** Lines and columns count from 1. */
   readonly line: number;
+  readonly column?: number;
 }
 
 /** How many frames `stackHere` captures. No call that the simulator's guard checks is this deep. */
@@ -22,7 +24,7 @@ const FRAMES_MAX = 100;
 const HARNESS = fileURLToPath(new URL('..', import.meta.url));
 
 /** The current stack, innermost frame first, without this function. */
-export function stackHere(): CodePlace[] {
+export function stackHere(): StackFrame[] {
   const before = {
     prepare: Reflect.get(Error, 'prepareStackTrace') as unknown,
     limit: Error.stackTraceLimit,
@@ -53,27 +55,41 @@ export interface ScriptLocation {
 export function sourceOf(
   script: string,
   { lineNumber, columnNumber = 0 }: ScriptLocation,
-): Pick<CodePlace, 'file' | 'line'> {
+): Pick<StackFrame, 'file' | 'line' | 'column'> {
   const source = findSourceMap(script)?.findEntry(lineNumber, columnNumber);
   return source !== undefined && 'originalSource' in source
-    ? { file: pathOf(source.originalSource), line: source.originalLine + 1 }
-    : { file: pathOf(script), line: lineNumber + 1 };
+    ? {
+        file: pathOf(source.originalSource),
+        line: source.originalLine + 1,
+        column: source.originalColumn + 1,
+      }
+    : { file: pathOf(script), line: lineNumber + 1, column: columnNumber + 1 };
 }
 
 /**
  * A frame in the text of a stack: `at run (file:///home/me/node.ts:12:3)`. The stack of a syntax error begins with
- * the place alone: `/home/me/node.ts:12`.
+ * the place alone: `/home/me/node.ts:12`. `inspect` adds a brace to the last frame of an error that has fields.
  */
-const FRAME = /^(?: +at (?:.*\()?)?((?:file:\/\/)?\/.+?):(\d+)(?::\d+)?\)?$/gm;
+const FRAME =
+  /^(?: +at (?:async )?(?:([^(]*) \()?)?((?:file:\/\/)?\/.+?):(\d{1,9})(?::(\d{1,9}))?\)?(?: \{|,)?$/gm;
+
+/** The frames in the text of a stack that name a file, innermost first. The text may be anything. */
+export function framesIn(stack: string): StackFrame[] {
+  return [...stack.matchAll(FRAME)].flatMap((match) => {
+    const [name = '', file = '', line, column]: (string | undefined)[] = match.slice(1);
+    try {
+      const frame = { function: name, file: pathOf(file), line: Number(line) };
+      return column === undefined ? frame : { ...frame, column: Number(column) };
+    } catch {
+      // A malformed URL names no file.
+      return [];
+    }
+  });
+}
 
 /** The innermost frame in a user's own file, from the text of a stack. */
-export function userPlaceIn(stack: string): CodePlace | undefined {
-  const places = Array.from(stack.matchAll(FRAME), ([, file, line]) => ({
-    function: '',
-    file: pathOf(file),
-    line: Number(line),
-  }));
-  return places.find((place) => !isOfHarness(place) && !isOfPackage(place));
+export function userPlaceIn(stack: string): StackFrame | undefined {
+  return framesIn(stack).find((place) => !isOfHarness(place) && !isOfPackage(place));
 }
 
 /** The path of a module, given as URL or as path. */
@@ -81,24 +97,24 @@ export function pathOf(file: string): string {
   return file.startsWith('file:') ? fileURLToPath(file) : file;
 }
 
-export function isOfNode({ file }: Pick<CodePlace, 'file'>): boolean {
+export function isOfNode({ file }: Pick<StackFrame, 'file'>): boolean {
   return file.startsWith('node:');
 }
 
-export function isOfHarness({ file }: CodePlace): boolean {
+export function isOfHarness({ file }: StackFrame | Pick<StackFrame, 'file'>): boolean {
   return file.startsWith(HARNESS);
 }
 
-export function isOfPackage({ file }: CodePlace): boolean {
+export function isOfPackage({ file }: Pick<StackFrame, 'file'>): boolean {
   return file.includes(`${sep}node_modules${sep}`);
 }
 
 /** The innermost frame outside Node.js. */
-export function callerIn(stack: readonly CodePlace[]): CodePlace | undefined {
+export function callerIn(stack: readonly StackFrame[]): StackFrame | undefined {
   return stack.find((place) => place.file !== '' && !isOfNode(place));
 }
 
 /** Formats a place for people: `/home/me/node.ts:12`. */
-export function placeName(place: CodePlace | undefined): string {
+export function placeName(place: StackFrame | undefined): string {
   return place === undefined ? 'somewhere' : `${place.file}:${place.line}`;
 }

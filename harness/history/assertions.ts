@@ -19,6 +19,11 @@ export type Broken = {
   readonly unconfirmed?: true;
 };
 
+/** The title of the problem about an invariant. */
+export function brokenTitle(name: string): string {
+  return `Broken invariant: ${name}`;
+}
+
 /** A failed `always` also has `at` (file and line), `trueTime` (`time` without clock faults) and maybe `details`. */
 export type AssertionEntry = LogEntry & { readonly name: string; readonly held: boolean };
 

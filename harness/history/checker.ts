@@ -3,6 +3,7 @@
  * their time and memory. The contract lives beside the history because checkers depend on nothing else.
  */
 import type { Json, JsonObject } from '../base/json.ts';
+import type { CodePlace } from './code-place.ts';
 import type { Figure, Linearization } from './figure.ts';
 import type { History, Operation } from './operation.ts';
 
@@ -42,6 +43,10 @@ export interface Problem {
   readonly linearization?: Linearization;
   /** The verdict of another algorithm on the same operations. */
   readonly secondOpinion?: { readonly algorithm: string; readonly valid: Validity };
+  /** The stack of an error, or just `/path/file.ts:12`. A run replaces it by the `place` in the target's own code. */
+  readonly stack?: string;
+  /** The line of code at which the problem showed. Reports print it with the lines around it. */
+  readonly place?: CodePlace;
 }
 
 /** Operations of one function that a checker did not judge. */

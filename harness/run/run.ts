@@ -35,6 +35,7 @@ import {
   unfinished,
   withErrorsExplained,
 } from './checks/check-run.ts';
+import { withPlaces } from './checks/places.ts';
 import { requireWhole } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { type DriveOutcome, type RunObserver, drive } from './drive.ts';
@@ -134,7 +135,8 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   log.phase(`checking ${history.length} entries of history`);
   for (const note of recorded.notes) log.phase(note);
   const explained = withErrorsExplained(logs, faults, recorded.problems);
-  const checks = await check(request, { history, logs: explained, startedMs, watched, gaps });
+  const found = await check(request, { history, logs: explained, startedMs, watched, gaps });
+  const checks = await withPlaces(found, request);
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recorded.stopped;

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { Examined, Problem } from '../history/checker.ts';
+import type { CodePlace } from '../history/code-place.ts';
 import { isJsonObject } from '../base/json.ts';
 import type { FieldShapes } from './field-shapes.ts';
 
@@ -43,6 +44,14 @@ const figure = z.discriminatedUnion('shape', [
   }),
 ]);
 
+export const codePlaceShape = z.object({
+  file: z.string(),
+  line: z.int().min(1),
+  column: z.int().min(1).exactOptional(),
+  function: z.string().exactOptional(),
+  source: z.object({ firstLine: z.int().min(1), lines: texts }).exactOptional(),
+} satisfies FieldShapes<CodePlace>);
+
 const problem = z
   .object({
     title: z.string(),
@@ -62,6 +71,8 @@ const problem = z
       stuck: z.array(z.object({ operation: index, why: z.string() })),
     }),
     secondOpinion: z.object({ algorithm: z.string(), valid: validityShape }),
+    stack: z.string(),
+    place: codePlaceShape,
   } satisfies FieldShapes<Problem>)
   .partial();
 

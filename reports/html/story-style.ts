@@ -33,6 +33,12 @@ figcaption { font-weight: 600; font-size: 14px; margin-bottom: 6px; }
 figcaption .hint { font-weight: 400; font-size: 13px; margin-left: 6px; }
 .figure-table td { overflow-wrap: anywhere; } .figure-table .mark { display: inline-block; text-align: left; }
 .figure-table thead td { border: 0; }
+.code-frame figcaption { overflow-wrap: anywhere; }
+.code-frame pre { margin: 0; padding: 6px 0; white-space: pre; width: max-content; min-width: 100%; }
+.code-frame pre > * { display: block; padding: 0 10px; }
+.code-frame mark { color: inherit; font-weight: 700; background: color-mix(in srgb, var(--bad) 14%, transparent); }
+.code-frame u { text-decoration: underline 2px var(--bad); text-underline-offset: 3px; }
+.gutter { user-select: none; } :not(mark) > .gutter { color: var(--muted); }
 
 /* The impossible step is at the end, so a picture that is too wide opens there. */
 .figure-lanes .scroll { direction: rtl; }

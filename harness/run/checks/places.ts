@@ -1,0 +1,144 @@
+/**
+ * Leads from a problem to a line of the target's code. Checkers read no files, so they only hand over a stack.
+ *
+ * A stack comes from the system under test, and reports get published. So a frame counts only if its file is a script
+ * that the target imports, and no other file is opened. Finding these scripts takes a moment, which a run spends only
+ * if it has a problem with a stack.
+ */
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Plugin } from 'esbuild';
+import { definitionOf } from '../../base/mistake.ts';
+import { fromHere } from '../../base/shell.ts';
+import { framesIn, isOfHarness, isOfPackage, pathOf, type StackFrame } from '../../base/stack.ts';
+import { brokenTitle } from '../../history/assertions.ts';
+import type { Problem } from '../../history/checker.ts';
+import type { CodePlace } from '../../history/code-place.ts';
+import type { CheckResult, TestPlan } from '../../store/results.ts';
+import type { Target } from '../target.ts';
+
+/** The folder of the stock targets, and of the library on which users' programs build. */
+const STOCK = fileURLToPath(new URL('../../../targets/', import.meta.url));
+const SCRIPT = /\.[cm]?[jt]sx?$/;
+/** Lines of source around a place. The condition that led there stands before it. */
+const AROUND = { before: 3, after: 2 };
+/** Characters of a line of source. A minified file is one line. */
+const LINE_MAX = 200;
+
+/** The code of a run. */
+export interface TargetCode {
+  readonly target: Pick<Target, 'nodeModule' | 'variants' | 'invariants'>;
+  /** URL of the module whose default export is the target. */
+  readonly targetModule: string;
+}
+
+const scriptsByTarget = new WeakMap<TargetCode['target'], Promise<ReadonlySet<string>>>();
+
+/** The checks with a `place` for each problem that has one, and without their stacks. */
+export async function withPlaces(
+  checks: readonly CheckResult[],
+  run: TargetCode & { readonly plan: Pick<TestPlan, 'started'> },
+): Promise<CheckResult[]> {
+  const placed = async ({ stack, ...problem }: Problem): Promise<Problem> => {
+    const frame = stack === undefined ? invariantOf(problem, run) : (await ownFrames(stack, run)).at(0);
+    return frame === undefined
+      ? problem
+      : { place: placeAt(frame, Date.parse(run.plan.started)), ...problem };
+  };
+  return Promise.all(
+    checks.map(async (check) => ({ ...check, problems: await Promise.all(check.problems.map(placed)) })),
+  );
+}
+
+/** Where the target defines the invariant over all nodes that this problem is about. */
+function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame | undefined {
+  const found = Object.entries(target.invariants ?? {}).find(([name]) => brokenTitle(name) === title);
+  return found && definitionOf(found[1]);
+}
+
+/**
+ * The frames of a stack in the target's own code, innermost first. Frames of stock code count only if there is none of
+ * a user's, because users can mend only their own.
+ */
+export async function ownFrames(stack: string, code: TargetCode): Promise<StackFrame[]> {
+  const frames = framesIn(stack).filter(
+    (frame) =>
+      frame.line > 0 && SCRIPT.test(frame.file) && frame.file === resolve(frame.file) && !isOfHarness(frame),
+  );
+  const stock = frames.filter(({ file }) => file.startsWith(STOCK));
+  if (stock.length === frames.length) return stock;
+  const finding = scriptsByTarget.get(code.target) ?? scriptsOf(code);
+  scriptsByTarget.set(code.target, finding);
+  const scripts = await finding;
+  const own = frames.filter(({ file }) => scripts.has(file) && !file.startsWith(STOCK));
+  return own.length > 0 ? own : stock;
+}
+
+/** The target's modules and the files that they import, but for installed packages and splitbrain. */
+async function scriptsOf({ target, targetModule }: TargetCode): Promise<ReadonlySet<string>> {
+  const programs = [target, ...Object.values(target.variants ?? {})].map(({ nodeModule }) => nodeModule);
+  const modules = [targetModule, ...programs]
+    .filter((url) => URL.parse(url)?.protocol === 'file:')
+    .map(pathOf);
+  const scripts = new Set(modules);
+  const noting: Plugin = {
+    name: 'noting',
+    setup(bundler) {
+      bundler.onLoad({ filter: /./ }, ({ path: file }) => {
+        if (isOfPackage({ file }) || isOfHarness({ file }) || file.startsWith(STOCK)) return { contents: '' };
+        scripts.add(file);
+        return undefined;
+      });
+    },
+  };
+  const { build } = await import('esbuild');
+  // Only the walk through the imports matters, and it goes on after an error.
+  await build({
+    entryPoints: modules,
+    bundle: true,
+    write: false,
+    outdir: STOCK,
+    platform: 'node',
+    format: 'esm',
+    external: ['splitbrain'],
+    logLevel: 'silent',
+    plugins: [noting],
+  }).catch(() => undefined);
+  return scripts;
+}
+
+/**
+ * The place of a frame, with its lines of source. This reads the file, so a frame from a log must come from
+ * `ownFrames`.
+ *
+ * @param startedMs when the run began. A file that has changed since then may have other code at that line.
+ */
+export function placeAt(
+  { file, line, column = 0, function: name = '' }: Omit<StackFrame, 'function'> & Partial<StackFrame>,
+  startedMs = Infinity,
+): CodePlace {
+  const firstLine = Math.max(1, line - AROUND.before);
+  const lines = linesOf(file, startedMs)
+    .slice(firstLine - 1, line + AROUND.after)
+    .map((text) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text));
+  return {
+    file: fromHere(file),
+    line,
+    ...(column > 0 && { column }),
+    ...(name !== '' && !name.includes('<') && { function: name.replace(/^Object\./, '').slice(0, LINE_MAX) }),
+    ...(firstLine + lines.length > line && { source: { firstLine, lines } }),
+  };
+}
+
+function linesOf(file: string, startedMs: number): string[] {
+  try {
+    if (Math.floor(statSync(file).mtimeMs) > startedMs) return [];
+    return readFileSync(file, 'utf8')
+      .trimEnd()
+      .split(/\r\n|[\n\r\u2028\u2029]/);
+  } catch {
+    // File and line help without the source too.
+    return [];
+  }
+}
