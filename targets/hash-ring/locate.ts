@@ -56,10 +56,10 @@ function isByHashRing({ members, owners }: LogEntry): boolean {
 function stepsOf(key: string, { rings, begun, copied, switched }: Change): Move {
   const [old, owner] = rings.map((ring) => `owners ${ring.ownersOf(key, OWNERS).sort(inOrder).join(' ')}`);
   if (old === owner) return [];
-  const steps = [{ owner: old, time: begun, label: 'move begins' }];
-  if (copied !== undefined) steps.push({ owner, time: copied, label: 'copied' });
+  const steps = [{ owner: old, time: begun, label: 'begin to hand over' }];
+  if (copied !== undefined) steps.push({ owner, time: copied, label: 'get a copy' });
   if (switched === undefined) return steps;
   return copied === undefined
-    ? [...steps, { owner, time: switched, label: 'switched over, no copy logged', look: 'wrong' }]
-    : [...steps, { owner, time: switched, label: 'switched over' }];
+    ? [...steps, { owner, time: switched, label: 'take over, no copy logged', look: 'wrong' }]
+    : [...steps, { owner, time: switched, label: 'take over' }];
 }

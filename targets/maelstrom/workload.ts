@@ -7,7 +7,7 @@
 import { z } from 'zod';
 import { plural } from '../../harness/base/words.ts';
 import { entriesOf } from '../../checkers/common/calls.ts';
-import { blame } from '../../checkers/common/blame.ts';
+import { blame, labelledCalls } from '../../checkers/common/blame.ts';
 import { finding, verdictOn } from '../../checkers/common/findings.ts';
 import {
   type ClientContext,
@@ -17,7 +17,9 @@ import {
 } from '../../harness/client/client.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker } from '../../harness/history/checker.ts';
-import { pairCalls } from '../../harness/history/operation.ts';
+import type { Figure } from '../../harness/history/figure.ts';
+import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { operationWords } from '../../harness/history/words.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Workload } from '../../harness/run/target.ts';
@@ -108,6 +110,12 @@ function flawOf({ issues: [{ path, message }] }: z.ZodError): string {
   return path.length === 0 ? message : `${path.join('.')}: ${message.replace(/^Invalid \w+: /, '')}`;
 }
 
+/** The history has the outcome as unknown, which would be drawn as a call that never got an answer. */
+function answerFigure({ invoke, completion = invoke }: Call): Figure {
+  const label = `${operationWords(invoke.f, invoke.value, null)} → malformed answer`;
+  return labelledCalls('The request', [{ invoke, completion: { ...completion, type: 'ok' } }, label]);
+}
+
 const answers: Checker = {
   name: 'answers',
   prefixClosed: true,
@@ -122,6 +130,7 @@ const answers: Checker = {
       explanation: `Operation ${call.invoke.index} got a ${value}. Maelstrom's doc/workloads.md describes each answer.`,
       operations: entriesOf([call]),
       ...blame('malformed answer', call, `got a ${value}`),
+      figures: [answerFigure(call)],
     }));
     const judged = wrong.length + calls.filter(({ completion }) => completion?.type === 'ok').length;
     return verdictOn(

@@ -2,17 +2,37 @@
  * Leadership transfers while clients work. The answer to a transfer names the term in which the successor leads, and
  * the successor's own log must confirm it. So no clocks are compared.
  */
+import { blame, labelledCalls } from '../../checkers/common/blame.ts';
+import { entriesOf } from '../../checkers/common/calls.ts';
 import { examinedBy } from '../../checkers/common/vocabulary.ts';
-import { canonical, isJsonObject } from '../../harness/base/json.ts';
+import { isJsonObject } from '../../harness/base/json.ts';
+import { listWords, plural } from '../../harness/base/words.ts';
 import { op, repeat } from '../../harness/generator/index.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { pairCalls } from '../../harness/history/operation.ts';
+import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { keyText, show } from '../../harness/history/words.ts';
 import { kv } from '../workloads/kv.ts';
 import { withOperator } from '../workloads/store/operator.ts';
 
 const WORDS = { what: 'transfers', needed: [['transfer']], others: Object.keys(kv.operations) };
 /** The leader refuses a successor that is no other voter. */
 const SUCCESSORS = ['n1', 'n2', 'n3', 'n4', 'n5'];
+
+/** @param leaders the nodes whose logs say that they led the term */
+function problemOf(call: Call, to: string, term: string, leaders: readonly string[]): Problem {
+  const title = 'Leadership was not handed over';
+  return {
+    title,
+    explanation: `The transfer succeeded, but the log of ${to} has no entry "became-leader" for term ${term}.`,
+    operations: entriesOf([call]),
+    ...blame(title, call, `answered that ${to} leads term ${term}, but ${to} never led that term`),
+    mismatch: {
+      expected: `${to} as leader of term ${term}`,
+      got: leaders.length === 0 ? 'no leader' : listWords(leaders),
+    },
+    figures: [labelledCalls('What the operator was told', [call, `transfer to ${to} → term ${term}`])],
+  };
+}
 
 /** False if a transfer was acknowledged, but the successor did not lead in the term that the answer names. */
 export const handover: Checker = {
@@ -21,21 +41,17 @@ export const handover: Checker = {
     const done = pairCalls(history).flatMap(({ invoke, completion }) =>
       invoke.f === 'transfer' && completion?.type === 'ok' ? { invoke, completion } : [],
     );
-    const problems = done.flatMap(({ invoke, completion }): Problem[] => {
-      const { to = null } = isJsonObject(invoke.value) ? invoke.value : {};
-      const { term = null } = isJsonObject(completion.value) ? completion.value : {};
-      const [, log = []] = Object.entries(logs).find(([node]) => node === to) ?? [];
-      if (log.some((entry) => entry.event === 'became-leader' && entry.term === term)) return [];
-      const explanation = `The transfer succeeded, but ${canonical(to)} did not lead term ${canonical(term)}.`;
-      return [
-        {
-          title: 'Leadership was not handed over',
-          explanation,
-          operations: [invoke.index, completion.index],
-        },
-      ];
+    const elected = Object.entries(logs).flatMap(([node, log]) =>
+      log.flatMap(({ event, term }) => (event === 'became-leader' ? { node, term } : [])),
+    );
+    const byTerm = Map.groupBy(elected, ({ term }) => term);
+    const problems = done.flatMap((call) => {
+      const { to = null } = isJsonObject(call.invoke.value) ? call.invoke.value : {};
+      const { term = null } = isJsonObject(call.completion.value) ? call.completion.value : {};
+      const leaders = byTerm.get(term)?.map(({ node }) => node) ?? [];
+      return leaders.some((node) => node === to) ? [] : problemOf(call, keyText(to), show(term), leaders);
     });
-    const summary = `${done.length} transfers, ${problems.length} without effect.`;
+    const summary = `${plural(done.length, 'transfer')}, ${problems.length} without effect.`;
     return examinedBy(WORDS, history, done.length, { valid: problems.length === 0, summary, problems });
   },
 };

@@ -8,9 +8,9 @@ import { shardOf } from './configuration.ts';
 
 /** The steps of a move, by their events. */
 const STEPS = new Map([
-  ['shard-given-up', 'gives it up'],
-  ['shard-sent', 'sends a copy'],
-  ['moved', 'takes over'],
+  ['shard-given-up', 'gives up the shard'],
+  ['shard-sent', 'sends the shard'],
+  ['moved', 'takes over the shard'],
 ]);
 
 export const locate: Locator = (logs) => {

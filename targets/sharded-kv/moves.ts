@@ -2,14 +2,18 @@
  * An operator moves shards and reads the configuration while clients work. Shards also move by themselves, so the
  * checker cannot predict a configuration. It checks that all answers fit one sequence of epochs, in real time.
  */
+import { blame, earlierWords, labelledCalls } from '../../checkers/common/blame.ts';
+import { entriesOf } from '../../checkers/common/calls.ts';
 import { examinedBy } from '../../checkers/common/vocabulary.ts';
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
+import { plural } from '../../harness/base/words.ts';
 import { flipFlop, op, repeat } from '../../harness/generator/index.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type Operation } from '../../harness/history/operation.ts';
+import { keyText, show } from '../../harness/history/words.ts';
 import { kv } from '../workloads/kv.ts';
 import { withOperator } from '../workloads/store/operator.ts';
-import { groupNames, isConfiguration } from './configuration.ts';
+import { groupNames, isConfiguration, type Configuration, type Ownership } from './configuration.ts';
 import { DEFAULTS } from './options.ts';
 
 const OPERATIONS = {
@@ -27,23 +31,94 @@ interface Answered {
   readonly completion: Operation;
 }
 
-/** What is wrong with an answer, given all answers; undefined if nothing is. */
-function flawOf({ invoke, completion: { value } }: Answered, all: readonly Answered[]): string | undefined {
-  if (!isConfiguration(value)) return 'is no configuration';
+interface Flaw {
+  /** Completes "Move on n1 returned …". */
+  readonly returned: string;
+  readonly rule: string;
+  readonly expected: string;
+  readonly got: string;
+  /** The earlier answer that this one contradicts. */
+  readonly other?: Answered;
+}
+
+function moveIn({ value }: Operation): { readonly shard: number; readonly to: string } {
+  const { shard, to = null } = isJsonObject(value) ? value : {};
+  return { shard: Number(shard), to: keyText(to) };
+}
+
+function ownerWords(owner: Ownership | undefined): string {
+  return owner === undefined ? 'no owner' : `${owner.group} since epoch ${owner.since}`;
+}
+
+/** What is wrong with an answer, given those that came before it; undefined if nothing is. */
+function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined {
+  const { value } = call.completion;
+  if (!isConfiguration(value)) {
+    const rule = 'A configuration has an epoch and the owner of each shard.';
+    return { returned: 'no configuration', rule, expected: 'a configuration', got: show(value) };
+  }
   const { epoch, shards } = value;
-  const isMove = invoke.f === 'move';
-  const { shard, to = null } = isJsonObject(invoke.value) ? invoke.value : {};
-  if (isMove && !equal(shards.at(Number(shard)) ?? null, { group: to, since: epoch }))
-    return 'lacks the move';
-  for (const { completion: other } of all) {
-    if (!isConfiguration(other.value)) continue;
-    if (other.value.epoch === epoch && !equal(other.value, value))
-      return `differs from another of epoch ${epoch}`;
-    const least = other.value.epoch + (isMove ? 1 : 0);
-    if (other.index < invoke.index && epoch < least)
-      return `has epoch ${epoch}, after ${other.value.epoch} was seen`;
+  const isMove = call.invoke.f === 'move';
+  const { shard, to } = moveIn(call.invoke);
+  if (isMove && !equal(shards.at(shard) ?? null, { group: to, since: epoch }))
+    return {
+      returned: `epoch ${epoch}, in which shard ${shard} did not move to ${to}`,
+      rule: 'A move returns the epoch in which the shard came to its new owner.',
+      expected: ownerWords({ group: to, since: epoch }),
+      got: ownerWords(shards.at(shard)),
+    };
+  for (const other of earlier) {
+    const { value: seen, index } = other.completion;
+    if (!isConfiguration(seen)) continue;
+    const least = seen.epoch + (isMove ? 1 : 0);
+    if (index < call.invoke.index && epoch < least)
+      return {
+        returned: `epoch ${epoch}, though epoch ${seen.epoch} had been seen ${earlierWords(other, call)}`,
+        rule: 'Epochs never go back, and each move begins a new one.',
+        expected: `at least epoch ${least}`,
+        got: `epoch ${epoch}`,
+        other,
+      };
+    if (seen.epoch === epoch && !equal(seen, value))
+      return {
+        returned: `a second, different configuration for epoch ${epoch}`,
+        rule: 'An epoch has only one configuration.',
+        ...differenceOf(seen, value),
+        other,
+      };
   }
   return undefined;
+}
+
+/** Whole configurations are too long to compare by eye, so this names the first shard that differs. */
+function differenceOf(first: Configuration, second: Configuration): Pick<Flaw, 'expected' | 'got'> {
+  const shard = first.shards.findIndex((owner, at) => !equal(owner, second.shards.at(at) ?? null));
+  if (shard === -1) return { expected: show(first), got: show(second) };
+  return {
+    expected: `shard ${shard} at ${ownerWords(first.shards[shard])}`,
+    got: ownerWords(second.shards.at(shard)),
+  };
+}
+
+function labelOf({ invoke, completion: { value } }: Answered): string {
+  const { shard, to } = moveIn(invoke);
+  const asked = invoke.f === 'move' ? `move shard ${shard} to ${to}` : invoke.f;
+  return `${asked} → ${isConfiguration(value) ? `epoch ${value.epoch}` : show(value)}`;
+}
+
+function problemOf(call: Answered, { returned, rule, other, ...mismatch }: Flaw): Problem {
+  const title = 'Wrong configuration';
+  const calls = other === undefined ? [call] : [other, call];
+  return {
+    title,
+    explanation: `Operation ${call.invoke.index} returned ${returned}. ${rule}`,
+    operations: entriesOf(calls),
+    ...blame(title, call, `returned ${returned}`),
+    mismatch,
+    figures: [
+      labelledCalls('What the operator was told', ...calls.map((one) => [one, labelOf(one)] as const)),
+    ],
+  };
 }
 
 /** False if an epoch has two configurations, if epochs go back, or if an acknowledged move is not in its epoch. */
@@ -53,14 +128,13 @@ export const configurations: Checker = {
     const all = pairCalls(history).flatMap(({ invoke, completion }) =>
       Object.hasOwn(OPERATIONS, invoke.f) && completion?.type === 'ok' ? { invoke, completion } : [],
     );
-    const problems = all.flatMap((answered): Problem[] => {
-      const flaw = flawOf(answered, all);
-      if (flaw === undefined) return [];
-      const { invoke, completion } = answered;
-      const explanation = `The answer to "${invoke.f}" ${flaw}.`;
-      return [{ title: 'Wrong configuration', explanation, operations: [invoke.index, completion.index] }];
+    // Of two answers that contradict each other, the later one completes the violation.
+    all.sort((a, b) => a.completion.index - b.completion.index);
+    const problems = all.flatMap((call, place) => {
+      const flaw = flawOf(call, all.slice(0, place));
+      return flaw === undefined ? [] : problemOf(call, flaw);
     });
-    const summary = `${all.length} configurations, ${problems.length} wrong.`;
+    const summary = `${plural(all.length, 'configuration')}, ${problems.length} wrong.`;
     return examinedBy(WORDS, history, all.length, { valid: problems.length === 0, summary, problems });
   },
 };

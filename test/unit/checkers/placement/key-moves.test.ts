@@ -34,10 +34,10 @@ describe('the life of a key', () => {
     assert.deepEqual(life(), [
       'process 0 | write 5 acknowledged',
       'process 1 | !last read → nil',
-      'owners a | move begins',
-      'owners b | !switched over, no copy logged',
+      'owners a | begin to hand over',
+      'owners b | !take over, no copy logged',
     ]);
-    assert.equal(life(entry(1014, 'moved', { epoch: 1 })).at(-1), 'owners b | copied | switched over');
+    assert.equal(life(entry(1014, 'moved', { epoch: 1 })).at(-1), 'owners b | get a copy | take over');
     assert.equal(life(entry(0, 'placement', { epoch: 0, members: { a: 1 }, owners: { k: 'b' } })).length, 2);
   });
 
@@ -48,7 +48,7 @@ describe('the life of a key', () => {
     assert.equal(life.title, 'The life of key 0 (shard 0)');
     assert.deepEqual(
       drawn(life).filter((lane) => /^g\d/.test(lane)),
-      ['g1 | gives it up | sends a copy', 'g2 | takes over'],
+      ['g1 | gives up the shard | sends the shard', 'g2 | takes over the shard'],
     );
     assert.deepEqual(table.rows[0].slice(0, 2), ['shard 0', 2]);
     assert.equal((await check(checker, [null])).valid, false);
