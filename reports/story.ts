@@ -3,7 +3,8 @@
  * repeat it. The page, the terminal and the Markdown summary all tell it from here, so they say the same.
  */
 import { mismatchWords, type Problem, type Validity } from '../harness/history/checker.ts';
-import { kindOf, sentenceOf } from '../harness/history/problem-kind.ts';
+import type { Lane } from '../harness/history/figure.ts';
+import { countOf, kindOf, sentenceOf } from '../harness/history/problem-kind.ts';
 import { listWords, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
@@ -43,9 +44,6 @@ export interface Reason {
   readonly words: string;
 }
 
-/** Most checkers explain only their first ten or twenty problems. From this many on, a count is only a lower bound. */
-const EXPLAINED_MIN = 10;
-
 /** In the order of `problemsOf`, so the first group is the reason for the verdict. */
 export function problemGroups(results: RunResults): ProblemGroup[] {
   const groups = Map.groupBy(problemsOf(results), ({ foundBy, problem }) => `${foundBy}\n${kindOf(problem)}`);
@@ -74,8 +72,8 @@ export function storyOf(record: RunRecord): Story | undefined {
 }
 
 export function groupStory(group: ProblemGroup, record: RunRecord): Story {
-  const [problem, ...others] = group.problems;
-  const scene = sceneOf(problem, record);
+  const [problem] = group.problems;
+  const scene = withClients(sceneOf(problem, record), record.plan.concurrency);
   const suspects = suspectsOf(scene, record);
   return {
     group,
@@ -85,20 +83,35 @@ export function groupStory(group: ProblemGroup, record: RunRecord): Story {
     mismatch: mismatchWords(problem),
     suspects,
     cause: causeWords(scene, suspects, record),
-    also: others.length === 0 ? undefined : alsoWords(scene, group, record),
+    also: alsoWords(scene, group, record),
   };
 }
 
-function alsoWords({ key }: Scene, { foundBy, problems }: ProblemGroup, record: RunRecord): string {
-  const others = problems.slice(1);
-  const keys = new Set(
-    others.map((other) => canonical(other.key ?? sceneOf(other, record).key ?? key ?? null)),
+/**
+ * Checkers name processes, but the timeline and a repro name clients. A client takes a new process number after each
+ * unknown outcome, so a lane has both numbers where they differ.
+ */
+function withClients(scene: Scene, clients: number): Scene {
+  const named = (lane: Lane): Lane => {
+    const process = Number(/^process (\d+)$/.exec(lane.name)?.[1]);
+    return clients > 0 && process >= clients
+      ? { ...lane, name: `${lane.name} (client ${process % clients})` }
+      : lane;
+  };
+  const figures = scene.figures.map((figure) =>
+    figure.shape === 'lanes' ? { ...figure, lanes: figure.lanes.map(named) } : figure,
   );
-  keys.delete(canonical(key ?? null));
-  const explained = record.results.checks.find(({ checker }) => checker === foundBy)?.problems.length ?? 0;
-  const least = explained < EXPLAINED_MIN ? '' : 'at least ';
-  if (keys.size === 0) return `Also seen ${least}${plural(others.length, 'more time')}`;
-  return `Also seen on ${least}${plural(keys.size, 'other key')}`;
+  return { ...scene, figures };
+}
+
+function alsoWords({ key }: Scene, { problems }: ProblemGroup, record: RunRecord): string | undefined {
+  const more = countOf(problems) - 1;
+  if (more === 0) return undefined;
+  const keys = new Set(problems.map((one) => canonical(one.key ?? sceneOf(one, record).key ?? key ?? null)));
+  if (keys.size > more) return `Also seen on ${plural(more, 'other key')}`;
+  // The keys of unlisted problems are not known.
+  const where = keys.size > 1 && problems.length > more ? `, on ${plural(keys.size, 'key')} in all` : '';
+  return `Also seen ${plural(more, 'more time')}${where}`;
 }
 
 /** `raft broke its promise "linearizable".` */

@@ -18,11 +18,8 @@ import { weighed } from '../../harness/history/examined.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { listWords, plural } from '../../harness/base/words.ts';
-import { undecided as noVerdict } from '../common/findings.ts';
+import { firstProblems, undecided as noVerdict } from '../common/findings.ts';
 import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
-
-/** Number of problems in the report. All are counted. */
-const PROBLEMS_MAX = 20;
 
 type Decision = 'commit' | 'abort';
 
@@ -297,9 +294,9 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
       problems.length === 0
         ? `${counts}: all processes agree.`
         : `${problems[0].title}${others} (${counts}).`,
-    problems: problems
-      .slice(0, PROBLEMS_MAX)
-      .map((found) => problemOf(found, (grids ??= new CommitmentGrids(history, logs)))),
+    problems: firstProblems(problems).map((found) =>
+      problemOf(found, (grids ??= new CommitmentGrids(history, logs))),
+    ),
     examined: {
       judged: transactions.length,
       what: 'decided transactions',

@@ -5,6 +5,7 @@
 import { formatCount } from '../../harness/base/words.ts';
 import type { Examined, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
+import { countOf, kindOf, type Titled } from '../../harness/history/problem-kind.ts';
 
 /** The most problems of one kind that are explained. */
 const EXPLAINED_MAX = 20;
@@ -21,6 +22,26 @@ export interface Finding {
   readonly values: readonly Json[];
 }
 
+/** Explains the first violations, which are all of one kind. The first problem has the number of the others. */
+export function explainFirst<Item>(
+  items: readonly Item[],
+  explain: (item: Item) => Problem,
+  most = EXPLAINED_MAX,
+): Problem[] {
+  const problems = items.slice(0, most).map((item) => explain(item));
+  return items.length > most ? problems.with(0, { ...problems[0], unlisted: items.length - most }) : problems;
+}
+
+/** The first problems of a list with any kinds. The first of each kind has the number of those that are cut off. */
+export function firstProblems<Found extends Titled>(all: readonly Found[], most = EXPLAINED_MAX): Found[] {
+  const rest = Map.groupBy(all.slice(most), kindOf);
+  return all.slice(0, most).map((problem) => {
+    const equal = rest.get(kindOf(problem));
+    rest.delete(kindOf(problem));
+    return equal === undefined ? problem : { ...problem, unlisted: countOf([problem, ...equal]) - 1 };
+  });
+}
+
 /** Collects the violations of one kind. `explain` is called only for the first `EXPLAINED_MAX`. */
 export function finding<Item extends { readonly value: Json }>(
   kind: string,
@@ -30,7 +51,7 @@ export function finding<Item extends { readonly value: Json }>(
   return {
     kind,
     count: items.length,
-    problems: items.slice(0, EXPLAINED_MAX).map(explain),
+    problems: explainFirst(items, explain),
     values: items.slice(0, VALUES_MAX).map(({ value }) => value),
   };
 }

@@ -12,8 +12,9 @@ import { byKey } from './calls.ts';
 import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
 import { workloadChecker, type Rules, type WorkloadChecker } from './known-functions.ts';
+import { firstProblems } from './findings.ts';
 
-/** A verdict on several keys has at most this many problems, and the details of at most this many keys. */
+/** A verdict on several keys has the details of at most this many keys. */
 const SHOWN_MAX = 20;
 const KEYS_NAMED = 8;
 
@@ -45,9 +46,9 @@ function together(verdicts: readonly KeyVerdict[]): Verdict {
     valid,
     ...(examined.length > 0 && { examined: sumOf(examined) }),
     summary: summaryOf(verdicts, bad),
-    problems: shown
-      .flatMap(([key, { problems }]) => problems.map((problem) => atKey(key, problem)))
-      .slice(0, SHOWN_MAX),
+    problems: firstProblems(
+      bad.flatMap(([key, { problems }]) => problems.map((problem) => atKey(key, problem))),
+    ),
     details: {
       keys: verdicts.length,
       [valid === 'unknown' ? 'unknown' : 'invalid']: bad.length,

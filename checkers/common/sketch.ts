@@ -6,8 +6,7 @@ import type { Problem } from '../../harness/history/checker.ts';
 import type { Figure, Lane } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { labelledCalls } from './blame.ts';
-
-const PROBLEMS_MAX = 20;
+import { firstProblems } from './findings.ts';
 
 export interface Sketch extends Problem {
   readonly draw: () => Figure;
@@ -15,7 +14,7 @@ export interface Sketch extends Problem {
 
 /** The first problems, with their figures. */
 export function reported(sketches: readonly Sketch[]): Problem[] {
-  return sketches.slice(0, PROBLEMS_MAX).map(({ draw, ...problem }) => ({ ...problem, figures: [draw()] }));
+  return firstProblems(sketches).map(({ draw, ...problem }) => ({ ...problem, figures: [draw()] }));
 }
 
 /** A call with a short label for its bar. The full answers of lock services are too long to draw. */

@@ -13,9 +13,7 @@ import { entriesOf, nameOf } from '../common/calls.ts';
 import { ASKS, LOCK_FUNCTIONS, RELEASES, type Hold, type HoldFindings, type Overlap } from './holds.ts';
 import { holderLane, writeMark } from './lock-figures.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
-
-/** Number of overlaps in the report. All are counted. */
-const PROBLEMS_MAX = 20;
+import { explainFirst } from '../common/findings.ts';
 
 /** Facts from the rest of the history that help to describe an overlap. */
 interface OverlapContext {
@@ -98,7 +96,7 @@ export function overlapVerdict(what: string, history: History, { grants, overlap
   return examinedBy(words, history, grants, {
     valid,
     summary: `${grants} ${what}s granted or renewed: ${outcome}.`,
-    problems: overlaps.slice(0, PROBLEMS_MAX).map((overlap) => overlapProblem(what, overlap, context)),
+    problems: explainFirst(overlaps, (overlap) => overlapProblem(what, overlap, context)),
     details: { grants, overlaps: overlaps.length },
   });
 }

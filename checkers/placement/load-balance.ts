@@ -16,6 +16,7 @@ import { weighed } from '../../harness/history/examined.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Lane, Mark } from '../../harness/history/figure.ts';
 import { plural } from '../../harness/base/words.ts';
+import { firstProblems } from '../common/findings.ts';
 
 /** Number of problems in the report. All are counted. */
 const PROBLEMS_MAX = 10;
@@ -23,9 +24,8 @@ const LANES_MAX = 6;
 
 /** Replays the log of one balancer. */
 export class Balancer {
-  /** The first few violations. */
+  /** Only the first few have a figure. */
   readonly problems: Problem[] = [];
-  violations = 0;
   requests = 0;
   readonly #name: string;
   readonly #epsilon: number;
@@ -108,9 +108,12 @@ export class Balancer {
     }
   }
 
-  /** Counts a violation, and draws the loads at this moment with the wrong step on the lane of its backend. */
+  /** Records a violation, and draws the loads at this moment with the wrong step on the lane of its backend. */
   #report(backend: string, step: string, problem: Problem): void {
-    if (++this.violations > PROBLEMS_MAX) return;
+    if (this.problems.length >= PROBLEMS_MAX) {
+      this.problems.push(problem);
+      return;
+    }
     const now = { logged: this.#now };
     const lanes = [...new Set([backend, ...this.up])].slice(0, LANES_MAX).map((node): Lane => {
       const oldest = [...this.#open.values()].find((request) => request.backend === node);
@@ -160,13 +163,13 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
         return balancer;
       });
       const requests = balancers.reduce((sum, balancer) => sum + balancer.requests, 0);
-      const violations = balancers.reduce((sum, balancer) => sum + balancer.violations, 0);
       const problems = balancers.flatMap((balancer) => balancer.problems);
+      const violations = problems.length;
       const outcome = violations === 0 ? 'no backend had too many' : `${violations} problems`;
       return weighed({
         valid: violations === 0,
         summary: `${requests} requests were sent to backends: ${outcome}.`,
-        problems: problems.slice(0, PROBLEMS_MAX),
+        problems: firstProblems(problems, PROBLEMS_MAX),
         examined: {
           judged: requests,
           what: 'assigned requests',

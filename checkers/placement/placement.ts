@@ -17,6 +17,7 @@ import { isJsonObject, type Json, type JsonObject } from '../../harness/base/jso
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
 import type { Cell, TableFigure } from '../../harness/history/figure.ts';
+import { firstProblems } from '../common/findings.ts';
 
 const EVENT = 'placement';
 const PROBLEMS_MAX = 10;
@@ -226,7 +227,7 @@ export const placement: Checker = {
     return weighed({
       valid: problems.length === 0,
       summary: `${all.length} placements in ${epochs.length} epochs: ${outcome}.`,
-      problems: problems.slice(0, PROBLEMS_MAX),
+      problems: firstProblems(problems, PROBLEMS_MAX),
       examined: {
         judged: all.length,
         what: 'placements',

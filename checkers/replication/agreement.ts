@@ -19,6 +19,7 @@ import { weighed } from '../../harness/history/examined.ts';
 import { isClient, type History, type Operation } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { explainDigests, firstDifference, ofService, type AppliedEntry } from './differing-slot.ts';
+import { explainFirst } from '../common/findings.ts';
 
 const APPLIED = 'applied';
 const OUT_OF_ORDER = 'applied-out-of-order';
@@ -68,12 +69,10 @@ function orderProblem(node: string, entry: LogEntry): Problem {
 }
 
 function orderProblems(logs: Logs): Problem[] {
-  return Object.entries(logs)
-    .flatMap(([node, log]) =>
-      log.filter(({ event }) => event === OUT_OF_ORDER).map((entry) => ({ node, entry })),
-    )
-    .slice(0, PROBLEMS_MAX)
-    .map(({ node, entry }) => orderProblem(node, entry));
+  const found = Object.entries(logs).flatMap(([node, log]) =>
+    log.filter(({ event }) => event === OUT_OF_ORDER).map((entry) => ({ node, entry })),
+  );
+  return explainFirst(found, ({ node, entry }) => orderProblem(node, entry), PROBLEMS_MAX);
 }
 
 /** An operation consists of one step. A transaction has several. */
@@ -160,7 +159,7 @@ export const agreement: Checker = {
         return differing === undefined ? [] : [disagreementProblem(differing, own)];
       }),
       ...orderProblems(logs),
-      ...unrequestedReadsIn(history).slice(0, PROBLEMS_MAX).map(unrequestedProblem),
+      ...explainFirst(unrequestedReadsIn(history), unrequestedProblem, PROBLEMS_MAX),
     ];
     const compared = groups
       .flatMap((own) => [...Map.groupBy(own, ({ index }) => index).values()])

@@ -18,12 +18,11 @@ import type { Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { freshness, inUnits, measureStaleness, type KeyStaleness } from '../weaker/staleness.ts';
-import { undecided } from '../common/findings.ts';
+import { firstProblems, undecided } from '../common/findings.ts';
 import { blame, callAt } from '../common/blame.ts';
 import { byKey, entriesOf } from '../common/calls.ts';
 import { returnOf } from '../common/elements.ts';
 
-const PROBLEMS_MAX = 20;
 const READS: readonly string[] = ['read', 'get'];
 const WRITES: readonly string[] = ['write', 'put'];
 
@@ -126,7 +125,7 @@ function check(history: History, maxNs: number): Verdict {
   return weighed({
     valid,
     summary,
-    problems: [...missed, ...bad.flatMap((key) => problemsOf(key, maxNs, history))].slice(0, PROBLEMS_MAX),
+    problems: firstProblems([...missed, ...bad.flatMap((key) => problemsOf(key, maxNs, history))]),
     examined: { judged: reads.length, what: 'reads' },
     details: { keys: keys.length, deltaNs, stale: bad.length },
   });

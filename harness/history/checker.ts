@@ -30,6 +30,8 @@ export interface Problem {
   readonly sentence?: string;
   /** Equal for equal problems, which reports group: `stale read`. Default: the title without numbers and values. */
   readonly kind?: string;
+  /** How many more problems of this kind the checker found and did not list. Reports add these numbers up. */
+  readonly unlisted?: number;
   /** The object that is concerned. Default: the key that all of `operations` have. */
   readonly key?: Json;
   /** The impossible step: the index of its invocation or completion. */

@@ -4,10 +4,19 @@ import type { Problem } from './checker.ts';
 /** Quoted texts, lists, numbers and the usual names of nodes. */
 const VALUES = /"(?:[^"\\]|\\.)*"|\[.*\]|\{.*\}|-?\bn?\d+(?:[.,]\d+)*/g;
 
+/** A problem that may not be explained yet. */
+export type Titled = Pick<Problem, 'title'> & Partial<Problem>;
+
 /** The kind that the checker gave, or else the title without its values. */
-export function kindOf({ kind, title, nodes = [] }: Problem): string {
+export function kindOf({ kind, title, nodes = [] }: Titled): string {
+  if (kind !== undefined) return kind;
   const nameless = title.replaceAll(/\w+(?:[.-]+\w+)*/g, (word) => (nodes.includes(word) ? '…' : word));
-  return kind ?? nameless.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');
+  return nameless.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');
+}
+
+/** The number of these problems, with those that their checker did not list. */
+export function countOf(problems: readonly Titled[]): number {
+  return problems.reduce((sum, { unlisted = 0 }) => sum + 1 + unlisted, 0);
 }
 
 export function sentenceOf({ sentence, title }: Problem): string {

@@ -60,6 +60,7 @@ const problem = z
     window: z.tuple([z.number(), z.number()]),
     sentence: z.string(),
     kind: z.string(),
+    unlisted: z.int().min(0),
     key: z.json(),
     culprit: index,
     mismatch: z.object({ expected: z.string(), got: z.string() }),

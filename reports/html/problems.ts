@@ -6,7 +6,7 @@ import type { Call } from '../../harness/history/operation.ts';
 import { showKey } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { periodOf, sceneOf, timesOf, type Scene } from '../scene.ts';
-import { sentenceOf } from '../../harness/history/problem-kind.ts';
+import { countOf, sentenceOf } from '../../harness/history/problem-kind.ts';
 import { groupStory, problemGroups, storyOf, type Story } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
 import { drawFigure } from './figures.ts';
@@ -37,18 +37,35 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
   const isTold = number === 1 && storyOf(record) !== undefined;
   const summary = record.results.checks.find(({ checker }) => checker === group.foundBy)?.summary;
   const aside = group.decides ? '' : ', which does not count for the verdict';
+  const [sentence, explanation, outcome] = withoutRepeats([
+    problem.title,
+    isTold ? '' : problem.sentence,
+    problem.explanation,
+    summary,
+  ]).slice(1);
   return markup`
     <article class="problem ${group.decides ? verdictClass(group.valid) : 'is-aside'}"
       aria-labelledby="problem-${number}">
       <h3 id="problem-${number}">${number}. ${problem.title}</h3>
-      ${isTold ? '' : markup`<p><strong>${problem.sentence}</strong> ${cause.join(' ')}</p>`}
+      ${isTold ? '' : markup`<p><strong>${sentence}</strong> ${cause.join(' ')}</p>`}
       ${scene.figures.slice(isTold ? 1 : 0).map((figure) => drawFigure(figure, story, record))}
-      <p>${problem.explanation}</p>
-      <p class="hint">Found by ${group.foundBy}${aside}. ${summary}</p>
+      <p>${explanation}</p>
+      <p class="hint">Found by ${group.foundBy}${aside}. ${outcome}</p>
       ${storyActions(story, number)}
       ${operationsTable(scene, failures)}
       ${isTold ? '' : alsoSeen(story, record)}
     </article>`;
+}
+
+/** Each text without the sentences of the texts before it. A checker may give one sentence in all its fields. */
+function withoutRepeats(texts: readonly (string | undefined)[]): string[] {
+  const told = new Set<string>();
+  const bare = (sentence: string): string => sentence.replace(/\.$/, '');
+  return texts.map((text = '') => {
+    const fresh = text.split(/(?<=\.) /).filter((sentence) => !told.has(bare(sentence)));
+    for (const sentence of fresh) told.add(bare(sentence));
+    return fresh.join(' ');
+  });
 }
 
 /** What was expected, and the buttons that lead to the proof. `number` counts the groups from 1. */
@@ -66,8 +83,8 @@ export function alsoSeen({ also, group }: Story, record: RunRecord): Child {
     const key = scene.key === undefined ? '' : `Key ${showKey(scene.key)}: `;
     return markup`<li>${key}${sentenceOf(problem)} ${timelineButton(scene, '')}</li>`;
   });
-  const rest = group.problems.length - 1 - items.length;
-  const more = rest === 0 ? '' : markup`<li>${plural(rest, 'more problem')} in results.json.</li>`;
+  const rest = countOf(group.problems) - 1 - items.length;
+  const more = rest === 0 ? '' : markup`<li>And ${plural(rest, 'more problem')} of this kind.</li>`;
   return markup`<details class="also"><summary>${also}</summary><ul>${items}${more}</ul></details>`;
 }
 

@@ -112,7 +112,7 @@ describe('story of a run', () => {
       problemGroups(record.results).map(({ problems }) => problems.length),
       [4, 1],
     );
-    assert.equal(storyOf(record).also, 'Also seen on 2 other keys');
+    assert.equal(storyOf(record).also, 'Also seen 3 more times, on 3 keys in all');
     assert.equal(storyOf(run()).also, undefined);
   });
 

@@ -1,0 +1,69 @@
+/** What a story says about the number of problems and about clients, and that a card says nothing twice. */
+import assert from 'node:assert/strict';
+import { firstProblems } from '../../../checkers/common/findings.ts';
+import { set } from '../../../checkers/workloads/set.ts';
+import { problemsSection } from '../../../reports/html/problems.ts';
+import { storyOf } from '../../../reports/story.ts';
+import { sampleRecord } from '../../support/run-record.ts';
+import { alone, history } from '../checkers/histories.ts';
+
+const SAMPLE = sampleRecord({ valid: false, operations: 500 });
+
+function run(verdict, entries = []) {
+  const checks = [{ checker: 'linearizable', valid: false, tookMs: 1, ...verdict }];
+  const results = { ...SAMPLE.results, checks, faults: [] };
+  return { plan: { ...SAMPLE.plan, concurrency: 10 }, results, history: entries, logs: {} };
+}
+
+/** The story of sets that lose all their elements. */
+function losing(sizes, reader = 1) {
+  const calls = sizes.flatMap((length, key) =>
+    [...Array.from({ length }, (_, value) => alone(9, 'add', value)), alone(reader, 'read', null, [])]
+      .flat()
+      .map((entry) => [...entry, { key }]),
+  );
+  const entries = history(...calls);
+  return storyOf(run(set.check(entries, { logs: {} }), entries));
+}
+
+describe('evidence in a story', () => {
+  for (const [sizes, also] of [
+    [[1], undefined],
+    [[20], 'Also seen 19 more times'],
+    [[389], 'Also seen 388 more times'],
+    [[5, 300, 84], 'Also seen 388 more times'],
+    [[1, 1, 1], 'Also seen on 2 other keys'],
+  ])
+    it(`should count all of ${sizes.join(' + ')} lost elements`, () =>
+      assert.equal(losing(sizes).also, also));
+
+  it('should count unlisted problems with their own kind', () => {
+    const all = ['a', 'b', 'a', 'b', 'a', 'a', 'c'].map((kind) => ({ title: '', kind }));
+    assert.deepEqual(
+      firstProblems(all, 3).map(({ unlisted }) => unlisted),
+      [2, 1, undefined],
+    );
+  });
+
+  it('should name the client of a process whose number differs from it', () => {
+    const { lanes } = losing([1], 21).scene.figures[0];
+    assert.deepEqual(
+      lanes.map(({ name }) => name),
+      ['process 9', 'process 21 (client 1)'],
+    );
+  });
+
+  it('should tell each sentence once on a card', () => {
+    const sentence = 'Seat 4 was sold twice.';
+    const problem = {
+      title: 'Seat 4 was sold twice',
+      sentence,
+      explanation: `${sentence} It has one owner.`,
+    };
+    const problems = [{ title: 'First', explanation: '' }, problem];
+    const card = problemsSection(run({ summary: sentence, problems }))
+      .html.split('<article')
+      .at(-1);
+    assert.deepEqual(card.match(/sold twice|one owner/g), ['sold twice', 'one owner']);
+  });
+});
