@@ -3,6 +3,7 @@
  * Pure functions of small states, like the output of a single test in terminal.ts.
  */
 import type { Validity } from '../harness/history/checker.ts';
+import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
@@ -80,6 +81,8 @@ export interface FoundFailure {
   readonly summary: string;
   /** The sentence with which its report begins. */
   readonly sentence?: string;
+  /** The line of code at which it showed. */
+  readonly place?: CodePlace;
   readonly seed: string;
   /** Number of runs until the search found it. */
   readonly after: number;
@@ -109,7 +112,7 @@ export interface FoundFailure {
   readonly further?: string;
 }
 
-const LINES_MAX = { screen: 24, summary: 3, reason: 2, reasons: 4, failures: 3, drawn: 4 } as const;
+const LINES_MAX = { screen: 24, summary: 3, reason: 2, reasons: 4, failures: 3, drawn: 4, code: 4 } as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
   'It did not fail when it ran again, so the program depends on something besides the seed. ' +
@@ -152,7 +155,7 @@ export function explorationSummary(
     ...labelled('', moreLines(report.found.length - shown.length)),
     ...(shown.length === 0 ? nextLines(report, room) : []),
   ];
-  // What was drawn gets the spare lines of the screen, in equal shares. The first failures get the odd ones.
+  // The code and what was drawn get the spare lines, in equal shares. The first failures get the odd ones.
   return linesWith(LINES_MAX.screen - linesWith(0).length).join('\n');
 }
 
@@ -263,11 +266,14 @@ function nextLines(report: ExplorationReport, room: number): string[] {
 }
 
 /** A failure gets fewer lines if it is not the only one. */
-function foundLines(found: FoundFailure, isOnly: boolean, drawnMax: number, room: number): string[] {
+function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
   const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
+  const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
+  const drawnMax = spare - code.length;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
+    ...labelled('Code', code),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled('Shrunk', shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason)),
     ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),

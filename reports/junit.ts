@@ -6,9 +6,10 @@
  * the run did not test, becomes skipped. So the file and the exit code always agree.
  */
 import { leadLines, type Problem, type Validity } from '../harness/history/checker.ts';
+import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/store/results.ts';
-import { plural } from '../harness/base/words.ts';
+import { plural, printable } from '../harness/base/words.ts';
 import {
   faultWords,
   claimWords,
@@ -34,6 +35,8 @@ export interface TestCase {
   readonly name: string;
   readonly seconds: number;
   readonly outcome: Outcome;
+  /** Becomes the attributes `file` and `line`, from which CI services make links and annotations. */
+  readonly place?: CodePlace | undefined;
 }
 
 function renderJunit({ plan, results }: RunRecord): string {
@@ -102,9 +105,12 @@ function testCases(results: RunResults): TestCase[] {
     };
   });
   const checks = results.checks.map((check): TestCase => {
-    const text = [check.summary, ...check.problems.map(problemText)].join('\n\n');
+    const problems = check.problems.map(problemText);
+    // The summary is the message, and often a sentence of the first problem too.
+    const text = (problems.length === 0 ? [check.summary] : problems).join('\n\n');
     const outcome = outcomeOf(check.valid, isDecisive(check, results), check.summary, text);
-    return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome };
+    const place = check.problems.find((problem) => problem.place !== undefined)?.place;
+    return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome, place };
   });
   const verdict = outcomeOf(results.valid, true, results.summary, results.summary);
   return [
@@ -151,22 +157,24 @@ function problemText(problem: Problem): string {
   const { title, explanation, operations = [] } = problem;
   const where =
     operations.length === 0 ? '' : `\nOperations (indices in history.jsonl): ${operations.join(', ')}`;
-  return [title, ...leadLines(problem), `${explanation}${where}`].join('\n');
+  return [title, ...leadLines(problem), ...placeLines(problem.place), `${explanation}${where}`].join('\n');
 }
 
-function renderCase(suite: string, { name, seconds, outcome }: TestCase): string {
+function renderCase(suite: string, { name, seconds, outcome, place }: TestCase): string {
   const head = `    <testcase classname="${escapeXml(suite)}" name="${escapeXml(name)}" time="${seconds.toFixed(3)}"`;
   if (outcome.kind === 'passed') return `${head}/>`;
   const { kind, message, text } = outcome;
-  return `${head}>\n      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n    </testcase>`;
+  const at = place === undefined ? '' : ` file="${escapeXml(place.file)}" line="${place.line}"`;
+  return `${head}${at}>\n      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n    </testcase>`;
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
-/** XML 1.0 cannot express most control characters and lone surrogates, not even escaped. They become U+FFFD. */
+/** Control characters and lone surrogates become U+FFFD. XML 1.0 cannot express most of them, not even escaped. */
 function escapeXml(text: string): string {
   return text
     .toWellFormed()
-    .replaceAll(/[^\t\n\r\u0020-\uFFFD\u{10000}-\u{10FFFF}]/gu, '\uFFFD')
+    .replaceAll(/[^\t\n\r\u0020-\u007E\u00A0-\uFFFD\u{10000}-\u{10FFFF}]/gu, '\uFFFD')
+    .replaceAll(/\p{Bidi_Control}/gu, printable)
     .replaceAll(/[&<>"]/g, (character) => ENTITIES[character]);
 }

@@ -2,11 +2,23 @@
  * summary.md: the first screen of the page as Markdown, for the page of a CI job. Text from a target is escaped, so it
  * can make no link, image or heading there.
  */
+import { printable, printableLines } from '../harness/base/words.ts';
+import type { Problem } from '../harness/history/checker.ts';
+import { placeLines } from '../harness/history/code-place.ts';
 import { sentenceOf } from '../harness/history/problem-kind.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { brokenClaim, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from './story.ts';
-import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
+import {
+  claimsInOrder,
+  claimWords,
+  cut,
+  placedProblem,
+  seconds,
+  setupWords,
+  targetWords,
+  verdictWords,
+} from './words.ts';
 import { withSystemKeys } from './system-keys.ts';
 
 const ROWS_MAX = 8;
@@ -36,7 +48,7 @@ function render(record: RunRecord): string {
   const blocks = [
     `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
     escaped(results.valid === false && story !== undefined ? brokenClaim(record) : results.summary),
-    ...(story === undefined ? [] : storyBlocks(story)),
+    ...(story === undefined ? [] : storyBlocks(story, placedProblem(results))),
     paragraph(
       'Other problems',
       others.slice(0, ROWS_MAX).map(({ problems }) => sentenceOf(problems[0])),
@@ -52,7 +64,10 @@ function render(record: RunRecord): string {
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
 }
 
-function storyBlocks({ sentence, mismatch, problem, scene, cause, also }: Story): string[] {
+function storyBlocks(
+  { sentence, mismatch, problem, scene, cause, also }: Story,
+  placed: Problem | undefined,
+): string[] {
   const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
     const { invoke, completion } = call;
     const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
@@ -62,6 +77,8 @@ function storyBlocks({ sentence, mismatch, problem, scene, cause, also }: Story)
   return [
     `**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,
     table(['Operation', 'Key', 'Node', 'Began', 'Ended'], rows),
+    placed === undefined || placed === problem ? '' : escaped(sentenceOf(placed)),
+    placed === undefined ? '' : codeBlock(placeLines(placed.place, TEXT_MAX, ROWS_MAX).join('\n')),
     paragraph('Cause', cause),
     also === undefined ? '' : `${also}.`,
   ];
@@ -80,7 +97,7 @@ function table(columns: readonly string[], rows: readonly (readonly string[])[])
 /** The text on one line, with no character left that Markdown gives a meaning. */
 export function escaped(text: string): string {
   return (
-    cut(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim(), TEXT_MAX)
+    cut(printable(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()), TEXT_MAX)
       .replaceAll(/[\\`*_[\]<>|~&#$]|^[-+=]|(?<=^\d+)[.)](?= )/g, '\\$&')
       // Addresses and mentions become links even when they are escaped. A word joiner keeps them text.
       .replaceAll(/@|:(?=\/\/)|www(?=\.)/gi, '$&\u2060')
@@ -91,5 +108,5 @@ export function escaped(text: string): string {
 export function codeBlock(text: string): string {
   const longest = [...text.matchAll(/`+/g)].reduce((most, [run]) => Math.max(most, run.length), 2);
   const fence = '`'.repeat(longest + 1);
-  return `${fence}\n${text}\n${fence}`;
+  return `${fence}\n${printableLines(text)}\n${fence}`;
 }

@@ -3,20 +3,24 @@
  * that the page tells, and where to look next. The summary is the first and often the only thing that people read, so
  * it fits on one screen (24 lines) whatever happened.
  */
-import type { Validity } from '../harness/history/checker.ts';
+import { ASSERTIONS } from '../harness/history/assertions.ts';
+import type { Problem, Validity } from '../harness/history/checker.ts';
+import { placeLines } from '../harness/history/code-place.ts';
+import { sentenceOf } from '../harness/history/problem-kind.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import type { RunResults } from '../harness/store/results.ts';
 import { isJsonObject } from '../harness/base/json.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
 import { brokenClaim, groupStory, problemGroups, storyOf } from './story.ts';
-import { formatCount, plural } from '../harness/base/words.ts';
+import { formatCount, plural, printable, printableLines } from '../harness/base/words.ts';
 import {
   claimsInOrder,
   claimWords,
   cut,
   faultsByFamily,
   outcomeWords,
+  placedProblem,
   setupWords,
   stoppedWords,
   targetWords,
@@ -71,6 +75,7 @@ const SHORTENED_FIRST = [
   'Latency',
   'Note',
   'Crash',
+  'Code',
   'Cause',
   '',
   'NOT CLAIMED',
@@ -92,7 +97,7 @@ export function liveLine(state: LiveState, columns: number): string {
     `${formatCount(Math.round(state.errorsPerSecond))} errors/s`,
     state.faults.length === 0 ? 'no fault in force' : `in force: ${state.faults.join('; ')}`,
   ].join(' · ');
-  return cut(line.replaceAll(/\s+/g, ' '), columns);
+  return cut(plain(line).replaceAll(/\s+/g, ' '), columns);
 }
 
 /** The terminal summary of a test. At most 24 lines, unless broken claims need more, and no line break at its end. */
@@ -116,6 +121,8 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   };
   const story = storyOf(record);
   const failure = hasFailed ? story : undefined;
+  // The sentence about a broken invariant has its name and its time already.
+  const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
   const run = `${targetWords(plan)}: ${setupWords(plan)}`;
   const head = headLines(
     results.valid,
@@ -124,6 +131,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   );
   const parts: Part[] = [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
+    codePart(placedProblem(results), failure?.problem, room),
     text('Cause', failure?.cause.join(' ') ?? '', 6, 1),
     text('Crash', hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(record) : '', 3, 1),
     { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [6, 1] },
@@ -138,16 +146,26 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     text('Judged', results.valid === true ? examinedWords(results) : '', 3, 1),
     text('Served', hasFailed ? '' : servedWords(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
-    text('Stopped', stopped === undefined ? '' : stoppedWords(stopped), 2, 1),
+    text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
     text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
     text('Faults', faultWords(results), 2, 1),
   ];
   const foot = [
-    ...labelled('Report', options.directory === undefined ? [] : [`${options.directory}/report.html`]),
+    ...labelled(
+      'Report',
+      options.directory === undefined ? [] : [`${printable(options.directory)}/report.html`],
+    ),
     ...labelled('Repeat', wrapCommand(plan.command, room)),
   ];
   return [...head, ...fitted(parts, SCREEN_LINES - head.length - foot.length), ...foot].join('\n');
+}
+
+/** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */
+function codePart(placed: Problem | undefined, told: Problem | undefined, room: number): Part {
+  const lead = placed === undefined || placed === told ? [] : wrap(sentenceOf(placed), room, 2);
+  const lines = (most: number): string[] => [...lead, ...placeLines(placed?.place, room, most - lead.length)];
+  return { label: 'Code', lines, size: [6, lead.length + 2] };
 }
 
 function fitted(parts: readonly Part[], linesMax: number): string[] {
@@ -194,7 +212,7 @@ function claimLines(results: RunResults, room: number, linesMax: number, colour:
   const lines = claims.map((claim) => {
     const { word } = claimWords(claim);
     const gap = ' '.repeat(CLAIM_WIDTH - word.length);
-    return `${paint(word, claim.valid, colour)}${gap}${cut(printable(claim.property), room - CLAIM_WIDTH)}`;
+    return `${paint(word, claim.valid, colour)}${gap}${cut(plain(claim.property), room - CLAIM_WIDTH)}`;
   });
   if (lines.length === 0) return ['none tested'];
   return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
@@ -208,7 +226,7 @@ function operationLines(results: RunResults, room: number, linesMax: number): st
   const name = Math.max(0, ...functions.map(([f]) => f.length));
   const rows = functions.map(([f, counts]) => {
     const cells = outcomeWords(counts).map((cell) => cell.padStart(12));
-    return cut(`${printable(f).padEnd(name)} ${cells.join('')}`, room);
+    return cut(`${plain(f).padEnd(name)} ${cells.join('')}`, room);
   });
   const duration = formatDuration(results.durationNs / 1e6);
   const total = `${formatCount(totals.all)} in ${duration}${pace}: ${outcomeWords(totals).join(', ')}`;
@@ -270,21 +288,21 @@ const UP_TO_OPTION = /(?:'[^']*'|\\.|(?! --).)+/gs;
 /** Breaks a command only before its options, and with a backslash, so that it can still be pasted into a shell. */
 export function wrapCommand(command: string, room: number): string[] {
   const lines: string[] = [];
-  for (const part of command.match(UP_TO_OPTION) ?? []) {
+  for (const part of printableLines(command).match(UP_TO_OPTION) ?? []) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + part.length + 3 <= room)
       lines[lines.length - 1] = `${last} ${part}`;
     else lines.push(part);
   }
   // A command that needs too many lines stays on one: a long line is better than half a command.
-  if (lines.length > COMMAND_LINES_MAX) return [command];
+  if (lines.length > COMMAND_LINES_MAX) return [printableLines(command)];
   return lines.map((line, place) => (place === lines.length - 1 ? line : `${line} \\`));
 }
 
 /** Breaks a text into lines. An ellipsis marks text that is left out. */
 export function wrap(text: string, room: number, linesMax: number): string[] {
   const lines: string[] = [];
-  for (const word of printable(text)
+  for (const word of plain(text)
     .split(BETWEEN_WORDS)
     .filter((piece) => piece !== '')) {
     const last = lines.at(-1);
@@ -299,8 +317,8 @@ export function wrap(text: string, room: number, linesMax: number): string[] {
 }
 
 /** Removes control characters, so that text from a target cannot steer the terminal. */
-function printable(text: string): string {
-  return text.replaceAll(/\p{Cc}/gu, ' ');
+function plain(text: string): string {
+  return printable(text.replaceAll(/\p{Cc}/gu, ' '));
 }
 
 function capped(lines: readonly string[], linesMax: number): string[] {

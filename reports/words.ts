@@ -145,6 +145,15 @@ export function problemsOf(results: RunResults): FoundProblem[] {
 }
 
 /**
+ * The first problem of a failed run that has a place in the code. It may not be the one that decides the verdict, but a
+ * crash or a broken invariant often explains that one.
+ */
+export function placedProblem(results: RunResults): Problem | undefined {
+  const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
+  return failed.flatMap(({ problems }) => problems).find(({ place }) => place !== undefined);
+}
+
+/**
  * Whether the check's verdict counts for the run. It does not count if the target makes the claims that rest on this
  * check only under other faults.
  */

@@ -17,9 +17,9 @@ import { kindOf } from '../../harness/history/problem-kind.ts';
 import type { Marked } from '../../harness/history/recovery.ts';
 
 /** A name may contain values. Its kind omits them, so that shrinking takes the failures for one bug. */
-function problemOf(name: string, sentence: string, more = ''): Problem {
+function problemOf(name: string, sentence: string, explanation: string): Problem {
   const kind = kindOf({ title: name, explanation: '' });
-  return { title: brokenTitle(name), kind, sentence, explanation: `${sentence}${more}` };
+  return { title: brokenTitle(name), kind, sentence, explanation };
 }
 
 function timeOf({ time, trueTime }: AssertionEntry): number {
@@ -28,13 +28,14 @@ function timeOf({ time, trueTime }: AssertionEntry): number {
 
 function ofLog(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
   const { name } = entry;
-  const at = typeof entry['at'] === 'string' ? `, at ${entry['at']}` : '';
   const ms = startedMs === undefined ? undefined : timeOf(entry) - startedMs;
   const when = ms === undefined ? '' : ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
-  const details = 'details' in entry ? ` Its details: ${canonical(entry['details'])}.` : '';
-  const marks = [{ from: { logged: timeOf(entry) }, label: name, look: 'wrong' } as const];
+  const details = 'details' in entry ? `, with ${canonical(entry['details'])}` : '';
+  const marks = [
+    { from: { logged: timeOf(entry) }, label: `invariant broken${details}`, look: 'wrong' } as const,
+  ];
   return {
-    ...problemOf(name, `${node} broke its invariant "${name}"${when}${at}.`, details),
+    ...problemOf(name, `${node} broke its invariant "${name}"${when}.`, `Its condition was false${details}.`),
     ...(typeof entry['at'] === 'string' && { stack: entry['at'] }),
     nodes: [node],
     figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes: [{ name: node, node, marks }] }],
@@ -46,7 +47,7 @@ function ofHistory({ time, value: { broken, node, statuses = {}, unconfirmed } }
   const window = [time, time] as const;
   if (node !== undefined)
     return {
-      ...problemOf(broken, `${node} broke its ${what}.`, ' Its log lacks the entry.'),
+      ...problemOf(broken, `${node} broke its ${what}.`, 'Its log lacks the entry.'),
       window,
       nodes: [node],
     };
@@ -55,7 +56,7 @@ function ofHistory({ time, value: { broken, node, statuses = {}, unconfirmed } }
       ? `The nodes seemed to break the ${what}, but the fields that it reads never stood still to confirm that.`
       : `The nodes broke the ${what}.`;
   const seen = Object.entries(statuses).map(([id, status]) => `${id} ${canonical(status)}`);
-  const problem = problemOf(broken, sentence, ` Their statuses were: ${seen.join('; ')}.`);
+  const problem = problemOf(broken, sentence, `The nodes' statuses were: ${seen.join('; ')}.`);
   return { ...problem, window, nodes: Object.keys(statuses) };
 }
 
@@ -65,9 +66,16 @@ function ofClients(history: History): Problem[] {
     const name = brokenInClient(entry);
     if (name === undefined) continue;
     const sentence = `A client broke its invariant "${name}".`;
-    return [{ ...problemOf(name, sentence), culprit: entry.index }];
+    return [
+      { ...problemOf(name, sentence, `Its condition was false during ${entry.f}.`), culprit: entry.index },
+    ];
   }
   return [];
+}
+
+/** A search and a repro show the summary without a code frame, so it names the line itself. */
+function summaryOf({ sentence, stack }: Partial<Problem> = {}): string | undefined {
+  return stack === undefined ? sentence : sentence?.replace(/\.$/, () => `, at ${stack}.`);
 }
 
 /** False if an `always` or an invariant of the target was broken. Applies only if the run tested one. */
@@ -97,7 +105,7 @@ export const assertions: Checker = {
     const tested = new Set([...names, ...watched]).size;
     return {
       valid: broken.length === 0 && (doubted.length === 0 || 'unknown'),
-      summary: problems.at(0)?.sentence ?? `${plural(tested, 'invariant')} held.`,
+      summary: summaryOf(problems.at(0)) ?? `${plural(tested, 'invariant')} held.`,
       problems,
       examined: { judged: tested, what: 'invariants' },
     };

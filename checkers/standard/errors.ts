@@ -28,7 +28,7 @@ interface ErrorGroup {
 }
 
 /** The kind of an error: its text without the parts that vary, such as numbers. */
-export function kindOf(error: Json): string {
+function kindOf(error: Json): string {
   return textOf(error).replace(/\d+/g, '#');
 }
 
@@ -37,12 +37,36 @@ function textOf(error: Json): string {
   return typeof text === 'string' ? text : canonical(text);
 }
 
-/** These completions' errors with their counts, the most frequent first. One example represents each kind. */
+/**
+ * These completions' errors with their counts, the most frequent first. Each kind is told by its most frequent text,
+ * because its numbers may be what matters, such as a status code.
+ */
 export function errorWords(completions: readonly (Operation | undefined)[]): string {
-  const texts = completions.map((completion) => textOf(completion?.error ?? 'no answer'));
-  const kinds = [...Map.groupBy(texts, kindOf).values()].sort((a, b) => b.length - a.length);
-  const shown = kinds.slice(0, KINDS_SHOWN).map((kind) => `"${kind[0]}" (${kind.length})`);
-  return shown.join(', ') + (kinds.length > shown.length ? ', …' : '');
+  const kinds = kindsIn(completions);
+  return kinds.slice(0, KINDS_SHOWN).map(kindWords).join(', ') + (kinds.length > KINDS_SHOWN ? ', …' : '');
+}
+
+/** The most frequent kind in the words of `errorWords`. Undefined if no operation has an error. */
+export function commonestError(operations: readonly Operation[]): string | undefined {
+  const kind = kindsIn(operations.filter(({ error }) => error !== undefined)).at(0);
+  return kind && kindWords(kind);
+}
+
+function kindsIn(completions: readonly (Operation | undefined)[]): string[][] {
+  return largestFirst(
+    completions.map((completion) => textOf(completion?.error ?? 'no answer')),
+    kindOf,
+  );
+}
+
+function kindWords(texts: readonly string[]): string {
+  const [same] = largestFirst(texts, String);
+  const others = texts.length - same.length;
+  return `"${same[0]}" (${same.length}${others === 0 ? '' : `, and ${others} with other numbers`})`;
+}
+
+function largestFirst(texts: readonly string[], keyOf: (text: string) => string): string[][] {
+  return [...Map.groupBy(texts, keyOf).values()].sort((a, b) => b.length - a.length);
 }
 
 export function isClientBug({ error }: Pick<Operation, 'error'>): boolean {
@@ -124,7 +148,10 @@ function unexplained(f: string, outcomes: readonly Operation[], logs: CheckConte
   const remedy = isCertain
     ? "The nodes report these errors themselves: see the nodes' logs."
     : 'The system or its client may be the cause: check the client, and raise --operation-timeout if they time out.';
+  const kinds = new Set(own.map(({ error = '' }) => kindOf(error)));
+  const stack = failed.find((entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])))?.['stack'];
   const problem = {
+    ...(typeof stack === 'string' && { stack }),
     title: `${f} mostly errs without a fault`,
     kind: 'errors without a fault',
     sentence: `${erred.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was in force.`,
@@ -140,8 +167,7 @@ function summaryOf(groups: readonly ErrorGroup[]): string {
   if (most === undefined) return 'No operation ended with an error.';
   const total = groups.reduce((sum, { operations }) => sum + operations.length, 0);
   const kinds = groups.length === 1 ? '1 kind' : `${groups.length} kinds`;
-  const often = `most often "${most.error}" (${most.operations.length})`;
-  return `${total} operations ended with an error, of ${kinds}; ${often}.`;
+  return `${total} operations ended with an error, of ${kinds}; most often ${errorWords(most.operations)}.`;
 }
 
 /**
@@ -165,6 +191,7 @@ export const errors: Checker = {
       details: {
         errors: groups.map(({ error, type, operations }) => ({
           error,
+          example: textOf(operations[0].error ?? null),
           type,
           count: operations.length,
           first: operations[0].index,

@@ -2,6 +2,7 @@
  * Looks through the nodes' logs for entries that should never appear, such as failed assertions and errors.
  */
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
+import { plural } from '../../harness/base/words.ts';
 import { isAssertion } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
@@ -27,14 +28,24 @@ const DEFAULT_PATTERNS: readonly LogPattern[] = [
 const SHOWN = 3;
 /** Characters of a message that fit into a sentence. */
 const MESSAGE_MAX = 80;
+/** Fields that usually repeat a part of the stack. */
+const IN_STACK: ReadonlySet<string> = new Set(['stack', 'message', 'error', 'at']);
 
 function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   if (level !== undefined && entry.level !== level) return false;
   if (event !== undefined && entry.event !== event) return false;
-  // The commands that a replica applied (agreement.ts) are text from clients, so they must not match.
-  const own = entry.event === 'applied' && 'commands' in entry ? { ...entry, commands: null } : entry;
+  const own = ownPartOf(entry);
   // Making the text would take most of this checker's time, and a search for one word does not need it.
   return text === undefined || (text === ASSERTION ? mentionsAssertion(own) : text.test(canonical(own)));
+}
+
+/**
+ * The entry without text that must not match: the clients' commands that a replica applied (agreement.ts), and the
+ * names of files and functions in the stack of a request that may have failed on purpose.
+ */
+function ownPartOf(entry: LogEntry): LogEntry {
+  if (entry.event === 'applied' && 'commands' in entry) return { ...entry, commands: null };
+  return entry.event === 'request-failed' && 'stack' in entry ? { ...entry, stack: null } : entry;
 }
 
 function mentionsAssertion(value: Json): boolean {
@@ -45,12 +56,19 @@ function mentionsAssertion(value: Json): boolean {
   return false;
 }
 
-/** The event, the beginning of its message, and the line of the user's code that threw. */
-function gist({ event, message, error, text, at }: Partial<LogEntry>): string {
-  const [line] = [message, error, text].find((field) => typeof field === 'string')?.split('\n', 1) ?? [''];
+/** The event and the beginning of its message. */
+function gist({ event, message, error, text, stack }: Partial<LogEntry>): string {
+  const [line] = [message, error, text, stack].find((field) => typeof field === 'string')?.split('\n', 1) ?? [
+    '',
+  ];
   if (line === '') return `"${event}"`;
-  const place = typeof at === 'string' ? ` at ${at}` : '';
-  return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})${place}`;
+  return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})`;
+}
+
+/** The stack of an error, under whichever name the program has logged it. */
+function stackIn(value: Json): string | undefined {
+  if (typeof value === 'string') return value.includes('\n    at ') ? value : undefined;
+  return isJsonObject(value) ? Object.values(value).map(stackIn).find(Boolean) : undefined;
 }
 
 /** The entry as JSON. A stack or an exit comes first and as text, because a summary shows only the beginning. */
@@ -58,9 +76,18 @@ function entryWords({ line, entry }: Match): string {
   const { output, message, ...ending } = entry;
   if (entry.event === 'ended' && typeof message === 'string' && Array.isArray(output) && output.length > 0)
     return `line ${line}: ${[message, 'Its last output:', ...output.map(String), canonical(ending)].join('\n')}`;
-  const { stack, ...rest } = entry;
-  const hasStack = typeof stack === 'string' && stack !== '';
-  return `line ${line}: ${hasStack ? `${stack}\n${canonical(rest)}` : canonical(entry)}`;
+  const stack = stackIn(entry);
+  if (stack === undefined) return `line ${line}: ${canonical(entry)}`;
+  const untold = Object.entries(entry).filter(
+    ([name, value]) => !(IN_STACK.has(name) && typeof value === 'string' && stack.includes(value)),
+  );
+  return `line ${line}: ${stack}\n${canonical(Object.fromEntries(untold))}`;
+}
+
+/** The first matches, without those that only repeat an earlier one. */
+function distinct(found: readonly Match[]): Match[] {
+  const alike = Map.groupBy(found, ({ entry }) => canonical({ ...entry, time: null, stack: null, at: null }));
+  return [...alike.values()].slice(0, SHOWN).map(([first]) => first);
 }
 
 const markOf = ({ entry }: Match): Mark => ({
@@ -85,14 +112,16 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
   return patterns.flatMap((pattern): Problem[] => {
     const own = found.filter((match) => match.pattern === pattern);
     if (own.length === 0) return [];
-    const shown = own.slice(0, SHOWN).map(entryWords);
-    const more = own.length > SHOWN ? `, and ${own.length - SHOWN} more` : '';
+    const shown = distinct(own).map(entryWords);
+    const more = own.length > shown.length ? `, and ${own.length - shown.length} more` : '';
+    const stack = stackIn(own[0].entry);
     return [
       {
         title: `${node} logged ${pattern.what}`,
         explanation: `In the log of ${node}, ${shown.join('; ')}${more}.`,
         kind: `${pattern.what} in a log: ${own[0].entry.event}`,
         sentence: `${node} logged ${pattern.what}: ${gist(own[0].entry)}.`,
+        ...(stack !== undefined && { stack }),
         nodes: [node],
         figures: [
           {
@@ -124,8 +153,10 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
         };
       }
       const found =
-        problems.length === 0 ? 'no suspicious entries' : `${problems.length} kinds of suspicious entries`;
-      const summary = `${lines} lines in the logs of ${nodes.length} nodes: ${found}.`;
+        problems.length === 0
+          ? 'no suspicious entries'
+          : `${plural(new Set(problems.map(({ kind }) => kind)).size, 'kind')} of suspicious entries`;
+      const summary = `${lines} lines in the logs of ${plural(nodes.length, 'node')}: ${found}.`;
       return {
         valid: problems.length === 0,
         summary,

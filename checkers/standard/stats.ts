@@ -4,7 +4,7 @@
  */
 import { worst, type Checker, type Problem } from '../../harness/history/checker.ts';
 import { countOutcomes, type History, type OutcomeCounts } from '../../harness/history/operation.ts';
-import { kindOf } from './errors.ts';
+import { commonestError } from './errors.ts';
 
 const NONE: OutcomeCounts = { ok: 0, fail: 0, info: 0 };
 
@@ -14,7 +14,7 @@ const inWords = ({ ok, fail, info }: OutcomeCounts): string =>
 function neverSucceeded(f: string, count: OutcomeCounts, history: History): Problem {
   const error = commonestError(history.filter((operation) => operation.f === f));
   const why =
-    error === undefined ? 'Look at their errors' : `The most frequent error is "${error}": find its cause`;
+    error === undefined ? 'Look at their errors' : `The most frequent error is ${error}: find its cause`;
   return {
     title: `No ${f} succeeded`,
     sentence: `No ${f} succeeded, so the system's answers to it were not tested.`,
@@ -22,17 +22,6 @@ function neverSucceeded(f: string, count: OutcomeCounts, history: History): Prob
       `Operations "${f}": ${inWords(count)}. So the system's answers to them were not tested. ` +
       `${why}, or give the test more time or fewer faults.`,
   };
-}
-
-/** The most frequent kind of error, grouped as in errors.ts. Undefined if no operation has an error. */
-function commonestError(history: History): string | undefined {
-  const counts = new Map<string, number>();
-  for (const { error } of history) {
-    if (error === undefined) continue;
-    const text = kindOf(error);
-    counts.set(text, (counts.get(text) ?? 0) + 1);
-  }
-  return [...counts].sort(([, left], [, right]) => right - left).at(0)?.[0];
 }
 
 /** Operations by kind and outcome. `unknown` if a kind never succeeded, or if there were no operations. */

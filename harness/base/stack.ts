@@ -71,7 +71,7 @@ export function sourceOf(
  * the place alone: `/home/me/node.ts:12`. `inspect` adds a brace to the last frame of an error that has fields.
  */
 const FRAME =
-  /^(?: +at (?:async )?(?:([^(]*) \()?)?((?:file:\/\/)?\/.+?):(\d{1,9})(?::(\d{1,9}))?\)?(?: \{|,)?$/gm;
+  /^(?: +at (?:async )?(?:(?:([^(\n]*) )?\()?)?((?:file:\/\/)?\/.+?):(\d{1,9})(?::(\d{1,9}))?\)?(?: \{|,)?$/gm;
 
 /** The frames in the text of a stack that name a file, innermost first. The text may be anything. */
 export function framesIn(stack: string): StackFrame[] {

@@ -32,10 +32,18 @@ export function formatCount(count: number): string {
     : count.toLocaleString('en-US');
 }
 
-/** Escapes control characters. Text from a node or from a user's file must not steer the terminal. */
+/**
+ * Escapes control characters, and those that change the direction of writing. Text from a node or from a user's file
+ * must neither steer the terminal nor reverse the words around it.
+ */
 export function printable(text: string): string {
-  return text.replaceAll(
-    /\p{Cc}/gu,
-    (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  );
+  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, (control) => {
+    const code = control.charCodeAt(0).toString(16);
+    return code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`;
+  });
+}
+
+/** Like `printable`, but line breaks and tabs stay. */
+export function printableLines(text: string): string {
+  return text.replaceAll(/(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu, printable);
 }

@@ -41,6 +41,10 @@ export function mistakeIn(error: unknown): string | undefined {
 
 /** For each log, the handlers whose stack trace was logged already. A trace for every request would fill the disk. */
 const hasThrown = new WeakMap<NodeLog, Set<string>>();
+/** For each log, how often each handler has thrown an error that may be meant. */
+const failures = new WeakMap<NodeLog, Map<string, number>>();
+/** A handler that keeps failing can fail the run, so this failure gets a stack trace. Earlier ones save its cost. */
+const TRACED_FAILURE = 10;
 
 /**
  * Logs that a handler threw. A program may throw on purpose, to say that the outcome is unknown. But a built-in error,
@@ -49,8 +53,15 @@ const hasThrown = new WeakMap<NodeLog, Set<string>>();
 export function logThrown(log: NodeLog, path: string, error: unknown): void {
   const fields = { path, error: messageOf(error) };
   const seen = hasThrown.get(log) ?? new Set();
-  if (!isSlip(error)) log.warn('request-failed', fields);
-  else if (seen.has(path)) log.error('handler-threw', fields);
+  if (!isSlip(error)) {
+    const counts = failures.get(log) ?? new Map<string, number>();
+    const count = (counts.get(path) ?? 0) + 1;
+    failures.set(log, counts.set(path, count));
+    // A message about an assertion fails the run at once (checkers/standard/log-patterns.ts).
+    const isTraced = count === TRACED_FAILURE || (count < TRACED_FAILURE && /assertion/i.test(fields.error));
+    const stack = isTraced && error instanceof Error ? error.stack : undefined;
+    log.warn('request-failed', stack === undefined ? fields : { ...fields, stack });
+  } else if (seen.has(path)) log.error('handler-threw', fields);
   else {
     hasThrown.set(log, seen.add(path));
     const stack = inspect(error);

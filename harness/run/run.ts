@@ -36,6 +36,7 @@ import {
   withErrorsExplained,
 } from './checks/check-run.ts';
 import { withPlaces } from './checks/places.ts';
+import { advised } from './checks/time-up.ts';
 import { requireWhole } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { type DriveOutcome, type RunObserver, drive } from './drive.ts';
@@ -136,7 +137,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   for (const note of recorded.notes) log.phase(note);
   const explained = withErrorsExplained(logs, faults, recorded.problems);
   const found = await check(request, { history, logs: explained, startedMs, watched, gaps });
-  const checks = await withPlaces(found, request);
+  const checks = await withPlaces(advised(found, plan.command), request);
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recorded.stopped;

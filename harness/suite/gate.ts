@@ -1,6 +1,7 @@
 /** The verdict of a suite as data. `gate.json` holds it, and the terminal, the page, Markdown and JUnit show it. */
 import type { AssertionCount } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
+import type { CodePlace } from '../history/code-place.ts';
 
 /** The worst state first. `valid` is the verdict that the state gives the gate. */
 export const ENTRY_STATES = {
@@ -56,6 +57,7 @@ export interface Finding {
   readonly entries: readonly string[];
   /** This field and the following ones describe the run with the smallest repro. */
   readonly sentence: string;
+  readonly place?: CodePlace | undefined;
   readonly seed: string;
   /** Relative to the store. */
   readonly directory?: string | undefined;

@@ -94,12 +94,12 @@ function partitionSection({ targets, phases }: CapReport): Markup | undefined {
     .sort((a, b) => (b.cell.minority ?? 0) - (a.cell.minority ?? 0));
   if (rows.length === 0) return undefined;
   const table = markup`<table class="own">
-    ${tableHead('Target', '#Minority', '#Majority', '#Back after', 'Promises')}
+    ${tableHead('Target', '#Minority', '#Majority', '#Back after', 'Gave up', 'Promises')}
     <tbody>${rows.map(
       ({ name, cell }) => markup`<tr>
         <th scope="row"><a href="#${name}">${name}</a></th>
         ${shareCell(cell.minority)}${shareCell(cell.majority)}${numberCells(recovery(cell, phases))}
-        <td>${promises(cell)}</td></tr>`,
+        ${givenUp(cell)}<td>${promises(cell)}<div class="hint">${namesOf(cell, 'kept')}</div></td></tr>`,
     )}</tbody>
   </table>`;
   return markup`
@@ -129,6 +129,37 @@ const classOf = (verdict: Kept): string => verdict.replace(' ', '-');
 function promises(cell: CapCell): Markup {
   const style = cell.notApplicable === undefined ? classOf(cell.verdict) : 'not-claimed';
   return markup`<span class="${style}">${promiseWords(cell)}</span>`;
+}
+
+/** Shares from this one on count as full service, because chance moves the share of a short run. */
+const FULL_SERVICE = 0.85;
+/** The checkers of the consistency that no system can keep while it serves both sides of a partition. */
+const STRONG = /linearizable|strict-serializable/;
+
+/** The price of a fault for the target: service, and promises that it broke or does not make. */
+function givenUp(cell: CapCell): Markup {
+  const { family, served, minority, majority, claims, verdict } = cell;
+  const sides =
+    minority === undefined ? { clients: served } : { 'the minority': minority, 'the majority': majority };
+  const lost = Object.entries(sides).flatMap(([who, share = 1]) =>
+    family === 'none' || share >= FULL_SERVICE ? [] : `${percent(1 - share)} less for ${who}`,
+  );
+  const isWeak = (minority ?? 0) > 1 / 2 && !claims.some(({ checker }) => STRONG.test(checker));
+  const prices = Object.entries({
+    Service: lost.join(', '),
+    Consistency: isWeak ? 'it serves the minority, and promises no linearizability in this workload' : '',
+    Broken: namesOf(cell, 'broken'),
+    'Not promised': namesOf(cell, 'not claimed'),
+  }).flatMap(([what, words]) => (words === '' ? [] : markup`<div><b>${what}:</b> ${words}</div>`));
+  const none = verdict === 'kept' && served !== undefined ? 'nothing' : 'not known';
+  return markup`<td class="wide">${prices.length === 0 ? none : prices}</td>`;
+}
+
+function namesOf({ claims }: CapCell, wanted: Kept): string {
+  return claims
+    .filter(({ verdict }) => verdict === wanted)
+    .map(({ property, failedUnclaimed }) => (failedUnclaimed ? `${property} (it did not hold)` : property))
+    .join('; ');
 }
 
 /** All targets beside each other: the sign for the promises, and the share of requests served. */
@@ -168,6 +199,11 @@ function guide({ phases, operationTimeoutMs, runsEach, runtime }: CapReport): Ma
         'promise counts as kept only if a probe confirmed the fault and enough requests succeeded.',
     ],
     [
+      'Gave up',
+      `What the fault cost the target: service, if less than ${percent(FULL_SERVICE)} was served, and the promises ` +
+        'that it broke or does not make under this fault.',
+    ],
+    [
       'Served',
       'Share of requests that succeeded during the fault, where 100% is as many as in the quiet time before it. A ' +
         `request that took longer than ${formatDuration(operationTimeoutMs)} was not served. A client that waits ` +
@@ -201,11 +237,11 @@ function targetSection({ name, summary, workload, nodes, cells }: CapTarget, { p
     cell.notApplicable === undefined
       ? markup`<tr><th scope="row">${familyWords(cell)}</th>
           ${numberCells(...[cell.served, cell.minority, cell.majority].map(percent), recovery(cell, phases))}
-          <td>${promises(cell)}</td></tr>`
-      : markup`<tr><th scope="row">${familyWords(cell)}</th><td colspan="5">${promises(cell)}</td></tr>`,
+          ${givenUp(cell)}<td>${promises(cell)}</td></tr>`
+      : markup`<tr><th scope="row">${familyWords(cell)}</th><td colspan="6">${promises(cell)}</td></tr>`,
   );
   const table = markup`<table class="own">
-    ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Back after', 'Promises')}
+    ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Back after', 'Gave up', 'Promises')}
     <tbody>${rows}</tbody>
   </table>`;
   return markup`

@@ -2,12 +2,13 @@
 import { frameLines, placeWords, type CodePlace, type FrameLine } from '../../harness/history/code-place.ts';
 import { markup, scrolling, type Child, type Markup } from './markup.ts';
 
-export function codeFrame(place: CodePlace | undefined, linesMax?: number): Child {
+export function codeFrame(place: CodePlace | undefined, linesMax?: number, note = ''): Child {
   if (place === undefined) return undefined;
   const lines = frameLines(place, linesMax).map(drawLine);
   const frame =
     lines.length === 0 ? '' : scrolling(`The code at ${placeWords(place)}`, markup`<pre>${lines}</pre>`);
-  return markup`<figure class="code-frame"><figcaption>${placeWords(place)}</figcaption>${frame}</figure>`;
+  return markup`<figure class="code-frame">
+    <figcaption>${placeWords(place)} <span class="hint">${note}</span></figcaption>${frame}</figure>`;
 }
 
 function drawLine({ gutter, code, isMarked, pointer = code.length }: FrameLine): Markup {

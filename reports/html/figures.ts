@@ -18,7 +18,7 @@ export function drawFigure(figure: Figure, story: Story, record: RunRecord): Mar
     ...(momentsIn(figure).some((moment) => typeof moment !== 'number') ? [clockWords(record)] : []),
   ];
   return markup`
-    <figure class="figure-${figure.shape}">
+    <figure class="figure-${figure.shape}" data-title="${figure.title}">
       <figcaption>${figure.title} <span class="hint">${notes.join(' ')}</span></figcaption>
       ${pictureOf(figure, story, record)}
     </figure>`;

@@ -6,7 +6,8 @@ import { sentenceOf } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import type { RunRecord, RunRepro } from '../../harness/store/reporter.ts';
 import { brokenClaim, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from '../story.ts';
-import { cut, setupWords, verdictWords } from '../words.ts';
+import { cut, placedProblem, setupWords, verdictWords } from '../words.ts';
+import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
 import { markup, type Child, type Markup } from './markup.ts';
 import { alsoSeen, storyActions } from './problems.ts';
@@ -32,7 +33,7 @@ export function firstScreen(record: RunRecord): Markup {
           ${capitalized(`${variant}${setupWords(plan)}`)}. Exit code ${exitCode}.</p>
       </div>
       ${caution(record)}
-      ${story === undefined ? '' : evidence(story, record)}
+      ${story === undefined ? '' : [evidence(story, record), code(story, record)]}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeat(record)}</div>
       ${story === undefined ? '' : elsewhere(story, record)}
     </div>`;
@@ -49,6 +50,13 @@ function evidence(story: Story, record: RunRecord): Markup {
   const figure = story.scene.figures.at(0);
   const words = markup`<p>${cut(story.problem.explanation, EXPLANATION_MAX)}</p>`;
   return markup`${figure === undefined ? words : drawFigure(figure, story, record)}${storyActions(story, 1)}`;
+}
+
+/** The code frame. That of another problem than the story's needs its own sentence, and gets less room. */
+function code({ problem }: Story, { results }: RunRecord): Child {
+  const placed = placedProblem(results);
+  if (placed === undefined || placed === problem) return codeFrame(placed?.place);
+  return codeFrame(placed.place, 1, cut(sentenceOf(placed), SENTENCE_MAX));
 }
 
 function cause(story: Story | undefined, { plan, results }: RunRecord): Child {

@@ -3,6 +3,7 @@
  * page that comes from a target, a node or a user goes through it. Also the elements that several sections need.
  */
 import { createHash } from 'node:crypto';
+import { printableLines } from '../../harness/base/words.ts';
 
 /** A piece of HTML that is safe to put into a page. */
 export interface Markup {
@@ -28,6 +29,15 @@ export function markup(strings: TemplateStringsArray, ...children: readonly Chil
 /** Marks text that we wrote ourselves as HTML, CSS or script, so that it is not escaped. */
 export function trusted(html: string): Markup {
   return { html };
+}
+
+/** JSON for the script of a page, which shows its texts: they are as safe to show as those that `markup` escapes. */
+export function pageJson(data: unknown): string {
+  // JSON itself escapes the control characters below the space, and these do no harm on a page.
+  return JSON.stringify(data).replaceAll(
+    /[\u007f-\u009f\p{Bidi_Control}]/gu,
+    (one) => `\\${printableLines(one)}`,
+  );
 }
 
 /** The hash with which a Content Security Policy allows exactly this style or script. */
@@ -61,6 +71,7 @@ export function canvas(id: string, label: string, help: string): Markup {
 function toHtml(child: Child): string {
   if (child === undefined) return '';
   if (typeof child === 'number') return String(child);
-  if (typeof child === 'string') return child.replaceAll(/[&<>"']/g, (character) => ENTITIES[character]);
+  if (typeof child === 'string')
+    return printableLines(child).replaceAll(/[&<>"']/g, (character) => ENTITIES[character]);
   return 'html' in child ? child.html : child.map(toHtml).join('');
 }

@@ -8,6 +8,7 @@ import type { RunRecord } from '../../harness/store/reporter.ts';
 import { sceneOf } from '../scene.ts';
 import { problemGroups } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
+import { pageJson } from './markup.ts';
 import { differences, packHistory, packLogs, packTrace, type LogLine } from './page/columns.ts';
 import type { MarkedWindow, PageData, TraceData, WalkData } from './page/data.ts';
 import type { TracePart } from './trace-part.ts';
@@ -38,7 +39,7 @@ export function encodePayload(record: RunRecord, lines: readonly LogLine[], trac
     logs: packLogs(lines),
     ...(trace === undefined ? {} : { trace: traceData(trace, plan.nodes) }),
   };
-  return gzipSync(JSON.stringify(data)).toString('base64');
+  return gzipSync(pageJson(data)).toString('base64');
 }
 
 /** Leaves out a linearization that does not fit the history, such as one of a history that was cut short later. */

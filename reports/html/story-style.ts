@@ -40,13 +40,17 @@ figcaption .hint { font-weight: 400; font-size: 13px; margin-left: 6px; }
 .code-frame u { text-decoration: underline 2px var(--bad); text-underline-offset: 3px; }
 .gutter { user-select: none; } :not(mark) > .gutter { color: var(--muted); }
 
-/* The impossible step is at the end, so a picture that is too wide opens there. */
-.figure-lanes .scroll { direction: rtl; }
-.time-grid { direction: ltr; position: relative; display: grid; min-width: min-content;
+figure > .tools { float: right; display: flex; gap: 14px; margin-left: 14px; } .tools button { font-size: 13px; }
+figcaption + * { clear: right; }
+figure.saving { width: 1100px; min-width: min-content; } .saving .scroll { overflow: visible; }
+.saving :is(.tools, .visually-hidden) { display: none; }
+
+.time-grid { position: relative; display: grid; min-width: min-content;
   grid-template-columns: fit-content(160px) repeat(var(--columns), auto); }
 .lane { grid-column: 1 / -1; display: grid; grid-template-columns: subgrid; grid-auto-flow: dense; row-gap: 3px;
   align-items: center; padding: 3px 0; border-top: 1px solid var(--line); }
-.lane > b { grid-column: 1; padding-right: 12px; color: var(--muted); font-weight: 400; }
+.lane > b { grid-column: 1; padding-right: 12px; color: var(--muted); font-weight: 400; position: sticky; left: 0;
+  z-index: 2; background: var(--panel); }
 .mark { position: relative; padding: 2px 6px; border: 1.5px solid transparent; border-radius: 4px; text-align: center;
   background: var(--ok); color: var(--label); outline: 1px solid var(--panel); }
 .mark.wrong { background: var(--bad); font-weight: 700; }
@@ -92,12 +96,14 @@ ${GRID_LINES}
   .first-screen { padding: 12px 10px; } .first-screen .verdict .word { font-size: 15px; padding: 2px 10px; }
   figure { font-size: 12px; } .mark { padding-inline: 3px; }
   .time-grid { grid-template-columns: 0 repeat(var(--columns), auto); }
-  .lane > b { grid-column: 1 / -1; justify-self: start; position: sticky; left: 0; }
+  .lane > b { grid-column: 1 / -1; justify-self: start; }
   .ruler > b { order: 1; } .ruler > :not(.longest) > small { display: none; }
 }
 @media print, (max-width: 640px) {
   .operations :is(th, td):not(:nth-child(-n + 3)) { display: none; }
   .operations td { min-width: 0; overflow-wrap: anywhere; }
 }
-@media print { .time-grid { min-width: 0; overflow-wrap: anywhere; } }
+@media screen { figure:not(.saving) > .scroll > * { zoom: var(--fit, 1); } }
+@media print { .time-grid { min-width: 0; overflow-wrap: anywhere; }
+  .code-frame pre { width: auto; white-space: pre-wrap; } }
 `;

@@ -2,6 +2,7 @@
  * junit.xml of a suite: one case for each entry, under the entry's name. So one bug counts once, and GitLab, which
  * drops cases of equal names, shows all. Missing or incomplete shards add a case. The file is red when the gate is.
  */
+import { placeLines } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type EntryVerdict, type Gate } from '../../harness/suite/gate.ts';
 import { type TestCase, junitText } from '../junit.ts';
 import { entryWords, findingLines, findingTitle } from './gate-words.ts';
@@ -27,12 +28,17 @@ function caseOf(entry: EntryVerdict, { findings }: Gate): TestCase {
   const { valid, word } = ENTRY_STATES[state];
   const about = { name, seconds: ms / 1000 };
   if (state === 'passed' || state === 'caught') return { ...about, outcome: { kind: 'passed' } };
-  const told = findings
-    .filter(({ entries }) => entries.includes(name))
-    .map((finding) => [findingTitle(finding), ...findingLines(finding), finding.report, finding.command]);
+  const own = findings.filter(({ entries }) => entries.includes(name));
+  const told = own.map((finding) => [
+    findingTitle(finding),
+    ...findingLines(finding),
+    ...placeLines(finding.place),
+    finding.report,
+    finding.command,
+  ]);
   const text = [[entryWords(entry), command], ...told]
     .map((lines) => lines.filter(Boolean).join('\n'))
     .join('\n\n');
   const kind = valid === 'unknown' ? 'error' : valid ? 'skipped' : 'failure';
-  return { ...about, outcome: { kind, message: `${word}: ${entry.words}`, text } };
+  return { ...about, place: own.at(0)?.place, outcome: { kind, message: `${word}: ${entry.words}`, text } };
 }

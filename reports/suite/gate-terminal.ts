@@ -1,4 +1,5 @@
 /** The verdict of a suite on one screen. It names only what needs attention; the page has all entries. */
+import { placeLines } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Finding, type Gate } from '../../harness/suite/gate.ts';
 import { type TerminalOptions, headLines, labelled, roomIn, wrap } from '../terminal.ts';
 import { plural, printable } from '../../harness/base/words.ts';
@@ -6,6 +7,8 @@ import { findingLines, findingTitle } from './gate-words.ts';
 
 const FINDINGS_MAX = 3;
 const ITEMS_MAX = 5;
+/** Lines for the code of a failure. Several failures get only their places. */
+const CODE_LINES = 4;
 
 const LABELS: Readonly<Record<Finding['status'], string>> = {
   failed: 'Failure',
@@ -32,7 +35,9 @@ export function gateSummary(
   return [
     ...headLines(gate.valid, wrap(gate.headline, room, 3), options.colour),
     ...some(gate.problems, ITEMS_MAX, 'problem', (problem) => told('Shards', problem)),
-    ...some(findings, FINDINGS_MAX, 'failure', (finding) => findingBlock(finding, room)),
+    ...some(findings, FINDINGS_MAX, 'failure', (finding) =>
+      findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
+    ),
     ...some(red, ITEMS_MAX, 'red entry', ({ name, state, words, command }) => [
       ...told(ENTRY_STATES[state].word, `${name}: ${words}`),
       ...whole([command]),
@@ -53,10 +58,13 @@ function some<T>(items: readonly T[], most: number, noun: string, tell: (item: T
   ];
 }
 
-function findingBlock(finding: Finding, room: number): string[] {
+function findingBlock(finding: Finding, room: number, codeLines: number): string[] {
   const title = `${findingTitle(finding)} of ${finding.entries.join('; ')}`;
   const lines = [title, ...findingLines(finding)].flatMap((text) => wrap(text, room, 3));
-  return [...labelled(LABELS[finding.status], lines), ...whole([finding.report, finding.command])];
+  return [
+    ...labelled(LABELS[finding.status], [...lines, ...placeLines(finding.place, room, codeLines)]),
+    ...whole([finding.report, finding.command]),
+  ];
 }
 
 /** Prints paths and commands without wrapping, so that they can be pasted. */

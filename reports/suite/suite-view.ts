@@ -2,8 +2,9 @@
  * The suite page: distinct failures, the table of targets by families of faults, and the runs. Failures and table are
  * static HTML. The runs travel as data, because a store may have thousands; page/ lists and filters them.
  */
+import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES } from '../../harness/suite/gate.ts';
-import { markup, scrolling, tableHead, trusted, type Markup } from '../html/markup.ts';
+import { markup, pageJson, scrolling, tableHead, trusted, type Markup } from '../html/markup.ts';
 import { plural } from '../../harness/base/words.ts';
 import { entryWords } from './gate-words.ts';
 import {
@@ -25,7 +26,7 @@ import { banner, factList, section, type View } from './view.ts';
 export function suiteView(suite: Suite, served: boolean): View {
   const { state, counts, found } = headlineOf(suite);
   // Without a "<", no text can end the element.
-  const data = trusted(JSON.stringify(suite.runs).replaceAll('<', '\\u003c'));
+  const data = trusted(pageJson(suite.runs).replaceAll('<', '\\u003c'));
   return {
     title: 'all runs',
     regions: {
@@ -106,6 +107,7 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
   const file = markup`<a href="${fileLink(example.path, 'repro.json', served)}">repro.json</a>`;
   const place = example.repro && [example.repro.stored ? file : 'in the report', ': '];
   const facts = factList({
+    ...(failure.place && { Code: markup`<code>${placeWords(failure.place)}</code>` }),
     'Seen in': markup`<a href="?${filter}#runs">${plural(count, 'run')}</a>`,
     First: markup`<a href="${reportLink(first, served)}">${originWords(first)}</a>`,
     'Smallest repro': [place, reproWords(example)],

@@ -3,6 +3,7 @@
  * checker and kind of the deciding problem are equal. The faults are no part of that: each seed draws others, and one
  * bug would be listed once for each seed. Nothing here needs a history.
  */
+import type { CodePlace } from '../../harness/history/code-place.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
 import type { RunRepro } from '../../harness/store/reporter.ts';
 import {
@@ -25,6 +26,7 @@ export interface ListedRun extends SuiteRun {
 export interface Telling {
   readonly sentence: string;
   readonly cause: readonly string[];
+  readonly place?: CodePlace | undefined;
 }
 
 export interface DistinctFailure {

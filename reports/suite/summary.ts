@@ -2,6 +2,7 @@
  * The suite as Markdown, for the page of a CI job. That page cannot link into an artefact, so the summary names
  * directories. It is narrow, so families that no run had are named below the table instead of in it.
  */
+import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
 import { escaped } from '../markdown.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -56,9 +57,11 @@ function failureItem({
   novelty,
   sentence,
   cause,
+  place,
   command,
 }: Suite['failures'][number]): string {
   const facts = [
+    ...(place === undefined ? [] : [`Code: ${placeWords(place)}`]),
     ...cause,
     `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty.replace(/\.$/, '')}.`,
     `Smallest repro: ${reproWords(example)}. Run: ${example.path || 'not stored'}`,

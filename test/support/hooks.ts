@@ -8,6 +8,8 @@ import { SimCluster } from '../../harness/runtimes/sim/cluster.ts';
 import { shortenOwnImports } from '../../harness/base/loading/own-imports.ts';
 
 shortenOwnImports();
+// The failures that tests provoke must not become annotations of this project's own pipeline.
+delete process.env['GITHUB_ACTIONS'];
 
 /** Running clusters, each with the line of a test file that started it. */
 const running = new Map<SimCluster, string>();

@@ -9,6 +9,8 @@ import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
 import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT } from '../../base/errors.ts';
+import { printableLines } from '../../base/words.ts';
+import { MORE_TIME, tellsOfTime } from '../../run/checks/time-up.ts';
 import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
@@ -181,11 +183,15 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   // A reader such as `head` may close the output early. The command must then not exit with success.
   process.stdout.once('error', () => process.exit(EXIT.harness));
   const progress = new CheckProgress(jobs.length, timeoutMs);
+  let late = 0;
   const onOutcome = (outcome: CheckOutcome): void => {
     if (outcome.kind === 'error' && isOne) throw outcome.error;
     progress.clear();
     if (outcome.kind === 'history') adjectives.add(adjectiveOf(outcome.checked));
-    all.push(print(outcome, { isJson, isOne, witness: given.witness === true }));
+    const verdict = print(outcome, { isJson, isOne, witness: given.witness === true });
+    all.push(verdict);
+    // Each kind of check has its reason in another field.
+    if (verdict.valid === 'unknown' && tellsOfTime(JSON.stringify(outcome))) late++;
   };
   // With several files, each gets one line, which has no room for an explanation.
   const explain = isOne || isJson;
@@ -196,7 +202,11 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   }
   if (!isOne && !isJson)
     process.stdout.write(
-      `${summaryOfAll(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0))}\n`,
+      `${printableLines(summaryOfAll(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0)))}\n`,
+    );
+  if (late > 0 && !isJson)
+    process.stderr.write(
+      `splitbrain: the time was up${isOne ? '' : ` for ${files(late)}`}. ${MORE_TIME.check}\n`,
     );
   process.exitCode = exitCodeOf(all);
 }
@@ -215,7 +225,7 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVe
     void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {
     const { path, error } = outcome;
-    process.stderr.write(`splitbrain: ${error.message}\n`);
+    process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);
     if (isJson) write({ path, error: error.message }, () => '');
     return { path, valid: undefined };
   }

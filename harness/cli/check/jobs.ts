@@ -10,6 +10,7 @@ import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { formatDuration, timerMs } from '../../base/time.ts';
+import { printable } from '../../base/words.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
 import { placeFor } from './place.ts';
@@ -254,7 +255,7 @@ export class CheckProgress {
     const now = performance.now();
     if (now - this.#begun < SHOWN_AFTER_MS) return;
     this.#shownAt = now;
-    const line = this.line(now - this.#begun);
+    const line = printable(this.line(now - this.#begun));
     this.#terminal.write(CLEAR_LINE + line.slice(0, (this.#terminal.columns ?? 80) - 1));
   }
 

@@ -2,6 +2,7 @@
  * Prints the verdicts of `splitbrain check`: one history in detail with its evidence, or several with one line each and
  * a summary.
  */
+import { printable } from '../../base/words.ts';
 import type { Validity } from '../../history/checker.ts';
 import { judgedWords, leftOutWords } from '../../history/examined.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
@@ -121,7 +122,7 @@ export function fold(text: string, width: number): string {
   };
   return text
     .split('\n')
-    .map((line) => line.replaceAll(CONTROL, ' '))
+    .map((line) => printable(line.replaceAll(CONTROL, ' ')))
     .flatMap((line) => (line.length <= width ? [line] : pieces(line)))
     .join('\n');
 }

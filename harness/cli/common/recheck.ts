@@ -7,6 +7,9 @@ import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines, type Validity } from '../../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../../run/checks/check-run.ts';
+import { withPlaces } from '../../run/checks/places.ts';
+import { advised } from '../../run/checks/time-up.ts';
+import { placeLines } from '../../history/code-place.ts';
 import { locateTarget } from '../../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../../run/load-target.ts';
 import { type CheckResult, type ClaimResult, decides } from '../../store/results.ts';
@@ -63,7 +66,11 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   say?.(`checking the ${history.length} entries of history that were recorded`);
   try {
     const evidence = await evidenceOf(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
-    const checked = { ...run, results: resultsOf({ ...evidence, plan }, run.results), complete: true };
+    const checked = {
+      ...run,
+      results: resultsOf({ ...evidence, plan, checks: advised(evidence.checks, plan.command) }, run.results),
+      complete: true,
+    };
     const trouble = saveWarnings(await saveRun(directory, checked, []));
     return withRepro({ ...checked, notes: [...notes, ...trouble] });
   } catch (error) {
@@ -86,7 +93,7 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
   const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
   const targetModule = targetModuleOf(locateTarget(plan, run.directory), targets);
   const target = await loadTarget(targetModule);
-  const checks = await checkRun({
+  const found = await checkRun({
     targetModule,
     workload: findWorkload(target, plan.workload).name,
     standardModule: STANDARD_CHECKERS,
@@ -97,7 +104,8 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
     gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
     timeoutMs,
   });
-  return { plan, target, history, logs, checks: [...fatalChecks(run), ...checks], faults, stopped, problems };
+  const checks = await withPlaces([...fatalChecks(run), ...found], { plan, target, targetModule });
+  return { plan, target, history, logs, checks, faults, stopped, problems };
 }
 
 /** A failed check if a simulated node crashed or blocked the harness's process. The history cannot show that. */
@@ -108,12 +116,14 @@ function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
   const title =
     kind === CRASH ? 'The simulation crashed its process' : 'Code in the simulation never returned';
   const window = [results.durationNs, results.durationNs] as const;
+  // The summary of a crash has a stack. That of an endless loop names its frame in a sentence.
+  const stack = summary.replace(/, in ([^(]*\(.+:\d+\))\. /, '\n    at $1\n');
   return [
     {
       checker: kind,
       valid: false,
       summary,
-      problems: [{ title, explanation: summary, kind, window }],
+      problems: [{ title, explanation: summary, kind, window, stack }],
       tookMs: 0,
     },
   ];
@@ -136,7 +146,13 @@ export function renderRechecked({ directory, valid, checks, claims, notes }: Rec
     ...notes.map((note) => `  Note: ${note}`),
     ...problems
       .slice(0, 3)
-      .flatMap((problem) => ['', problem.title, ...leadLines(problem), problem.explanation]),
+      .flatMap((problem) => [
+        '',
+        problem.title,
+        ...leadLines(problem),
+        ...placeLines(problem.place),
+        problem.explanation,
+      ]),
     ...(problems.length > 3 ? [`\n… and ${problems.length - 3} more; --json has them all.`] : []),
   ].join('\n');
 }

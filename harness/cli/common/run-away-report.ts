@@ -4,6 +4,11 @@
  */
 import { spawn } from 'node:child_process';
 import { writeSync } from 'node:fs';
+import { framesIn } from '../../base/stack.ts';
+import { printableLines } from '../../base/words.ts';
+import { placeLines } from '../../history/code-place.ts';
+import { placeAt } from '../../run/checks/places.ts';
+import { annotationLines } from './annotations.ts';
 import { isAlive, markOf } from '../../engine/owner.ts';
 import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
@@ -18,7 +23,12 @@ const POLL_MS = 50;
 /** From this call on, a node that never yields fails the run in this directory, unless the run has ended. */
 export function reportRunAways(directory: string): void {
   onRunAway(({ summary, stack }) => {
-    writeSync(STDERR, `\nsplitbrain: ${[summary, ...stack].join('\n    at ')}\n`);
+    const told = [summary, ...stack].join('\n    at ');
+    // This stack comes from the debugger, so its files are code that ran.
+    const frame = framesIn(told).at(0);
+    const place = frame && placeAt(frame);
+    writeSync(STDERR, `\nsplitbrain: ${[printableLines(told), ...placeLines(place)].join('\n')}\n`);
+    writeSync(STDERR, annotationLines([{ title: RUN_AWAY, sentence: summary, place }]));
     if (!isRunning(directory)) return;
     noteFacts(directory, { fatal: { kind: RUN_AWAY, summary } });
     const [node, launcher] = process.argv;

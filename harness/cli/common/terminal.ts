@@ -6,7 +6,7 @@
 import { knownWidth } from '../../base/shell.ts';
 import { fromHere } from '../../base/shell.ts';
 import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
-import { printable } from '../../base/words.ts';
+import { printable, printableLines } from '../../base/words.ts';
 import type { LiveCounts, RunObserver } from '../../run/drive.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
@@ -66,7 +66,9 @@ export function terminalObserver(quiet: boolean, stream: ProgressStream = proces
     timer = setInterval(
       () => {
         const columns = stream.columns ?? PLAIN_COLUMNS;
-        stream.write(isTerminal ? CLEAR_LINE + show(columns - 1) : `  ${show(PLAIN_COLUMNS)}\n`);
+        stream.write(
+          isTerminal ? CLEAR_LINE + printable(show(columns - 1)) : `  ${printable(show(PLAIN_COLUMNS))}\n`,
+        );
       },
       isTerminal ? TERMINAL_INTERVAL_MS : PLAIN_INTERVAL_MS,
     );
@@ -75,7 +77,7 @@ export function terminalObserver(quiet: boolean, stream: ProgressStream = proces
     end,
     phase(line) {
       end();
-      stream.write(`· ${line}\n`);
+      stream.write(`· ${printableLines(line)}\n`);
     },
     live(read) {
       watch(lineOf(read));

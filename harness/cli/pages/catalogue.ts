@@ -168,7 +168,8 @@ export class Catalogue {
     if (report === RUN_FILES.repro)
       return { sentence, cause: ['Only its repro is stored. Replay it for a report.'] };
     try {
-      return { sentence, cause: storyOf(await this.load(run))?.cause ?? [] };
+      const story = storyOf(await this.load(run));
+      return { sentence, cause: story?.cause ?? [], place: story?.problem.place };
     } catch (error) {
       return { sentence, cause: [`The cause cannot be read: ${messageOf(error)}`] };
     }

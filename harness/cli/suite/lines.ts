@@ -3,6 +3,7 @@ import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
 import { type Outcome, openChecks } from '../../explore/evaluate/evaluate.ts';
 import { whyUnproven } from '../../explore/mended.ts';
+import { withMoreTime } from '../../run/checks/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
@@ -33,7 +34,10 @@ export function simulatedFacts(
     asserted,
     covered,
     failures: failure && [...(symptoms?.kinds ?? [failure.kind])],
-    sentence: (symptoms?.sentence ?? failure?.summary ?? unknown)?.slice(0, SENTENCE_MAX),
+    sentence: (symptoms?.sentence ?? failure?.summary ?? (unknown && withMoreTime(unknown, 'suite')))?.slice(
+      0,
+      SENTENCE_MAX,
+    ),
     unproven: unprovenIn(outcome, failedCheck),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
   };
@@ -50,7 +54,10 @@ export function launchedFacts(
   const { valid, faults, harnessProblems } = results;
   const symptoms = valid === false ? symptomsOf(results) : undefined;
   const problem = harnessProblems.at(0);
-  const doubt = problem === undefined ? results.summary : `${problem.title}: ${problem.explanation}`;
+  const doubt =
+    problem === undefined
+      ? withMoreTime(results.summary, 'suite')
+      : `${problem.title}: ${problem.explanation}`;
   return {
     valid,
     workload: plan.workload,

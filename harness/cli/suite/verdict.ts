@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { sharesWords } from '../../../reports/coverage.ts';
 import { gateJunit } from '../../../reports/suite/gate-junit.ts';
 import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
+import { findingTitle } from '../../../reports/suite/gate-words.ts';
 import { SIGNATURE } from '../../../reports/suite/view.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/json-file.ts';
@@ -14,9 +15,11 @@ import { writeRunJson } from '../../store/directory.ts';
 import type { Expected, Joined } from '../../suite/attempts.ts';
 import { ENTRY_STATES, type Gate } from '../../suite/gate.ts';
 import { judgeSuite } from '../../suite/judge.ts';
+import { placedGate } from '../../suite/places.ts';
 import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
+import { annotate } from '../common/annotations.ts';
 import { terminalWidth, useColour } from '../common/terminal.ts';
 import { PAGE_FILES, requireSigned, slowProgress, writePage } from '../pages/suite-page.ts';
 import { LCOV, writeCoverage } from '../search/coverage-files.ts';
@@ -48,7 +51,7 @@ export async function tellVerdict(
   joined: Joined,
   { store, json, expected }: VerdictOptions,
 ): Promise<number> {
-  const judged = judgeSuite(joined, store, expected);
+  const judged = placedGate(judgeSuite(joined, store, expected), store);
   const header = joined.own.at(-1)?.header;
   const files =
     header === undefined
@@ -73,6 +76,11 @@ export async function tellVerdict(
     ? JSON.stringify(data)
     : gateSummary(gate, { colour: useColour(), width: terminalWidth(), page });
   process.stdout.write(`${text}\n`);
+  // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
+  if (expected.shard === undefined || header?.shard.count === 1)
+    annotate(
+      gate.findings.filter(({ blocks }) => blocks).map((one) => ({ ...one, title: findingTitle(one) })),
+    );
   return gate.exitCode;
 }
 

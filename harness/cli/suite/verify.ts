@@ -10,6 +10,7 @@ import { type Place, requireConfig } from '../../suite/config-shape.ts';
 import type { EntryOptions, KnownFailure } from '../../suite/config.ts';
 import type { EntryVerdict, Gate } from '../../suite/gate.ts';
 import { judgeSuite } from '../../suite/judge.ts';
+import { placedGate } from '../../suite/places.ts';
 import { WHOLE } from '../../suite/shards.ts';
 import { outDirectory } from '../common/options.ts';
 import { terminalObserver } from '../common/terminal.ts';
@@ -81,7 +82,7 @@ export async function assertGreen(
     return gate;
   }
   // Test runners would show an AssertionError with an empty diff.
-  throw new Error(gateSummary(gate, { colour: false, width: 100 }));
+  throw new Error(gateSummary(placedGate(gate, store), { colour: false, width: 100 }));
 }
 
 /**

@@ -17,6 +17,7 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, wellFormed } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
+import { withTimeUp } from './time-up.ts';
 
 export interface CheckRequest {
   /**
@@ -66,7 +67,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   const { promise: ended, resolve: end } = Promise.withResolvers<string>();
   const checks = new Checks(request, end);
   const { timeoutMs } = request;
-  const deadline = setTimeout(end, timerMs(timeoutMs), `no verdict within ${Math.round(timeoutMs / 1000)} s`);
+  const deadline = setTimeout(end, timerMs(timeoutMs), `no verdict within ${timeoutMs / 1000} s`);
   const interrupt = (): void =>
     end('interrupted before it was done; `splitbrain check` can check what was recorded');
   signal?.addEventListener('abort', interrupt);
@@ -172,7 +173,12 @@ export async function runChecker(
     requireVerdict(answer);
     const verdict = weighed(answer);
     const problems = verdict.problems.map(wellFormed);
-    return { checker: checker.name, ...verdict, problems, tookMs: Math.round(performance.now() - begun) };
+    const tookMs = Math.round(performance.now() - begun);
+    return {
+      checker: checker.name,
+      ...withTimeUp({ ...verdict, problems }, tookMs >= context.timeoutMs),
+      tookMs,
+    };
   } catch (error) {
     const why =
       error instanceof RangeError && tellsOfMemory(error)

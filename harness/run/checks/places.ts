@@ -28,7 +28,7 @@ const LINE_MAX = 200;
 
 /** The code of a run. */
 export interface TargetCode {
-  readonly target: Pick<Target, 'nodeModule' | 'variants' | 'invariants'>;
+  readonly target: Pick<Target, 'nodeModule' | 'variants' | 'invariants' | 'system'>;
   /** URL of the module whose default export is the target. */
   readonly targetModule: string;
 }
@@ -41,10 +41,10 @@ export async function withPlaces(
   run: TargetCode & { readonly plan: Pick<TestPlan, 'started'> },
 ): Promise<CheckResult[]> {
   const placed = async ({ stack, ...problem }: Problem): Promise<Problem> => {
-    const frame = stack === undefined ? invariantOf(problem, run) : (await ownFrames(stack, run)).at(0);
-    return frame === undefined
-      ? problem
-      : { place: placeAt(frame, Date.parse(run.plan.started)), ...problem };
+    const frames = stack === undefined ? invariantOf(problem, run) : await ownFrames(stack, run);
+    if (frames.length === 0) return problem;
+    const place = placeAt(frames[0], Date.parse(run.plan.started));
+    return { place, ...problem, explanation: withOnly(frames, problem.explanation) };
   };
   return Promise.all(
     checks.map(async (check) => ({ ...check, problems: await Promise.all(check.problems.map(placed)) })),
@@ -52,9 +52,18 @@ export async function withPlaces(
 }
 
 /** Where the target defines the invariant over all nodes that this problem is about. */
-function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame | undefined {
+function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame[] {
   const found = Object.entries(target.invariants ?? {}).find(([name]) => brokenTitle(name) === title);
-  return found && definitionOf(found[1]);
+  const frame = found && definitionOf(found[1]);
+  return frame === undefined ? [] : [frame];
+}
+
+/** The text without the frames of other files, which would bury the target's own. The node's log has them all. */
+function withOnly(frames: readonly StackFrame[], text: string): string {
+  const files = new Set(frames.map(({ file }) => file));
+  return text.replaceAll(/\n +at .*[\d)](?= \{$|$)/gm, (line) =>
+    framesIn(line).some(({ file }) => files.has(file)) ? line : '',
+  );
 }
 
 /**
@@ -62,6 +71,8 @@ function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame | u
  * a user's, because users can mend only their own.
  */
 export async function ownFrames(stack: string, code: TargetCode): Promise<StackFrame[]> {
+  // An outside system runs none of the target's scripts, which may hold its passwords.
+  if (code.target.system !== undefined) return [];
   const frames = framesIn(stack).filter(
     (frame) =>
       frame.line > 0 && SCRIPT.test(frame.file) && frame.file === resolve(frame.file) && !isOfHarness(frame),

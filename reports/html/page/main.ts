@@ -9,6 +9,7 @@ import { packedEntries, unpackLogs } from './columns.ts';
 import { readPayload, type PageData } from './data.ts';
 import { showDetails, tipWords } from './details.ts';
 import { element, goTo } from './dom.ts';
+import { equipFigures } from './figures/tools.ts';
 import { Filters } from './filters.ts';
 import { listenToKeys, listenToPointer, stepFrom } from './input.ts';
 import { LogTable } from './logs.ts';
@@ -169,6 +170,7 @@ class Page {
 }
 
 watchCopyButtons();
+equipFigures();
 readPayload()
   .then((data) => {
     new Page(data).start();

@@ -57,7 +57,10 @@ describe('stats', () => {
       ...refused(1, 'no handler 7'),
       ...refused(2, 'no handler 8'),
     ]);
-    assert.match(problems[0]?.explanation ?? '', /The most frequent error is "no handler #": find its cause/);
+    assert.match(
+      problems[0]?.explanation ?? '',
+      /The most frequent error is "no handler 7" \(1, and 1 with other numbers\): find its cause/,
+    );
     const silent = await run(stats, failed);
     assert.match(silent.problems[0]?.explanation ?? '', /Look at their errors/);
   });
@@ -81,11 +84,20 @@ describe('errors', () => {
       ...failing(2, 'info', 'timed out after 501 ms'),
     ]);
     assert.equal(valid, true);
-    assert.match(summary, /^3 operations .* 2 kinds; most often "timed out after # ms" \(2\)/);
+    assert.match(
+      summary,
+      /^3 operations .* 2 kinds; most often "timed out after 500 ms" \(1, and 1 with other numbers\)/,
+    );
     assert.deepEqual(details, {
       errors: [
-        { error: 'timed out after # ms', type: 'info', count: 2, first: 3 },
-        { error: 'no leader in term #', type: 'fail', count: 1, first: 1 },
+        {
+          error: 'timed out after # ms',
+          example: 'timed out after 500 ms',
+          type: 'info',
+          count: 2,
+          first: 3,
+        },
+        { error: 'no leader in term #', example: 'no leader in term 3', type: 'fail', count: 1, first: 1 },
       ],
     });
   });

@@ -1,0 +1,70 @@
+/**
+ * Failures as annotations of GitHub Actions, which shows them on the page of the job and beside their line in a pull
+ * request. The runner reads workflow commands from both outputs. These go to standard error, so `--json` stays JSON.
+ */
+import { relative, resolve } from 'node:path';
+import { storyOf } from '../../../reports/story.ts';
+import { cut, placedProblem, targetWords } from '../../../reports/words.ts';
+import { isOfPackage } from '../../base/stack.ts';
+import { printableLines } from '../../base/words.ts';
+import { placeLines, type CodePlace } from '../../history/code-place.ts';
+import { sentenceOf } from '../../history/problem-kind.ts';
+import type { RunRecord } from '../../store/reporter.ts';
+
+export interface Annotation {
+  readonly title: string;
+  readonly sentence: string;
+  readonly place?: CodePlace | undefined;
+  /** The command that repeats the failure. */
+  readonly command?: string | undefined;
+}
+
+/** GitHub shows ten errors of a step. */
+const ANNOTATIONS_MAX = 10;
+const LENGTH_MAX = { title: 200, sentence: 1000 };
+
+/** Does nothing outside GitHub Actions. */
+export function annotate(annotations: readonly Annotation[]): void {
+  const lines = annotationLines(annotations);
+  if (lines !== '') process.stderr.write(lines);
+}
+
+/** The problem that failed the run, and the one with a place if that is another. None if the run did not fail. */
+export function annotationsOf(record: RunRecord): Annotation[] {
+  const { plan, results } = record;
+  if (results.valid !== false) return [];
+  const problems = new Set([storyOf(record)?.problem, placedProblem(results)]);
+  return [...problems]
+    .filter((problem) => problem !== undefined)
+    .map((problem) => ({
+      title: `${targetWords(plan)}, seed ${plan.seed}`,
+      sentence: sentenceOf(problem),
+      place: problem.place,
+      command: plan.command,
+    }));
+}
+
+/** The workflow commands, each with its line break. Empty outside GitHub Actions. */
+export function annotationLines(annotations: readonly Annotation[], environment = process.env): string {
+  if (environment['GITHUB_ACTIONS'] !== 'true') return '';
+  const lines = annotations.slice(0, ANNOTATIONS_MAX).map(({ title, sentence, place, command = '' }) => {
+    const at = place && inRepository(place, environment['GITHUB_WORKSPACE'] ?? '');
+    const properties = Object.entries({ ...at, title: cut(title, LENGTH_MAX.title) }).map(
+      ([name, value]) => `${name}=${escaped(value).replaceAll(/[:,]/g, encodeURIComponent)}`,
+    );
+    const message = [cut(sentence, LENGTH_MAX.sentence), ...placeLines(place), command].join('\n').trimEnd();
+    return `::error ${properties.join(',')}::${escaped(message)}\n`;
+  });
+  return lines.join('');
+}
+
+/** GitHub wants the path from the root of the repository, and a project may lie below that. */
+function inRepository({ file, line, column }: CodePlace, root: string): Record<string, string> {
+  const path = relative(root, file);
+  if (path.startsWith('../') || isOfPackage({ file: resolve(file) })) return {};
+  return { file: path, line: String(line), ...(column !== undefined && { col: String(column) }) };
+}
+
+function escaped(text: string): string {
+  return printableLines(text).replaceAll(/[%\r\n]/g, encodeURIComponent);
+}

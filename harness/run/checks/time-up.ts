@@ -1,0 +1,50 @@
+/**
+ * Tells the user how to give a check more time. Checkers say only that their time was up, because each command has its
+ * own option for it.
+ */
+import type { Verdict } from '../../history/checker.ts';
+
+const TIME_UP = /\bthe time was up\b|\bno verdict within \d/i;
+
+export const MORE_TIME = {
+  test: 'Raise --check-limit.',
+  suite: "Raise the entry's checkLimit.",
+  check: 'Raise --timeout.',
+  /** For the runs of commands without such an option. */
+  stored: 'Give it longer with `splitbrain check <run> --timeout 10m`.',
+} as const;
+
+export function tellsOfTime(text: string): boolean {
+  return TIME_UP.test(text);
+}
+
+/**
+ * The verdict with a summary that tells if its time was up, because searches and suites keep only the summary.
+ *
+ * @param isLate whether the checker has used all of its time. A user's checker has its own words for that.
+ */
+export function withTimeUp(verdict: Verdict, isLate: boolean): Verdict {
+  const { valid, summary, problems } = verdict;
+  if (valid !== 'unknown' || tellsOfTime(summary)) return verdict;
+  const wasUp = isLate || problems.some(({ explanation }) => tellsOfTime(explanation));
+  return wasUp ? { ...verdict, summary: `${closed(summary)} The time was up.` } : verdict;
+}
+
+/** Adds the command's remedy to a text that tells of a check whose time was up. It replaces that of another command. */
+export function withMoreTime(text: string, command: keyof typeof MORE_TIME): string {
+  if (!tellsOfTime(text)) return text;
+  const bare = Object.values(MORE_TIME).reduce((rest, remedy) => rest.replace(` ${remedy}`, ''), text);
+  return `${closed(bare)} ${MORE_TIME[command]}`;
+}
+
+/** The checks of a stored run, with the remedy for the command line that made the run. */
+export function advised<Check extends Verdict>(checks: readonly Check[], commandLine: string): Check[] {
+  const command = commandLine.startsWith('npx splitbrain test ') ? 'test' : 'stored';
+  return checks.map((check) =>
+    check.valid === 'unknown' ? { ...check, summary: withMoreTime(check.summary, command) } : check,
+  );
+}
+
+function closed(text: string): string {
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}

@@ -1,0 +1,29 @@
+/** Leads from the findings of a suite to the code. Places change no verdict, so only the stored runs have them. */
+import { join } from 'node:path';
+import { UsageError } from '../base/errors.ts';
+import type { CodePlace } from '../history/code-place.ts';
+import { kindOf } from '../history/problem-kind.ts';
+import { readResults } from '../store/shapes.ts';
+import type { Finding, Gate } from './gate.ts';
+
+export function placedGate(gate: Gate, store: string): Gate {
+  return {
+    ...gate,
+    findings: gate.findings.map((finding) => ({ ...finding, place: placeOf(finding, store) })),
+  };
+}
+
+function placeOf({ directory, failure, status }: Finding, store: string): CodePlace | undefined {
+  if (directory === undefined || status === 'caught') return undefined;
+  try {
+    const alike = readResults(join(store, directory)).checks.flatMap(({ checker, problems }) =>
+      // A run that ended its process has only the name of its check as failure.
+      problems.filter((problem) => failure === checker || failure === `${checker}: ${kindOf(problem)}`),
+    );
+    return alike.at(0)?.place;
+  } catch (error) {
+    // Only the first failures of a shard get results.
+    if (error instanceof UsageError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,140 @@
+/// <reference lib="dom" />
+/**
+ * Traces a figure as the browser has laid it out, into an SVG of plain paths and texts. So no shape needs a second
+ * layout, and the file needs neither a style sheet nor a viewer that knows HTML. It covers the CSS that figures use:
+ * backgrounds, borders, round corners, polygons as clip paths, and pseudo-elements with an absolute position.
+ */
+
+const MARGIN = 16;
+/** Clockwise, each with the corner at which it begins and its direction. */
+const SIDES = [
+  { side: 'top', corner: 'top-left', dx: 1, dy: 0 },
+  { side: 'right', corner: 'top-right', dx: 0, dy: 1 },
+  { side: 'bottom', corner: 'bottom-right', dx: -1, dy: 0 },
+  { side: 'left', corner: 'bottom-left', dx: 0, dy: -1 },
+] as const;
+const DASHES: Readonly<Partial<Record<string, string>>> = { dashed: '5 3', dotted: '1 2' };
+/** The part of a line's box that lies above its baseline, in common fonts. */
+const ASCENT = 0.8;
+
+type Attributes = Readonly<Record<string, string | number | undefined>>;
+
+export function svgOf(figure: Element, title: string, background: string): string {
+  const box = figure.getBoundingClientRect();
+  const [width, height] = [box.width, box.height].map((length) => Math.ceil(length + 2 * MARGIN));
+  const svg = tag(
+    'svg',
+    { width, height, viewBox: `0 0 ${width} ${height}`, role: 'img' },
+    tag('title', {}, title),
+    tag('rect', { width, height, fill: background }),
+    tag('g', { transform: `translate(${MARGIN - box.x} ${MARGIN - box.y})` }, ...traced(figure)),
+  );
+  // XML does not allow these characters.
+  return new XMLSerializer().serializeToString(svg).replaceAll(/[\p{Cs}\uFFFE\uFFFF]/gu, '\uFFFD');
+}
+
+function tag(name: string, attributes: Attributes, ...children: readonly (Element | string)[]): Element {
+  const made = document.createElementNS('http://www.w3.org/2000/svg', name);
+  for (const [key, value] of Object.entries(attributes))
+    if (value !== undefined) made.setAttribute(key, String(value).replaceAll(/(\.\d\d)\d+/g, '$1'));
+  made.append(...children);
+  return made;
+}
+
+function traced(element: Element): Element[] {
+  const style = getComputedStyle(element);
+  if (style.display === 'none') return [];
+  const children = [...element.childNodes].flatMap((child) => {
+    if (child instanceof Text) return texts(child, style);
+    return child instanceof Element ? traced(child) : [];
+  });
+  return [
+    ...shapes(element.getBoundingClientRect(), style),
+    ...pseudo(element, '::before'),
+    ...children,
+    ...pseudo(element, '::after'),
+  ];
+}
+
+function pseudo(parent: Element, which: string): Element[] {
+  const style = getComputedStyle(parent, which);
+  if (style.content === 'none') return [];
+  const { x, y } = parent.getBoundingClientRect();
+  const [left, top, width, height] = [style.left, style.top, style.width, style.height].map(parseFloat);
+  const box = new DOMRect(x + parent.clientLeft + left, y + parent.clientTop + top, width, height);
+  const transform = `rotate(${parseFloat(style.rotate) || 0} ${box.x + width / 2} ${box.y + height / 2})`;
+  return [tag('g', { transform }, ...shapes(box, style))];
+}
+
+/** The background and the borders of a box. */
+function shapes(box: DOMRect, style: CSSStyleDeclaration): Element[] {
+  const polygon = polygonOf(box, style.clipPath);
+  const edges = polygon === undefined ? edgesOf(box, style) : [polygon];
+  const fill = paint('fill', style.backgroundColor);
+  const borders = edges.flatMap((edge, at) => {
+    const border = (part: string): string => style.getPropertyValue(`border-${SIDES[at].side}-${part}`);
+    const [stroke, width] = [paint('stroke', border('color')), parseFloat(border('width'))];
+    if (stroke === undefined || width === 0) return [];
+    const line = { ...stroke, 'stroke-width': width, 'stroke-dasharray': DASHES[border('style')] };
+    return tag('path', { d: `M${edge}`, fill: 'none', ...line });
+  });
+  return fill === undefined ? borders : [tag('path', { d: `M${edges.join('L')}`, ...fill }), ...borders];
+}
+
+/** The path of each side, from the curve of its first corner to that of the next. Neighbours keep a pixel apart. */
+function edgesOf(box: DOMRect, style: CSSStyleDeclaration): string[] {
+  const [left, top, right, bottom] = [box.left + 0.5, box.top + 0.5, box.right - 0.5, box.bottom - 0.5];
+  const corners = SIDES.map(({ corner }) => ({
+    x: corner.endsWith('left') ? left : right,
+    y: corner.startsWith('top') ? top : bottom,
+    r: Math.min(parseFloat(style.getPropertyValue(`border-${corner}-radius`)), box.width / 2, box.height / 2),
+  }));
+  return SIDES.map(({ dx, dy }, at) => {
+    const [{ x, y, r }, next] = [corners[at], corners[(at + 1) % SIDES.length]];
+    const curve = r === 0 ? '' : `A${r} ${r} 0 0 1 ${x + dx * r} ${y + dy * r}`;
+    return `${x - dy * r} ${y + dx * r}${curve}L${next.x - dx * next.r} ${next.y - dy * next.r}`;
+  });
+}
+
+/** The path of `polygon(0px 0px, calc(100% - 9px) 0px, …)`. */
+function polygonOf({ x, y, width, height }: DOMRect, clipPath: string): string | undefined {
+  if (!clipPath.startsWith('polygon')) return undefined;
+  const numbers = [...clipPath.matchAll(/([\d.]+)(%|px)(?: - ([\d.]+)px)?/g)].map((match, at) => {
+    const [start, length] = at % 2 === 0 ? [x, width] : [y, height];
+    return start + Number(match[1]) * (match[2] === '%' ? length / 100 : 1) - Number(match.at(3) ?? 0);
+  });
+  return `${numbers.join(' ')}Z`;
+}
+
+/** A computed colour in the form that every viewer knows. Undefined if it is transparent. */
+function paint(what: 'fill' | 'stroke', colour: string): Attributes | undefined {
+  const numbers = colour.match(/[\d.]+/g)?.map(Number) ?? [];
+  const opacity = numbers.at(3);
+  const rgb = numbers.slice(0, 3).map((part) => Math.round(colour.startsWith('color(') ? 255 * part : part));
+  return opacity === 0 ? undefined : { [what]: `rgb(${rgb.join(',')})`, [`${what}-opacity`]: opacity };
+}
+
+/** An element for each line of the text. Its length is fixed, so it also fits its box in a viewer with other fonts. */
+function texts(node: Text, style: CSSStyleDeclaration): Element[] {
+  const lines: Range[] = [];
+  let lastTop = -Infinity;
+  for (const { 0: letter, index } of node.data.matchAll(/\S/gu)) {
+    const range = new Range();
+    range.setStart(node, index);
+    range.setEnd(node, index + letter.length);
+    const { top, height } = range.getBoundingClientRect();
+    if (top > lastTop + height / 2) lines.push(range);
+    else lines.at(-1)?.setEnd(node, range.endOffset);
+    lastTop = top;
+  }
+  const font = {
+    'font-family': style.fontFamily,
+    'font-size': style.fontSize,
+    'font-weight': style.fontWeight,
+  };
+  return lines.map((line) => {
+    const { x, y, width, height } = line.getBoundingClientRect();
+    const place = { x, y: y + ASCENT * height, textLength: width, lengthAdjust: 'spacingAndGlyphs' };
+    return tag('text', { ...place, ...font, ...paint('fill', style.color) }, line.toString());
+  });
+}
