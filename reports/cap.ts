@@ -8,7 +8,7 @@
 import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
-import { plural } from '../harness/base/words.ts';
+import { plural, printable } from '../harness/base/words.ts';
 import { cut } from './words.ts';
 
 /**
@@ -115,7 +115,7 @@ export function capSummary(
 ): string {
   const room = roomIn(options);
   return [
-    ...tableLines(report, options.width),
+    ...tableLines(report, options.width).map(printable),
     '',
     ...LEGEND,
     '',
@@ -148,7 +148,7 @@ function ownTable({ cells }: CapTarget, phases: CapReport['phases']): string[] {
   return [
     line('', 'promises', 'served', 'minority', 'majority', 'back').trimEnd(),
     ...cells.map((cell) => {
-      const promises = cut(promiseWords(cell), PROMISES - 1);
+      const promises = cut(printable(promiseWords(cell)), PROMISES - 1);
       if (cell.notApplicable !== undefined)
         return cut(line(familyWords(cell), promiseWords(cell)), 100).trimEnd();
       const { served, minority, majority } = cell;

@@ -5,6 +5,7 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError, messageOf } from '../base/errors.ts';
+import { printableLines } from '../base/words.ts';
 import type { Problem } from '../history/checker.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { noteFacts, type RunFacts } from '../store/running.ts';
@@ -36,7 +37,10 @@ export class RunLog implements RunObserver {
   /** Writes the line to the file without showing it. */
   write(line: string): void {
     try {
-      appendFileSync(join(this.#directory, RUN_FILES.log), `${new Date().toISOString()} ${line}\n`);
+      appendFileSync(
+        join(this.#directory, RUN_FILES.log),
+        `${new Date().toISOString()} ${printableLines(line)}\n`,
+      );
     } catch {
       // A full disk must not keep the cluster from being stopped; the recorder of the history reports it.
     }

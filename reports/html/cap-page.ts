@@ -133,8 +133,8 @@ function promises(cell: CapCell): Markup {
 
 /** Shares from this one on count as full service, because chance moves the share of a short run. */
 const FULL_SERVICE = 0.85;
-/** The checkers of the consistency that no system can keep while it serves both sides of a partition. */
-const STRONG = /linearizable|strict-serializable/;
+/** Names of the consistency that no system can keep while it serves both sides of a partition. */
+const STRONG = /lineariz|strict.*serializ/i;
 
 /** The price of a fault for the target: service, and promises that it broke or does not make. */
 function givenUp(cell: CapCell): Markup {
@@ -144,7 +144,8 @@ function givenUp(cell: CapCell): Markup {
   const lost = Object.entries(sides).flatMap(([who, share = 1]) =>
     family === 'none' || share >= FULL_SERVICE ? [] : `${percent(1 - share)} less for ${who}`,
   );
-  const isWeak = (minority ?? 0) > 1 / 2 && !claims.some(({ checker }) => STRONG.test(checker));
+  const isWeak =
+    (minority ?? 0) > 1 / 2 && !claims.some(({ property, checker }) => STRONG.test(`${property} ${checker}`));
   const prices = Object.entries({
     Service: lost.join(', '),
     Consistency: isWeak ? 'it serves the minority, and promises no linearizability in this workload' : '',

@@ -124,6 +124,18 @@ describe('the page of consistency and availability', () => {
     assert.ok(page.includes('&lt;img src=x'));
   });
 
+  it('should say what a target gave up', () => {
+    const priceOf = (verdict, more): string =>
+      /<td class="wide">(.*?)<\/td>/
+        .exec(capPage(reportOf(target('t', cell('partition', verdict, more)))))[1]
+        .replaceAll(/<.*?>/g, '');
+    const weak = [{ property: 'converges', checker: 'convergence', verdict: 'kept' }];
+    assert.equal(priceOf('kept', { minority: 0, majority: 1 }), 'Service: 100% less for the minority');
+    assert.match(priceOf('kept', { minority: 1, majority: 1, claims: weak }), /^Consistency: /);
+    assert.equal(priceOf('not claimed', {}), 'Not promised: linearizable');
+    assert.deepEqual([priceOf('kept', {}), priceOf('not tested', {})], ['nothing', 'not known']);
+  });
+
   it('should have the shares of both sides, and the command for a broken promise', () => {
     const page = capPage(reportOf(RAFT, GOSSIP));
     assert.match(page, /What a partition costs/);

@@ -35,7 +35,7 @@ describe('assertions', () => {
     const skewed = logged('b', false, { time: 9e6, trueTime: 1200, at: 'node.ts:3', details: { n: 1 } });
     const { valid, summary, problems } = check({ n1: [logged('a', false)], n2: [skewed] });
     assert.deepEqual([valid, summary], [false, 'n2 broke its invariant "b" after 200 ms, at node.ts:3.']);
-    assert.match(problems[0].explanation, /Its details: \{"n":1\}/);
+    assert.match(problems[0].explanation, /^Its condition was false, with \{"n":1\}/);
   });
 
   it('should take names that differ only in numbers for one kind', () => {
@@ -61,7 +61,7 @@ describe('assertions', () => {
     const broken = { broken: 'one leader', statuses: { n1: { leads: true } } };
     const { valid, problems } = check({}, WATCHED, mark(broken));
     assert.equal(valid, false);
-    assert.match(problems[0].explanation, /"one leader".*n1 \{"leads":true\}/);
+    assert.match(problems[0].explanation, /statuses were: n1 \{"leads":true\}/);
     assert.equal(check({}, WATCHED, mark({ ...broken, unconfirmed: true })).valid, 'unknown');
   });
 });

@@ -141,9 +141,25 @@ describe('log-patterns', () => {
 
   it('should count the matches that it does not show', async () => {
     const { problems } = await run(logPatterns(), [], {
-      n1: Array.from({ length: 5 }, () => entry('x', { level: 'error' })),
+      n1: Array.from({ length: 5 }, (_, slot) => entry('x', { level: 'error', slot })),
     });
     assert.match(problems[0]?.explanation ?? '', /line 3: .*, and 2 more\.$/);
+  });
+
+  it('should tell a repeated error once, and hand over its stack', async () => {
+    const stack = 'Error: torn\n    at f (/a.ts:1:2)';
+    const n1 = [{ stack }, {}, {}].map((more, time) =>
+      entry('x', { level: 'error', error: 'torn', time, ...more }),
+    );
+    const [problem] = (await run(logPatterns(), [], { n1 })).problems;
+    assert.deepEqual([problem.stack, problem.explanation.match(/torn/g).length], [stack, 1]);
+  });
+
+  it('should look for assertions in the message of a failed request, but not in its stack', async () => {
+    const validFor = async (fields) =>
+      (await run(logPatterns(), [], { n1: [entry('request-failed', fields)] })).valid;
+    assert.equal(await validFor({ error: 'busy', stack: 'at /assertions/a.ts:1' }), true);
+    assert.equal(await validFor({ error: 'assertion failed', stack: 'at /a.ts:1' }), false);
   });
 
   it('should be unknown without logs', async () => {
