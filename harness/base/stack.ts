@@ -76,10 +76,10 @@ const FRAME =
 /** The frames in the text of a stack that name a file, innermost first. The text may be anything. */
 export function framesIn(stack: string): StackFrame[] {
   return [...stack.matchAll(FRAME)].flatMap((match) => {
-    const [name = '', file = '', line, column]: (string | undefined)[] = match.slice(1);
+    const [name = '', file = '', line, column = '']: (string | undefined)[] = match.slice(1);
     try {
       const frame = { function: name, file: pathOf(file), line: Number(line) };
-      return column === undefined ? frame : { ...frame, column: Number(column) };
+      return column === '' ? frame : { ...frame, column: Number(column) };
     } catch {
       // A malformed URL names no file.
       return [];
