@@ -17,7 +17,7 @@ import { pairCalls, type Call, type History } from '../../harness/history/operat
 import { faultSpans } from '../../harness/history/recovery.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
-import { blame } from '../common/blame.ts';
+import { blame, labelledCalls } from '../common/blame.ts';
 import { byKey, entriesOf } from '../common/calls.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { DRIFT, endOf, isChange, type Cache } from './cache.ts';
@@ -86,9 +86,18 @@ function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Pro
   const often = `${plural(needless.length, 'time')}, and ${allowed} are allowed`;
   return {
     title: `Key ${show(key)} reached the store too often`,
-    explanation: `Without a fault, gets of key ${show(key)} reached the store ${when}. That happened ${often}.`,
+    explanation:
+      `Without a fault, the get at operation ${miss.invoke.index} fetched the value from the store. ` +
+      `The cache should have spared the store the get at operation ${get.invoke.index}.`,
     operations: entriesOf([miss, get]),
     ...blame('needless miss', get, `reached the store ${when}; that happened ${often}`),
+    figures: [
+      labelledCalls(
+        `Two gets of key ${show(key)}`,
+        [miss, 'get from the store'],
+        [get, 'get from the store again'],
+      ),
+    ],
   };
 }
 

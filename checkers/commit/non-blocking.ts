@@ -17,7 +17,9 @@ import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
+import type { Figure, Mark } from '../../harness/history/figure.ts';
 import { finding, verdictOn, type Finding } from '../common/findings.ts';
+import { overWords } from '../common/blame.ts';
 
 /** The time that a participant was in doubt, and the time of its decision by its wall clock. */
 interface Doubt {
@@ -85,14 +87,19 @@ function wasDecidedAlone({ participants, yesVotes, doubts, isLed, orphanedUntil 
   return isOrphan && isLed === true && doubts.every(({ until }) => until < orphanedUntil);
 }
 
+function figureOf(transaction: number, node: string, wrong: Mark): Figure {
+  const lanes = [{ name: node, node, marks: [{ ...wrong, look: 'wrong' } as const] }];
+  return { shape: 'lanes', title: `Transaction ${transaction} at ${node}`, lanes };
+}
+
 function explain({ node, ms, until, value, limitMs }: Block): Problem {
-  const [waited, limit] = [formatDuration(ms), formatDuration(limitMs)];
+  const limit = formatDuration(limitMs);
+  const waited = overWords(formatDuration(ms), limit);
   const bar = {
     from: { logged: until - ms },
     to: { logged: until },
     label: 'in doubt',
-    look: 'wrong',
-  } as const;
+  };
   return {
     title: `${node} was blocked on transaction ${value}`,
     kind: 'participant blocked',
@@ -102,13 +109,7 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
       `Participants that stay up must decide within ${limit}, with or without their coordinator.`,
     mismatch: { expected: `a decision within ${limit}`, got: `one after ${waited}` },
     nodes: [node],
-    figures: [
-      {
-        shape: 'lanes',
-        title: `Transaction ${value} at ${node}`,
-        lanes: [{ name: node, node, marks: [bar] }],
-      },
-    ],
+    figures: [figureOf(value, node, bar)],
   };
 }
 
@@ -116,16 +117,19 @@ function uncertainCommits(logs: CheckContext['logs']): Finding {
   const found = Object.entries(logs).flatMap(([node, log]) =>
     log
       .filter(({ event }) => event === 'committed-while-uncertain')
-      .map(({ transaction }) => ({ node, value: Number(transaction) })),
+      .map(({ transaction, time }) => ({ node, time, value: Number(transaction) })),
   );
-  return finding('committed too early', found, ({ node, value }) => {
+  return finding('committed too early', found, ({ node, time, value }) => {
     const sentence = `Transaction ${value} was committed before ${node} knew that all had voted yes.`;
     return {
       title: `Transaction ${value} was committed too early`,
       kind: 'commit while uncertain',
       sentence,
-      explanation: `${sentence} If the others had crashed, ${node} would have had to block or to abort.`,
+      explanation: `If the others had crashed, ${node} would have had to block or to abort.`,
       nodes: [node],
+      figures: [
+        figureOf(value, node, { from: { logged: time }, label: 'is still uncertain, and hears "commit"' }),
+      ],
     };
   });
 }

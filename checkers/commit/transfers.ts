@@ -29,7 +29,11 @@ function explain({ value: name, balance, least, most }: Account, read: Call): Pr
       `The committed transfers, and those with an unknown outcome, leave ${expected} in account ${name}. ` +
       'So a committed transfer was lost or repeated, or an aborted one took effect.',
     operations: entriesOf([read]),
-    ...blame('unexplained balance', read, `found ${balance} in account ${name}`),
+    ...blame(
+      'unexplained balance',
+      read,
+      `found ${balance} in account ${name}, but the transfers leave ${expected}`,
+    ),
     mismatch: { expected, got: `${balance}` },
   };
 }

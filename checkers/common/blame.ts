@@ -18,7 +18,12 @@ export function blame(kind: string, call: Call, did: string): Pick<Problem, 'kin
 export function earlierWords({ invoke, completion = invoke }: Call, later: Call): string {
   const nanos = later.invoke.time - completion.time;
   // A history without timestamps uses the indices as times, and these give no real duration.
-  return nanos > later.invoke.index - completion.index ? `${spanWords(nanos)} earlier` : 'before it began';
+  return nanos > later.invoke.index - completion.index ? `${spanWords(nanos)} earlier` : 'earlier';
+}
+
+/** A span that exceeds a limit, both in words. Shrinking leaves spans that round to the limit itself. */
+export function overWords(span: string, limit: string): string {
+  return span === limit ? `just over ${limit}` : span;
 }
 
 /** Draws calls with the given labels, for values that are too long to draw. The last call is marked as wrong. */

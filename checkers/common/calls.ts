@@ -13,9 +13,9 @@ export function byKey(calls: readonly Call[]): Call[][] {
   return [...groups.values()];
 }
 
-/** Names the object of an operation: `the lock of "a"`, or `the lock` if the operation has no key. */
+/** Names the object of an operation: `the lock of key "a"`, or `the lock` if the operation has no key. */
 export function nameOf(what: string, { key }: Operation): string {
-  return key === undefined ? `the ${what}` : `the ${what} of ${canonical(key)}`;
+  return key === undefined ? `the ${what}` : `the ${what} of key ${canonical(key)}`;
 }
 
 /** The indices of these calls' entries in the history. */

@@ -28,6 +28,7 @@ import { entriesOf } from '../common/calls.ts';
 import { labelledCalls } from '../common/blame.ts';
 import { answered, callsOf, type Answered } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
+import { lastTimeOf } from '../common/sketch.ts';
 
 /** The most calls that a problem shows. */
 const SHOWN = 3;
@@ -203,6 +204,8 @@ function problemOf(
     kind: `job ${TITLES[kind]}`,
     sentence: `${name} ${SENTENCES[kind]}.`,
     ...(mismatch && { mismatch }),
+    // The figure has only some attempts. Unless it shows a second commit, a later one may have done the harm.
+    ...(partition === undefined && { window: [calls[0].invoke.time, lastTimeOf(calls[calls.length - 1])] }),
     figures: [labelledCalls(name, ...labelled)],
     ...(job === undefined ? { culprit: calls[calls.length - 1].invoke.index } : pictureOf(job, partition)),
   };

@@ -131,8 +131,8 @@ function missedChanges({ told, known }: NodeHistory): Sketch[] {
       {
         title: `A watch of ${node} ${what}`,
         explanation:
-          `Process ${process} read ${named(seen)} of ${node} and was notified of ${named(event)}. ` +
-          (between.length > 0 && first !== undefined ? `${named(first)} came in between.` : ''),
+          `Process ${process} watched ${node}, found ${named(seen)}, and was notified of ${named(event)}.` +
+          (between.length > 0 && first !== undefined ? ` But ${named(first)} came in between.` : ''),
         operations: entriesOf([
           ...between.map((other) => other.call).filter((other) => other !== call),
           call,

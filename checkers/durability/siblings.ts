@@ -57,7 +57,7 @@ export function lossesAmongSiblings(
     if (call.invoke.f === 'delete' || kept.has(value)) {
       for (const sibling of replaces) kept.add(sibling);
       if (isDue && old !== undefined) {
-        losses.push({ kind: 'resurrected', value: old.value, write: call, read: last });
+        losses.push({ kind: 'resurrected', value: old.value, write: call, read: last, hasSiblings: true });
       }
     } else if (isDue) {
       losses.push({
@@ -65,6 +65,7 @@ export function lossesAmongSiblings(
         value: value.value,
         write: call,
         read: last,
+        hasSiblings: true,
       });
     }
   }

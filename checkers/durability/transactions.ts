@@ -174,7 +174,7 @@ function explain({ call, value, key, read }: Loss): Problem {
       `missed the ${change}, which had been acknowledged ${earlierWords(call, read.call)}`,
     ),
     mismatch: {
-      expected: key.isList ? `a list with ${show(value)}` : `${show(value)} or a later value`,
+      expected: key.isList ? `a list with ${show(value)}` : `${show(value)} or a value written later`,
       got,
     },
     figures: [

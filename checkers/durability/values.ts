@@ -36,6 +36,8 @@ export interface LossFound {
   /** The write or delete that the read does not reflect. */
   readonly write: Call;
   readonly read: Read;
+  /** With siblings, a later write replaces only the values that its client had seen. */
+  readonly hasSiblings?: true;
 }
 
 export function isRead(call: Call): call is Read {
@@ -59,6 +61,12 @@ const WRONG: Readonly<Record<Loss, string>> = {
   resurrected: 'That value had been replaced or deleted.',
 };
 
+const WRONG_AMONG_SIBLINGS: typeof WRONG = {
+  ...WRONG,
+  lost: 'A write replaces only the values that its client had seen, and no surviving write had seen this one.',
+  stale: 'That includes a value which the missing write had replaced.',
+};
+
 const KINDS: Readonly<Record<Loss, string>> = {
   lost: 'lost write',
   stale: 'stale value',
@@ -70,21 +78,25 @@ export function explain(loss: LossFound): Problem {
 }
 
 /** `reader` is what the sentences call the read. */
-export function explainRead({ kind, value, write, read }: LossFound, reader: string): Problem {
+export function explainRead({ kind, value, write, read, hasSiblings }: LossFound, reader: string): Problem {
   const { f, index, value: written } = write.invoke;
   const what = f === 'write' ? `write of ${show(written)}` : f;
   const change = f === 'write' ? `write ${show(written)}` : f;
   const got = show(read.completion.value);
   const isBack = kind === 'resurrected';
   const did = isBack ? `still returned ${show(value)} after ${change}` : `missed ${change}`;
+  const expected = hasSiblings
+    ? `siblings ${isBack ? 'without' : 'that include'} ${show(value)}`
+    : `${f === 'write' ? show(written) : 'nothing'} or a value written later`;
+  const why = (hasSiblings ? WRONG_AMONG_SIBLINGS : WRONG)[kind];
   return {
-    title: `Value ${show(value)} was ${kind}`,
+    title: `Value ${show(value)} ${kind === 'stale' ? 'gave way to an older one' : `was ${kind}`}`,
     explanation:
       `The ${what} at operation ${index} had succeeded. The ${reader}, at operation ${read.invoke.index}, began ` +
-      `later and returned ${show(read.completion.value)}. ${WRONG[kind]}`,
+      `later and returned ${got}. ${why}`,
     operations: entriesOf([write, read]),
     ...blame(KINDS[kind], read, `${did}, which had been acknowledged ${earlierWords(write, read)}`),
-    mismatch: { expected: isBack ? `${show(value)} to be gone` : `${show(value)} or a later value`, got },
+    mismatch: { expected, got },
     figures: [
       labelledCalls(
         `An acknowledged change, and the ${reader} of its key`,

@@ -21,6 +21,7 @@ import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts
 import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
 import { pictureOf, proofOf } from './explain/illustrate.ts';
+import { wrongReads } from './explain/wrong-read.ts';
 import { OnlineLinearizability } from './online.ts';
 import { searchParts, type Progress } from './parts.ts';
 import type { Calls } from './calls.ts';
@@ -218,8 +219,9 @@ async function verdictOn(history: History, options: CheckOptions): Promise<Verdi
   const { result, parts } = await checkParts(history, loaded, options);
   // Reports group equal problems, and show the proof of the first only.
   const kinds = new Set<string>();
+  const wrongRead = wrongReads(history, { model: loaded.model, init });
   const problems = problemsOf(result, (key) => {
-    const problem = { ...problemOf(key), ...pictureOf(key, history) };
+    const problem = { ...problemOf(key), ...pictureOf(key, history), ...wrongRead(key) };
     if (problem.kind === undefined || kinds.has(problem.kind)) return problem;
     kinds.add(problem.kind);
     return {

@@ -257,15 +257,19 @@ function forbidden({ stuck, diagnosis }: KeyResult): string[] {
 }
 
 /** Sentences on the core: the few operations that are impossible by themselves. */
-function impossible({ core, reason, coreNote }: KeyResult): string[] {
+function impossible({ core, reason, coreNote, diagnosis }: KeyResult): string[] {
   if (core.length === 0) return [];
-  const doubt = coreNote === undefined ? [] : ['Some of them may be unnecessary.'];
-  const why = reason === null ? '' : `: ${reason}`;
-  if (core.length > CORE_SHOWN) {
-    return [`${core.length} operations are impossible even without all others${why}.`, ...doubt];
-  }
-  const subject = core.length === 1 ? 'One operation is' : `These ${core.length} operations are`;
-  return [`${subject} impossible even without all others${why}: ${core.map(inWords).join('; ')}.`, ...doubt];
+  // The problem's operations include some that only help to understand the core.
+  const all = new Set([...core, ...(diagnosis?.shown ?? [])].map(({ invoked }) => invoked)).size;
+  const subject =
+    all > core.length ? `${core.length} of the ${all} operations shown` : plural(core.length, 'operation');
+  const verb = core.length === 1 ? 'is impossible' : 'are impossible together';
+  const list = core.length > CORE_SHOWN ? '' : `: ${core.map(inWords).join('; ')}`;
+  return [
+    `${subject} ${verb}, whatever the others did${list}.`,
+    ...(coreNote === undefined ? [] : ['Some of them may be unnecessary.']),
+    ...(reason === null ? [] : [`${capitalized(reason)}.`]),
+  ];
 }
 
 function upTo({ prefix }: KeyResult): string[] {

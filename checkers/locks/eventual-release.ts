@@ -21,6 +21,7 @@ import { byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { ASKS, asksForLock, isGrant, LOCK_FUNCTIONS } from './holds.ts';
 import { firstAndLast } from '../common/sketch.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { overWords } from '../common/blame.ts';
 
 const WORDS: Vocabulary = { what: 'locks tried after the faults', needed: [ASKS], others: LOCK_FUNCTIONS };
 /** A longer pause between attempts means that clients have stopped trying. */
@@ -110,6 +111,7 @@ function lostLocks(history: History, streaks: readonly Streak[], withinMs: numbe
 
 function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
   const lock = nameOf('lock', calls[0].invoke);
+  const limit = spanWords(withinMs * NANOS_PER_MS);
   const last = calls.at(-1);
   const outcome =
     last?.completion?.type === 'ok'
@@ -118,15 +120,15 @@ function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
   return {
     title: `No client got ${lock} for ${seconds(to - from)}`,
     explanation:
-      `After the last fault, from ${seconds(from)} on, clients made ${calls.length} attempts to acquire ${lock} ` +
+      `From ${seconds(from)} on, clients made ${plural(calls.length, 'attempt')} to acquire ${lock} ` +
       `within ${seconds(to - from)}, ${outcome}. ` +
       `A dead holder must lose the lock within ${seconds(withinMs * NANOS_PER_MS)}.`,
     operations: entriesOf(firstAndLast(calls)),
     window: [from, to],
     kind: 'lock not released in time',
     sentence:
-      `No client got the lock for ${spanWords(to - from)} after the last fault. ` +
-      `A dead holder must lose it within ${spanWords(withinMs * NANOS_PER_MS)}.`,
+      `No client got the lock for ${overWords(spanWords(to - from), limit)}, though no fault was in force. ` +
+      `A dead holder must lose it within ${limit}.`,
   };
 }
 

@@ -122,7 +122,7 @@ function obeyProblem([newer, older]: readonly [Effect, Effect], drawWrites: Draw
     kind: 'write with an old fencing token',
     sentence:
       `The resource accepted a write with the old token ${older.token} after one with token ${newer.token}` +
-      `${isLost ? ', which was lost' : ''}.`,
+      `${isLost ? ', and so overwrote that write' : ''}.`,
     culprit: older.call.invoke.index,
     mismatch: { expected: `a token of at least ${newer.token}`, got: `token ${older.token}` },
     draw: () =>

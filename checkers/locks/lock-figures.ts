@@ -27,6 +27,12 @@ export function holderLane(hold: Hold, verb = 'holds', look: NonNullable<Mark['l
   };
 }
 
+/** One lane for each name. */
+export function mergedLanes(lanes: readonly Lane[]): Lane[] {
+  const byName = Map.groupBy(lanes, ({ name }) => name);
+  return [...byName].map(([name, own]) => ({ name, marks: own.flatMap(({ marks }) => marks) }));
+}
+
 /** A write that was never acknowledged has no known time, so it is an event at the read that shows it. */
 export function writeMark({ id, token, call }: Effect, remark?: string): Mark {
   const label = `${remark === undefined ? '' : `${remark}: `}write ${id}${token === null ? '' : `, token ${token}`}`;
@@ -84,8 +90,7 @@ export function writesDrawer(history: History): DrawWrites {
 
 function figureOf({ title, writes, wrong, others = [] }: WritesFigure, found: readonly Hold[]): LanesFigure {
   const holds = [...new Map(found.map((hold) => [hold.call, hold])).values()].sort((a, b) => a.from - b.from);
-  const byName = Map.groupBy([...holds.map((hold) => holderLane(hold)), ...others], ({ name }) => name);
-  const lanes = [...byName].map(([name, own]) => ({ name, marks: own.flatMap(({ marks }) => marks) }));
+  const lanes = mergedLanes([...holds.map((hold) => holderLane(hold)), ...others]);
   const marks = writes.map(([write, remark]): Mark => ({
     ...writeMark(write, remark),
     ...(write === wrong ? { look: 'wrong' } : {}),

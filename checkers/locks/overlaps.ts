@@ -3,22 +3,36 @@
  * clock of the history, so an overlap is certain, and it lasted at least as long as it is drawn.
  */
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { canonical } from '../../harness/base/json.ts';
+import { canonical, equal } from '../../harness/base/json.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
-import type { LanesFigure } from '../../harness/history/figure.ts';
-import type { Call, History } from '../../harness/history/operation.ts';
+import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';
 import { resourcesOf, type Effect } from './effects.ts';
-import { entriesOf, nameOf } from '../common/calls.ts';
-import { ASKS, LOCK_FUNCTIONS, RELEASES, type Hold, type HoldFindings, type Overlap } from './holds.ts';
-import { holderLane, writeMark } from './lock-figures.ts';
+import { answerOf, entriesOf, nameOf } from '../common/calls.ts';
+import {
+  ASKS,
+  endOfLease,
+  isGrant,
+  LOCK_FUNCTIONS,
+  RELEASES,
+  type Hold,
+  type HoldFindings,
+  type Overlap,
+} from './holds.ts';
+import { holderLane, mergedLanes, writeMark } from './lock-figures.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { explainFirst } from '../common/findings.ts';
+import { lastTimeOf } from '../common/sketch.ts';
+
+/** A release that did not fail. It is late if its process had no lease any more. */
+type Release = Call & { readonly isLate: boolean };
 
 /** Facts from the rest of the history that help to describe an overlap. */
 interface OverlapContext {
   /** The acknowledged writes, by `holderOf`. */
   readonly writes: ReadonlyMap<string, readonly Effect[]>;
+  readonly releases: readonly Release[];
   readonly elections: ReadonlySet<string>;
   /** The time of the last entry. Nothing is known about holds after it. */
   readonly end: number;
@@ -26,22 +40,60 @@ interface OverlapContext {
 
 const holderOf = ({ invoke: { key = null, process } }: Call): string => canonical([key, process]);
 
+function releasesIn(history: History): Release[] {
+  const ends = new Map<string, number>();
+  return pairCalls(history).flatMap((call) => {
+    if (isGrant(call)) ends.set(holderOf(call), endOfLease(call));
+    if (!RELEASES.includes(call.invoke.f) || call.completion?.type === 'fail') return [];
+    return { ...call, isLate: call.invoke.time > (ends.get(holderOf(call)) ?? -1) };
+  });
+}
+
 function contextOf(history: History): OverlapContext {
   const writes = resourcesOf(history).flatMap(({ acknowledged }) => acknowledged);
   return {
     writes: Map.groupBy(writes, ({ call }) => holderOf(call)),
+    releases: releasesIn(history),
     elections: new Set(history.filter(({ f }) => f === 'campaign').map(({ key = null }) => canonical(key))),
     end: history.at(-1)?.time ?? 0,
   };
 }
 
-/** Both holders, and the last write that each began during its hold. */
-function lanesOf(overlap: Overlap, verb: string, { writes }: OverlapContext): LanesFigure['lanes'] {
+/** The last release by a process without the lock that can have taken effect between the two grants. */
+function strayRelease([first, second]: Overlap, { releases }: OverlapContext): Call | undefined {
+  const { key = null, process } = first.call.invoke;
+  return releases.findLast((release) => {
+    const { invoke, isLate } = release;
+    // A reader shares the lock with others, which may rightly release it.
+    const isStray = isLate || (!first.shared && invoke.time >= first.from);
+    const isBetween = lastTimeOf(release) > first.call.invoke.time && invoke.time < second.from;
+    return isStray && isBetween && invoke.process !== process && equal(invoke.key ?? null, key);
+  });
+}
+
+/** Both holders, a stray release, and the last write that each holder began during its hold. */
+function lanesOf(
+  overlap: Overlap,
+  verb: string,
+  stray: Call | undefined,
+  { writes }: OverlapContext,
+): LanesFigure['lanes'] {
   const marks = overlap.flatMap(({ call, from, to }) => {
-    const write = writes.get(holderOf(call))?.findLast((one) => one.call.invoke.time < to);
+    const write = writes
+      .get(holderOf(call))
+      ?.findLast(
+        (one) => one.call.invoke.time < to && (one.token === null || one.token === answerOf(call)['token']),
+      );
     return write === undefined || write.call.invoke.time < from ? [] : [writeMark(write)];
   });
-  const holders = [holderLane(overlap[0], verb), holderLane(overlap[1], verb, 'wrong')];
+  const released = processLanes(stray === undefined ? [] : [stray], (call) =>
+    callMark(call, false, `${call.invoke.f} by a non-holder`),
+  );
+  const holders = mergedLanes([
+    holderLane(overlap[0], verb),
+    ...released,
+    holderLane(overlap[1], verb, 'wrong'),
+  ]);
   return marks.length === 0 ? holders : [...holders, { name: 'resource', marks }];
 }
 
@@ -61,11 +113,17 @@ function overlapProblem(what: string, overlap: Overlap, context: OverlapContext)
   const { kind, got, had, verb } = context.elections.has(canonical(second.call.invoke.key ?? null))
     ? { kind: 'two leaders at once', got: 'the lead', had: 'led', verb: 'leads' }
     : { kind: `two holders of a ${what}`, got: `the ${what}`, had: 'held it', verb: 'holds' };
+  const stray = strayRelease(overlap, context);
+  const hint =
+    stray === undefined
+      ? ''
+      : `Process ${stray.invoke.process} sent a ${stray.invoke.f} without having ${got}, and was not refused. `;
   return {
     title: `Processes ${one} and ${other} held ${lock} at once`,
-    explanation: `For ${ms(to - from)}, two processes held ${lock}: ${told(first)}; ${told(second)}.`,
-    operations: entriesOf([first.call, second.call]),
-    window: [from, to],
+    explanation: `${hint}For ${ms(to - from)}, two processes held ${lock}: ${told(first)}; ${told(second)}.`,
+    operations: entriesOf([first.call, stray ?? [], second.call].flat()),
+    // The second grant completes the violation, however long the overlap lasts.
+    window: [first.from, second.from],
     kind,
     sentence:
       `Process ${other} was granted ${got} while process ${one} still ${had}. ` +
@@ -75,7 +133,7 @@ function overlapProblem(what: string, overlap: Overlap, context: OverlapContext)
       {
         shape: 'lanes',
         title: `Who had ${got}`,
-        lanes: lanesOf(overlap, verb, context),
+        lanes: lanesOf(overlap, verb, stray, context),
         overlap: { from, to, label: `both ${had} for ${length}` },
       },
     ],

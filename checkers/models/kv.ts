@@ -108,8 +108,7 @@ const isBlind = ({ f }: ModelOperation): boolean => overwrites(f);
 /** The model of one key of a store that starts with `init`. */
 function oneKey(key: Json, init: Json | undefined): Model {
   const store = storeFrom(init);
-  const name = canonical(key);
-  const held = heldIn(store, name);
+  const held = heldIn(store, canonical(key));
   return defineModel<Json>({
     init: () => held,
     step: (value, operation) => stepKey(value, operation, store.absent),
@@ -122,7 +121,6 @@ function oneKey(key: Json, init: Json | undefined): Model {
     },
     monitors: MONITORS,
     foresee: foreseeKey,
-    describeState: (value) => `${name} = ${show(value)}`,
     // With the spread first, V8 would give the model of each key a shape of its own.
     ...shared,
   });

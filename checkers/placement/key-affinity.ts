@@ -10,6 +10,7 @@ import { canonical } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
+import type { Lane } from '../../harness/history/figure.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { blame } from '../common/blame.ts';
@@ -32,6 +33,8 @@ interface Bound {
   readonly balancer: string;
   readonly owner: string;
   readonly backend: string;
+  /** By the balancer's clock. */
+  readonly time: number;
 }
 
 /** The requests of one balancer whose owner had room, and was not the only backend. */
@@ -49,14 +52,20 @@ function boundRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf
       balancer.up.length > 1
     ) {
       const owner = (ring ??= ringOf(balancer.up)).ownerOf(key);
-      if (balancer.hasRoom(owner)) bound.push({ value: key, balancer: name, owner, backend });
+      if (balancer.hasRoom(owner))
+        bound.push({ value: key, balancer: name, owner, backend, time: entry.time });
     }
     balancer.follow(entry);
   }
   return bound;
 }
 
-function misplaced({ value: key, balancer, owner, backend }: Bound): Problem {
+function misplaced({ value: key, balancer, owner, backend, time }: Bound): Problem {
+  const from = { logged: time };
+  const lanes: Lane[] = [
+    { name: owner, node: owner, marks: [{ from, label: 'owns the key, and has room', look: 'state' }] },
+    { name: backend, node: backend, marks: [{ from, label: 'gets the request', look: 'wrong' }] },
+  ];
   return {
     title: `Key ${show(key)} went to ${backend}, and not to ${owner}`,
     kind: 'request passed its owner',
@@ -64,6 +73,7 @@ function misplaced({ value: key, balancer, owner, backend }: Bound): Problem {
     explanation: `By the log of ${balancer}, one more request would have kept ${owner} within the bound.`,
     mismatch: { expected: owner, got: backend },
     nodes: [balancer],
+    figures: [{ shape: 'lanes', title: `Where ${balancer} sent key ${show(key)}`, lanes }],
   };
 }
 

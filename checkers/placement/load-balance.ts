@@ -85,7 +85,7 @@ export class Balancer {
       kind: 'overloaded backend',
       sentence: `Balancer ${this.#name} sent ${load} of ${total} open requests to ${backend}; the bound is ${bound}.`,
       mismatch: { expected: `at most ${plural(bound, 'request')}`, got: String(load) },
-      title: `${backend} was overloaded: ${load} requests, and ${bound} are allowed`,
+      title: `${backend} was overloaded: ${load} requests, and the bound is ${bound}`,
       explanation:
         `By ${at}, ${backend} had ${load} of ${total} requests in progress at ${this.up.length} backends. The bound ` +
         `is 1 + ${this.#epsilon} times the mean, rounded up: ${bound}.`,
@@ -100,9 +100,9 @@ export class Balancer {
       this.#report(backend, 'is removed', {
         kind: 'backend removed while busy',
         sentence: `Balancer ${this.#name} removed ${backend} while ${plural(load, 'request')} waited for its answer.`,
-        title: `${backend} left with requests in progress: ${load}`,
+        title: `${backend} left with ${plural(load, 'request')} in progress`,
         explanation:
-          `By ${at}, ${backend} was removed from the members when ${load} requests still waited for its answer. A ` +
+          `By ${at}, ${backend} was removed from the members with ${plural(load, 'request')} still open. A ` +
           'backend must finish its requests before it leaves.',
       });
     }

@@ -19,7 +19,7 @@ import { plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { freshness, inUnits, measureStaleness, type KeyStaleness } from '../weaker/staleness.ts';
 import { firstProblems, undecided } from '../common/findings.ts';
-import { blame, callAt } from '../common/blame.ts';
+import { blame, callAt, overWords } from '../common/blame.ts';
 import { byKey, entriesOf } from '../common/calls.ts';
 import { returnOf } from '../common/elements.ts';
 
@@ -53,7 +53,7 @@ function problemsOf(
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
   assert(read !== null && seen !== null, 'only a read is stale, and only a written value replaces another');
-  const age = `${show(newer)} had replaced at least ${inUnits(deltaNs)} earlier`;
+  const age = `${show(newer)} had replaced at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
   return [
     {
       title: titleOf('Stale read', key),
@@ -97,7 +97,8 @@ function missedWrites(calls: readonly Call[], maxNs: number): Problem[] {
     const write = writes.find((each) => each.invoke.index > deletedBy && ageOf(each) > maxNs);
     if (write === undefined) return [];
     const value = show(write.invoke.value);
-    const did = `returned null, though ${value} had been written ${inUnits(ageOf(write))} earlier and not deleted`;
+    const age = overWords(inUnits(ageOf(write)), inUnits(maxNs));
+    const did = `returned null, though ${value} had been written ${age} earlier and not deleted`;
     return {
       title: titleOf('Stale read', read.invoke.key ?? null),
       explanation: `The read at operation ${read.invoke.index} ${did}.`,

@@ -7,7 +7,7 @@
  * Copies that the master orders later do not count, because the replicas are promised with the acknowledgement.
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
-import { plural } from '../../harness/base/words.ts';
+import { listWords, plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
@@ -82,7 +82,7 @@ function isReceipt(value: unknown): value is Receipt {
 }
 
 function explain({ value: id, call, servers }: Acknowledged, needed: number): Problem {
-  const where = servers.length === 0 ? 'no server' : `only ${servers.join(' ')}`;
+  const where = servers.length === 0 ? 'no server' : `only ${listWords(servers)}`;
   return {
     title: `Chunk ${id} has too few replicas`,
     explanation:
@@ -90,6 +90,9 @@ function explain({ value: id, call, servers }: Acknowledged, needed: number): Pr
       `written these bytes of chunk ${id}. At least ${needed} must, or the loss of one disk loses them.`,
     operations: entriesOf([call]),
     ...blame('missing replica', call, `was acknowledged, though ${where} had written it`),
-    figures: [labelledCalls(`Chunk ${id}`, [call, `${call.invoke.f}, on ${where}`])],
+    mismatch: { expected: `at least ${needed} replicas`, got: String(servers.length) },
+    figures: [
+      labelledCalls(`Chunk ${id}, which ${where} had written`, [call, `${call.invoke.f} acknowledged`]),
+    ],
   };
 }

@@ -24,6 +24,7 @@ import type { Named } from '../../harness/history/tag.ts';
 import { firstAndLast, reported, sketchCalls, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { NANOS_PER_MS } from '../../harness/base/time.ts';
 
 const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
 const EVENT = 'chosen';
@@ -130,8 +131,17 @@ function learning(key: Json, shown: readonly Sighting[], proposals: readonly Cal
   return { shape: 'lanes', title: `Who learned what in instance ${show(key)}`, lanes };
 }
 
+/** Leaves out what began after two values had been learned, because the figure tells reports when that was. */
+function upToConflict(sides: readonly Sighting[][], startedMs: number | undefined): Sighting[] {
+  if (startedMs === undefined) return sides.flat();
+  const timeOf = ({ call, logged }: Sighting): number =>
+    call?.invoke.time ?? (Number(logged?.time) - startedMs) * NANOS_PER_MS;
+  const end = Math.max(timeOf(sides[0][0]), timeOf(sides[1][0]));
+  return sides.flat().filter((sighting) => timeOf(sighting) <= end);
+}
+
 /** Agreement: all clients and nodes learned the same value. */
-function disagreement({ key, sightings }: Instance): Sketch[] {
+function disagreement({ key, sightings }: Instance, startedMs: number | undefined): Sketch[] {
   if (sightings.size < 2) return [];
   const told = [...sightings].map(([value, [first, ...others]]) => {
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
@@ -151,7 +161,7 @@ function disagreement({ key, sightings }: Instance): Sketch[] {
         `but ${learnerOf(one)} learned ${show(one.value)} and ${second} ${show(other.value)}.`,
       key,
       nodes: nodesOf(sides.flat()),
-      draw: () => learning(key, sides.flat()),
+      draw: () => learning(key, upToConflict(sides, startedMs)),
     },
   ];
 }
@@ -215,9 +225,9 @@ function forgetting({ key, undecided, sightings }: Instance, value: string): Ske
   ];
 }
 
-function problemsOf(instance: Instance): Sketch[] {
+function problemsOf(instance: Instance, startedMs: number | undefined): Sketch[] {
   return [
-    ...disagreement(instance),
+    ...disagreement(instance, startedMs),
     ...[...instance.sightings.keys()].flatMap((value) => [
       ...invalidity(instance, value),
       ...forgetting(instance, value),
@@ -231,10 +241,10 @@ function problemsOf(instance: Instance): Sketch[] {
  */
 export const consensus: Checker & Named<'consensus'> = {
   name: 'consensus',
-  check(history, { logs }) {
+  check(history, { logs, startedMs }) {
     const instances = instancesOf(history, logs);
     const decided = [...instances.values()].filter(({ sightings }) => sightings.size > 0);
-    const problems = decided.flatMap(problemsOf);
+    const problems = decided.flatMap((instance) => problemsOf(instance, startedMs));
     const outcome =
       problems.length === 0 ? 'each decided one proposed value and kept it' : `${problems.length} problems`;
     return examinedBy(WORDS, history, decided.length, {

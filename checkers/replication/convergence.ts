@@ -100,13 +100,26 @@ function differenceIn(asked: readonly Call[]): Flaw[] {
   const waitedNs = (call.completion?.time ?? 0) - asked[0].invoke.time;
   const isDue = call.completion?.type === 'ok' || (waitedNs >= LIMIT_NS && shown.length === asked.length);
   if (other === undefined || !isDue) return [];
-  const text = `${first[0]} has ${show(first[1])}, and ${other[0]} has ${show(other[1])}.`;
   const { key = null } = call.invoke;
   const nodes = [first[0], other[0]];
+  const text = differenceWords(last, nodes);
   const sentence =
     `${listWords(nodes)} still held different copies${key === null ? '' : ` of key ${show(key)}`} ` +
     `after ${spanWords(waitedNs)} without writes or faults.`;
   return [{ value: key, title: 'Replicas stay different', text, sentence, nodes, call }];
+}
+
+/** Names the siblings that only one of two nodes has, or else both copies. */
+function differenceWords(shown: Shown, nodes: readonly string[]): string {
+  const copies = siblingsIn(shown);
+  const names = nodes.map((node) => copies.find((copy) => copy.node === node)?.siblings.map(named) ?? []);
+  const sentences = nodes.flatMap((node, side) => {
+    const own = names[side].filter((name) => !names[1 - side].includes(name));
+    return own.length === 0 ? [] : `${node} has ${listWords(own)}, which ${nodes[1 - side]} lacks.`;
+  });
+  return (
+    sentences.join(' ') || `${nodes.map((node) => `${node} has ${show(shown.copies[node])}`).join(', and ')}.`
+  );
 }
 
 interface Copy {

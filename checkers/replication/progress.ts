@@ -69,10 +69,10 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const told = `${alone}, left alone, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
   const errors = errorWords(failed.map(({ completion }) => completion));
   const explanation =
-    `At ${seconds(from)} all faults were healed and all nodes were healthy. Then ${taken(start)}. The majority that ` +
+    `At ${seconds(from)} no fault was in force and all nodes were healthy. Then ${taken(start)}. The majority that ` +
     `was left, ${alone}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
-    `Clients tried ${listWords(stuck)} ${failed.length} times and never succeeded: ${errors}. ` +
+    `Clients tried ${listWords(stuck)} ${plural(failed.length, 'time')} and never succeeded: ${errors}. ` +
     `At ${seconds(to)} ${statuses(phase)}.`;
   const problem = {
     title: `No progress: ${told}`,

@@ -125,7 +125,7 @@ function explain({ value, offset, append, read }: Missed): Problem {
       : `has ${show(text.slice(offset, offset + value.length))} there`;
   const record = beginning(value);
   return {
-    title: `Record ${show(value)} was lost`,
+    title: `Record ${record} was lost`,
     explanation:
       `The append at operation ${append.invoke.index} put it at offset ${offset} of ` +
       `${nameOf('file', append.invoke)}. The read at operation ${read.invoke.index} began afterwards, and ${found}.`,

@@ -4,6 +4,7 @@
  * blame. Unlike `progress`, it needs nothing of a workload, and it leaves the system a generous time.
  */
 import { type Checker, type Problem, type Verdict, worst } from '../../harness/history/checker.ts';
+import type { Lane } from '../../harness/history/figure.ts';
 import { type History, isClient, pairCalls } from '../../harness/history/operation.ts';
 import {
   type Marked,
@@ -15,7 +16,7 @@ import {
   waitsIn,
 } from '../../harness/history/recovery.ts';
 import { isError } from '../../harness/history/stalls.ts';
-import { listWords, spanWords } from '../../harness/base/words.ts';
+import { listWords, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords, isClientBug } from './errors.ts';
 import { firstAndLast } from '../common/sketch.ts';
 
@@ -45,15 +46,24 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
   const what = stuck.length === 0 ? 'operation' : stuck.join(' and no ');
   const calm = faultSpans(history).length === 0 ? 'no fault was injected' : 'all faults were healed';
   const doubt = doubtOf(history, ends, stuck);
+  const wait = { from: healed, to: time };
+  const lanes: Lane[] = [
+    { name: 'nodes', marks: [{ ...wait, label: 'no fault in force', look: 'state' }] },
+    {
+      name: 'clients',
+      marks: [{ ...wait, label: `${plural(calls.length, 'attempt')}: ${errorWords(ends)}`, look: 'wrong' }],
+    },
+  ];
   const problem = {
     title: doubt === undefined ? 'The system did not recover' : `No ${what} succeeds`,
     kind: 'no recovery',
     sentence: `No ${what} succeeded for ${spanWords(time - healed)}, though ${calm}.`,
     explanation:
-      `From ${spanWords(healed)} on, no fault was in force. Clients tried ${calls.length} times: ` +
+      `From ${spanWords(healed)} on, no fault was in force. Clients tried ${plural(calls.length, 'time')}: ` +
       `${errorWords(ends)}. ${doubt ?? 'If the system needs more time, raise --recovery-limit.'}`,
     operations: firstAndLast(calls).map(({ invoke }) => invoke.index),
     window: [healed, time] as const,
+    figures: [{ shape: 'lanes', title: 'The wait for the system', lanes } as const],
   };
   return { valid: doubt === undefined ? false : 'unknown', problem };
 }

@@ -12,7 +12,7 @@ import type { TableFigure } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
-import { show } from '../../harness/history/words.ts';
+import { callWords, show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { plural } from '../../harness/base/words.ts';
 import { answered, callsOf, readsExamined, returnOf, type Answered } from '../common/elements.ts';
@@ -110,11 +110,26 @@ function balancesTable(wrong: Statement, right: Statement | undefined): TableFig
   };
 }
 
-function wrongTotal(wrong: Statement, total: number, right: readonly Statement[]): Problem {
+function overlaps({ invoke, completion }: Call, read: Answered): boolean {
+  return invoke.index < returnOf(read) && (completion?.index ?? Infinity) > read.invoke.index;
+}
+
+function wrongTotal(
+  wrong: Statement,
+  total: number,
+  right: readonly Statement[],
+  calls: readonly Call[],
+): Problem {
   const { read, total: got } = wrong;
   const before = right.findLast((each) => each.read.completion.index < read.invoke.index);
+  const during = callsOf(calls, 'transfer').filter((transfer) => overlaps(transfer, read));
+  const last =
+    during.length === 0
+      ? ''
+      : ` It may have seen half of one, such as ${callWords(during[during.length - 1])}.`;
   return {
     ...explain(`Total of ${got} instead of ${total}`, read),
+    explanation: `${plural(during.length, 'transfer')} ran during the read at operation ${read.invoke.index}.${last}`,
     ...blame(
       'wrong total',
       read,
@@ -138,10 +153,7 @@ function likelyTotal(statements: readonly Statement[], transfers: readonly Call[
   if (voters.length === 0) return 0;
   if (returnOf(voters[0].read) < (transfers.at(0)?.invoke.index ?? -1)) return voters[0].total;
   const isDisturbed = ({ read }: Statement): boolean =>
-    transfers.some(
-      ({ invoke, completion }) =>
-        invoke.index < returnOf(read) && (completion?.index ?? Infinity) > read.invoke.index,
-    );
+    transfers.some((transfer) => overlaps(transfer, read));
   // In a tie, a read during a transfer is more likely the wrong one.
   const votes = voters.map(
     (one) => voters.filter((other) => agrees(other, one.total)).length - (isDisturbed(one) ? 0.5 : 0),
@@ -163,7 +175,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
   return verdictOn(
     `${plural(statements.length, 'read')}, total ${total}${source}`,
     [
-      finding('with another total', totals, ({ statement }) => wrongTotal(statement, total, right)),
+      finding('with another total', totals, ({ statement }) => wrongTotal(statement, total, right, calls)),
       finding('without a balance', accounts('blank'), ({ read, value }) => ({
         ...explain(`No balance of account ${value}`, read),
         ...blame('missing balance', read, `found no balance in account ${value}`),

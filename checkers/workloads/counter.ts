@@ -29,6 +29,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { blame } from '../common/blame.ts';
 import { withBlankReads } from './blank-reads.ts';
+import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export interface CounterOptions {
   /** The initial sum. Default: 0. */
@@ -117,6 +118,13 @@ function amountOf({ f, value, index }: Operation): number | undefined {
   return sign * numberIn(value === null && f !== 'add' ? 1 : value, index);
 }
 
+function additionsIn(calls: readonly Call[]): Addition[] {
+  return calls.flatMap(({ invoke, completion }) => {
+    const amount = amountOf(invoke);
+    return amount === undefined ? [] : { invoke, completion, amount };
+  });
+}
+
 function outside({ value, read, least, greatest }: WrongRead): Problem {
   const expected = least === greatest ? String(least) : `between ${least} and ${greatest}`;
   return {
@@ -135,6 +143,7 @@ function judge(calls: readonly Call[], init: number): Verdict {
   const begun = new Map<Call, number>();
   const wrong: WrongRead[] = [];
   let reads = 0;
+  let lastRight: Answered | undefined;
   for (const { call, isReturn } of moments(calls)) {
     const amount = amountOf(call.invoke);
     if (amount !== undefined) {
@@ -151,11 +160,17 @@ function judge(calls: readonly Call[], init: number): Verdict {
       const [least, greatest] = bounds.since(begun.get(call) ?? 0);
       begun.delete(call);
       if (sum < least || sum > greatest) wrong.push({ value: sum, read: call, least, greatest });
+      else if (wrong.length === 0) lastRight = call;
     }
   }
+  // A tally takes a pass over all calls, and later wrong reads mostly follow from the first.
+  const explain = (one: WrongRead): Problem => ({
+    ...outside(one),
+    ...(one === wrong[0] && explainSum(tallyOf(one.read, init, additionsIn(calls)), lastRight)),
+  });
   return verdictOn(
     plural(reads, 'read'),
-    [finding('impossible', wrong, outside)],
+    [finding('impossible', wrong, explain)],
     { reads },
     readsExamined(reads),
   );

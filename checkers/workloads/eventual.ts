@@ -7,7 +7,6 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { listWords, plural } from '../../harness/base/words.ts';
-import { entriesOf } from '../common/calls.ts';
 import { blame } from '../common/blame.ts';
 import { numberIn } from './counter.ts';
 import { answered, callsOf, hasAnswer, returnOf, unexpected, type Answered } from '../common/elements.ts';
@@ -15,6 +14,7 @@ import { FinalReads } from './final-reads.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import { workloadChecker, type Rules, type WorkloadChecker } from '../common/known-functions.ts';
 import { ADDS, addsIn, membersOf, type Member } from './set-full.ts';
+import { asAddition, explainSum, tallyOf } from '../common/sums.ts';
 
 export const FINAL_READ = 'final-read';
 
@@ -138,7 +138,8 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
   const bits = isExact ? steps.reduce((sums, step) => sums | (sums << BigInt(step)), 1n) : 0n;
   const hasBit = (bit: number): boolean => Number.isInteger(bit) && ((bits >> BigInt(bit)) & 1n) === 1n;
   return {
-    words: least === greatest ? String(least) : `one of certain sums from ${least} to ${greatest}`,
+    words:
+      least === greatest ? String(least) : `a sum from ${least} to ${greatest} that the additions can give`,
     has: (sum) => sum >= least && sum <= greatest && (!isExact || hasBit(sum - least)),
   };
 }
@@ -154,10 +155,7 @@ export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, fin
     .filter(({ value }) => !sums.has(value));
   const impossible = finding('impossible', wrong, ({ read, value }) => ({
     title: `Final read of ${value} was impossible`,
-    explanation:
-      `The additions that succeeded, with any of those whose outcome is unknown, give ${sums.words}. ` +
-      `The final read at operation ${read.invoke.index} returned ${value}, though the nodes had time to converge.`,
-    operations: entriesOf([read]),
+    ...explainSum(tallyOf(read, 0, adds.map(asAddition))),
     ...blame('impossible sum', read, `returned ${value}, which is not the sum of the additions`),
     mismatch: { expected: sums.words, got: String(value) },
   }));

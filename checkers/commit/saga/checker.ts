@@ -56,7 +56,9 @@ function judge(
         operations: entriesOf([saga.call, audit]),
         kind: `saga ${kind}`,
         sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
-        culprit: saga.call.invoke.index,
+        // A saga goes on after its client gave up, and one that is half done can still end until the audit.
+        ...(flaw.call && { culprit: flaw.call.invoke.index }),
+        ...(flaw.kind === 'half done' && { window: [saga.call.invoke.time, lastTimeOf(audit)] as const }),
         ...drawSaga(saga, flaw, lines.get(saga.id)),
       }),
     ),
@@ -94,7 +96,8 @@ function wrongAmount({ at, item, opening, left, changes }: Account, text: string
   ];
   return {
     title: `Wrong amount of ${item}`,
-    explanation: text,
+    explanation:
+      'An amount must be its opening amount plus the changes in its ledger, and never be negative.',
     operations: entriesOf([audit]),
     kind: 'wrong amount',
     sentence: text,

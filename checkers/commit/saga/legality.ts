@@ -32,7 +32,7 @@ type State = 'done' | 'undone' | 'half';
 /** The kinds of flaws, each with the words that complete a sentence about the saga. */
 export const FLAWS = {
   'with a strange effect': 'has an effect that is not in its plan',
-  'with a compensated pivot': 'went back behind its pivot',
+  'with a compensated pivot': 'undid its pivot, the step that must stay done',
   'half done': 'is half done',
   'with a repeated effect': 'has a repeated effect',
   'in a wrong order': 'ran in a wrong order',
@@ -100,7 +100,7 @@ function repetition(saga: Saga, transaction: Transaction): Flaw | undefined {
   const [done, undone] = ['done', 'undone'].map((kind) => effects.filter((effect) => effect.kind === kind));
   const flaw = (wrong: readonly Effect[], words: string): Flaw => ({
     kind: 'with a repeated effect',
-    text: `Its step ${named(transaction)} ${words}.`,
+    text: `Its step ${named(transaction)} ${words}. A request that is sent again must have no effect.`,
     clause: `"${transaction.step}" ${words}`,
     wrong,
   });
@@ -155,7 +155,7 @@ function halves(saga: Saga): Flaw {
   return {
     kind: 'half done',
     text:
-      `At the end, ${listed(done)} was done, and ${listed(missing)} was not. ` +
+      `At the end, the saga had done ${listed(done)}, but not ${listed(missing)}. ` +
       'A saga must be done or compensated as a whole.',
     clause: `"${kept.step}" stayed done, but "${lacking.step}" was ${isAbsent ? 'never done' : 'compensated'}`,
     wrong: [...effectsOf(saga, kept), ...compensation],

@@ -9,9 +9,10 @@
  */
 import type { Checker } from '../../../harness/history/checker.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
-import { flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
+import { decisionWords, flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
 import { idsOf, isActiveAt, phaseAt, removalOf } from './lives.ts';
 import type { Decided, Job, Moment, Submission } from './records.ts';
+import { wrongAt } from './picture.ts';
 
 /** A change in the records, and the kind of request that makes it. */
 type Change = Omit<Decided, 'accepted'>;
@@ -58,8 +59,16 @@ function* unasked(request: string, evidence: Evidence): Generator<Flaw> {
 /** Says what is wrong with a decision, if anything is. */
 type Judge = (decision: Decided) => string | false;
 
+const PROMISES = {
+  'job-cancel': 'A cancelled job must end at once, and have no effect.',
+  'job-retry': 'A dead letter must get a new life exactly when it is sent back.',
+  'job-schedules': 'A schedule must run exactly while it is added.',
+  'job-copies': 'A late copy of a request must change nothing.',
+  'job-ids': 'An id that is in use must be refused for other fields.',
+};
+
 function controlChecker(
-  name: string,
+  name: keyof typeof PROMISES,
   functions: readonly string[],
   judgeBy: (evidence: Evidence, changes: ReadonlySet<string>) => Judge,
   more: (evidence: Evidence) => Iterable<Flaw> = () => [],
@@ -68,6 +77,7 @@ function controlChecker(
     decided.filter(({ call }) => functions.includes(call.invoke.f));
   return queueChecker({
     name,
+    promise: PROMISES[name],
     subjects: 'requests',
     count: (evidence) => own(evidence).length,
     appliesTo: (evidence) => own(evidence).length > 0,
@@ -75,12 +85,15 @@ function controlChecker(
       const changes = new Set(Array.from(changesOf(evidence), keyOf));
       const judge = judgeBy(evidence, changes);
       for (const { call, result } of own(evidence)) {
-        const { request, id, accepted } = result;
+        const { id, accepted, moment } = result;
         const wrong = !accepted && changes.has(keyOf(result)) ? 'the request took effect' : judge(result);
         if (wrong === false) continue;
-        const what = `${call.invoke.f === 'resend' ? 'a late copy of ' : ''}"${request}"`;
-        const explanation = `The queue ${accepted ? 'accepted' : 'refused'} ${what}, but ${wrong}.`;
-        yield flaw(accepted ? 'wrongly accepted' : 'wrongly refused', id, explanation, { calls: [call] });
+        const did = decisionWords({ call, result });
+        const explanation = `The queue ${did}, but ${wrong}.`;
+        yield flaw(accepted ? 'wrongly accepted' : 'wrongly refused', id, explanation, {
+          calls: [call],
+          marks: [wrongAt(moment.time, did)],
+        });
       }
       for (const request of functions) yield* unasked(request, evidence);
       yield* more(evidence);
@@ -101,7 +114,10 @@ export const jobCancel = controlChecker(
   ({ byId }) =>
     ({ id, moment, accepted }) => {
       const phase = phaseAt(moment.index, byId.get(id));
-      return (accepted ? phase !== 'cancelled' : phase === 'open') && `the job was ${phase} afterwards`;
+      return (
+        (accepted ? phase !== 'cancelled' : phase === 'open') &&
+        `the job was ${phase === 'open' ? 'still open' : phase} afterwards`
+      );
     },
   ({ jobs }) =>
     jobs
@@ -159,7 +175,7 @@ export const jobSchedules = controlChecker(
     return ({ request, id, moment, accepted }) => {
       const isActive = byId.get(id)?.some((schedule) => isActiveAt(moment.index, schedule)) === true;
       if (request === 'unschedule') return isActive && 'the schedule went on';
-      return accepted ? !isActive && 'the schedule stayed over' : 'its id always has the same fields';
+      return accepted ? !isActive && 'the schedule did not start' : 'its id always has the same fields';
     };
   },
   occurrences,

@@ -23,7 +23,9 @@ import type {
   Worked,
 } from './records.ts';
 import { examinedBy, type Vocabulary } from '../../common/vocabulary.ts';
+import { labelledCalls } from '../../common/blame.ts';
 
+const EARLIER_SHOWN = 3;
 const DECIDED = ['cancel', 'retry', 'schedule', 'unschedule', 'resend', 'reuse'];
 
 const FUNCTIONS: Omit<Vocabulary, 'what'> = {
@@ -159,7 +161,33 @@ function operationsOf({ value: id, calls = [] }: Flaw, evidence: Evidence): numb
   return [...new Set(indexes)].sort((a, b) => a - b);
 }
 
-function problemOf(found: Flaw, evidence: Evidence): Problem {
+/** For a flaw without a job. The arguments and answers of requests are too long to draw. */
+function requestsFigure(
+  { value: id, calls = [] }: Flaw,
+  evidence: Evidence,
+): Pick<Problem, 'culprit' | 'figures'> {
+  const wrong = evidence.decided.find(({ call }) => call === calls.at(-1));
+  if (wrong === undefined) return {};
+  const shown = evidence.decided
+    .filter(({ result }) => result.id === id && result.moment.index < wrong.result.moment.index)
+    .sort((a, b) => a.result.moment.index - b.result.moment.index)
+    .slice(-EARLIER_SHOWN)
+    .concat(wrong)
+    .map((decided) => [decided.call, decisionWords(decided)] as const);
+  const shift = evidence.shifts.get(id);
+  const taken = shift === undefined ? [] : [[shift, 'takes a job with this token'] as const];
+  return {
+    culprit: wrong.call.invoke.index,
+    figures: [labelledCalls(`Requests for ${quoted(id)}`, ...taken, ...shown)],
+  };
+}
+
+/** `accepted a late copy of "take"`. */
+export function decisionWords({ call, result: { request, accepted } }: Answered<Decided>): string {
+  return `${accepted ? 'accepted' : 'refused'} ${call.invoke.f === 'resend' ? 'a late copy of ' : ''}"${request}"`;
+}
+
+function problemOf(found: Flaw, evidence: Evidence, promise: string): Problem {
   const { kind, value: id, explanation, sentence = `${quoted(id)}: ${explanation}`, other } = found;
   const job = evidence.byId.get(id);
   const drawn = [job && { ...found, job }, other].filter((focus) => focus !== undefined);
@@ -169,17 +197,22 @@ function problemOf(found: Flaw, evidence: Evidence): Problem {
     .at(-1);
   return {
     title: `${quoted(id)}: ${kind}`,
-    explanation,
+    explanation: found.sentence === undefined ? promise : `${explanation} ${promise}`,
     operations: operationsOf(found, evidence),
     kind: `job ${kind}`,
     sentence,
-    ...(culprit && { culprit: culprit.invoke.index }),
-    ...(job && { figures: [jobLanes(drawn, evidence.shifts)] }),
+    // A job is lost only after the last call of its worker.
+    ...(culprit && kind !== 'lost' && { culprit: culprit.invoke.index }),
+    ...(job === undefined
+      ? requestsFigure(found, evidence)
+      : { figures: [jobLanes(drawn, evidence.shifts)] }),
   };
 }
 
 interface Rule {
   readonly name: string;
+  /** What must hold, as a sentence. */
+  readonly promise: string;
   /** What the rule is about, in the plural, and how many of these the history has. */
   readonly subjects: string;
   readonly count: (evidence: Evidence) => number;
@@ -188,7 +221,7 @@ interface Rule {
   readonly flaws: (evidence: Evidence) => Iterable<Flaw>;
 }
 
-export function queueChecker({ name, subjects, count, appliesTo, flaws }: Rule): Checker {
+export function queueChecker({ name, promise, subjects, count, appliesTo, flaws }: Rule): Checker {
   return {
     name,
     applies(history) {
@@ -204,7 +237,7 @@ export function queueChecker({ name, subjects, count, appliesTo, flaws }: Rule):
         );
       const checked = count(evidence);
       const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, some]) =>
-        finding(kind, some, (each) => problemOf(each, evidence)),
+        finding(kind, some, (each) => problemOf(each, evidence, promise)),
       );
       const verdict = verdictOn(`${formatCount(checked)} ${subjects}`, findings, { checked });
       return examinedBy({ ...FUNCTIONS, what: subjects }, history, checked, verdict);

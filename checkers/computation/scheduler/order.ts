@@ -11,6 +11,7 @@ import type { Submission } from './records.ts';
 
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
+  promise: 'A job must wait for all its dependencies, and die with any of them.',
   subjects: 'dependencies',
   // The audit may show no dependency, because the queue has forgotten those jobs.
   appliesTo: ({ jobs, accepted }) =>
@@ -50,6 +51,7 @@ export const jobDependencies = queueChecker({
 
 export const jobPriority = queueChecker({
   name: 'job-priority',
+  promise: 'A worker must get the due job with the highest priority, and the oldest among equals.',
   subjects: 'attempts',
   count: countAttempts,
   *flaws(evidence) {

@@ -8,6 +8,7 @@ import { flaw, queueChecker, quoted, requestOf, type Evidence, type Flaw } from 
 import { endOf, failuresOf, idsOf, livesOf } from './lives.ts';
 import { period } from './picture.ts';
 import type { Job, Shift, Submission } from './records.ts';
+import { lastTimeOf } from '../../common/sketch.ts';
 
 /** Compares the accepted requests with the records. */
 function* unkept(evidence: Evidence): Generator<Flaw> {
@@ -51,7 +52,8 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
 function* dropped({ jobs, byId, horizon, forgottenAt }: Evidence): Generator<Flaw> {
   for (const job of jobs) {
     const { id, spec, attempts, ended } = job;
-    if (byId.get(id) !== job) yield flaw('duplicated', id, 'The audit has two jobs with this id.');
+    if (byId.get(id) !== job)
+      yield flaw('duplicated', id, 'The audit has two jobs with this id.', { other: { job } });
     if (endOf(job) === 'open' && (forgottenAt.get(job) ?? Infinity) <= horizon.index)
       yield flaw('lost', id, `The queue forgot the job while it was ${job.state}.`);
     const last = attempts.at(-1);
@@ -89,6 +91,7 @@ function* wrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
 
 export const jobsKept = queueChecker({
   name: 'jobs-kept',
+  promise: 'The queue must keep each accepted job once, until it has ended for a valid reason.',
   subjects: 'jobs',
   count: ({ jobs }) => jobs.length,
   flaws: (evidence) => [...unkept(evidence), ...dropped(evidence)],
@@ -112,10 +115,16 @@ function* misinformed({ worked, byId }: Evidence): Generator<Flaw> {
     }
     const isRecorded = record.state === (end === 'ack' ? 'committed' : 'failed');
     if (result.accepted !== undefined && result.accepted !== isRecorded) {
-      const told = `The queue ${result.accepted ? 'accepted' : 'refused'} the "${end}" of attempt ${attempt}`;
-      yield flaw('wrongly answered', id, `${told}, but the audit shows that attempt as ${record.state}.`, {
-        wrong: [attempt],
-      });
+      const did = `${result.accepted ? 'accepted' : 'refused'} the "${end}" of attempt ${attempt}`;
+      yield flaw(
+        'wrongly answered',
+        id,
+        `The queue ${did}, but the audit shows that attempt as ${record.state}.`,
+        {
+          wrong: [attempt],
+          marks: [{ from: lastTimeOf(call), label: did, look: 'wrong' }],
+        },
+      );
     }
   }
 }
@@ -160,6 +169,7 @@ function* wrongEffect(
 
 export const jobEffects = queueChecker({
   name: 'job-effects',
+  promise: 'A job must have the effect of one attempt, and only the worker of that attempt may be told so.',
   subjects: 'jobs that were taken',
   count: ({ jobs }) => jobs.filter(({ attempts }) => attempts.length > 0).length,
   *flaws(evidence) {

@@ -64,6 +64,7 @@ function* late(evidence: Evidence): Generator<Flaw> {
 
 export const jobTiming = queueChecker({
   name: 'job-timing',
+  promise: 'No attempt may start or expire early, and no worker may be sent away while a job is due.',
   subjects: 'attempts',
   count: countAttempts,
   *flaws(evidence) {
@@ -79,6 +80,7 @@ export const jobTiming = queueChecker({
  */
 export const queueClock = queueChecker({
   name: 'queue-clock',
+  promise: 'The clock of the queue must keep time.',
   subjects: 'readings of the clock',
   count: ({ accepted, worked }) => accepted.length + worked.length,
   *flaws({ accepted, worked }) {

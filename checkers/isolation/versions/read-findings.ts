@@ -1,5 +1,5 @@
 /** Reads that no order of the transactions explains, in words. Lists and registers have most of them in common. */
-import type { Json } from '../../../harness/base/json.ts';
+import { equal, type Json } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
 import type { Transactions } from './transactions.ts';
 
@@ -55,10 +55,19 @@ export class ReadFindings {
     });
   }
 
-  incompatible(key: number, reader: number, value: Json, other: number, longest: Json): void {
+  incompatible(
+    key: number,
+    reader: number,
+    value: readonly Json[],
+    other: number,
+    longest: readonly Json[],
+  ): void {
     this.#transactions.findings.add('incompatible-order', ['read-committed'], [reader, other], () => {
       const [one, two] = [show(value), show(longest)];
-      return `T1 read ${one} from ${this.#name(key)}, and T2 read ${two}: neither continues the other`;
+      // `show` may leave out the place at which long lists differ.
+      const at = value.findIndex((element, place) => !equal(element, longest[place] ?? null));
+      const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
+      return `T1 read ${one} from ${this.#name(key)}, and T2 read ${two}: ${fork}`;
     });
   }
 

@@ -26,6 +26,8 @@ export interface Diagnosis {
   readonly mismatch?: { readonly expected: string; readonly got: string };
   /** The state that held from the end of the operation `since` until the culprit. */
   readonly inForce?: { readonly since: number; readonly words: string };
+  /** The number of updates that ran among those of `shown` and may have changed the state too. */
+  readonly hidden?: number;
   /** Up to five operations that show the failure. */
   readonly shown: readonly {
     readonly invoked: number;
@@ -62,7 +64,7 @@ interface Step {
 const SHOWN_MAX = 5;
 const STATE_MAX = 80;
 const ADDS = ['append', 'add'];
-const READS = ['read', 'get', 'r'];
+export const READS = ['read', 'get', 'r'];
 
 export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence): Diagnosis {
   const { culprit, core } = evidence;
@@ -74,16 +76,25 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
     rules.earlierState() ??
     rules.replacedValue() ??
     rules.impossibleStep();
-  const shown = [...new Set([culprit, witness, ...core.toReversed(), source])].filter(
-    (call) => call !== undefined,
-  );
+  const shown = [
+    ...new Set([
+      culprit,
+      witness,
+      ...core.toReversed(),
+      source,
+      witness === undefined ? undefined : rules.writerOf(witness),
+    ]),
+  ]
+    .filter((call) => call !== undefined)
+    .slice(0, SHOWN_MAX);
   return {
     ...words,
     culprit: { invoked: invoked[culprit], process: process[culprit] },
     ...(witness === undefined || inForce === undefined
       ? {}
       : { inForce: { since: invoked[witness], words: inForce } }),
-    shown: shown.slice(0, SHOWN_MAX).map((call) => ({
+    ...(words.kind === 'impossible answer' && { hidden: rules.updatesAmong(shown) }),
+    shown: shown.map((call) => ({
       invoked: invoked[call],
       returned: calls.hasCrashed(call) ? null : returned[call],
       text: rules.text(call),
@@ -220,11 +231,16 @@ class Rules {
   }
 
   #stale(witness: number, expected: string, got: string): Finding {
-    const verb = this.#isPure(witness) ? 'saw an older value than' : 'missed';
+    const value = this.#valueAfter(witness);
+    const finished = `${this.text(witness)}, which had finished`;
+    const seen =
+      value === undefined
+        ? `contradicts ${finished}`
+        : `missed the value ${show(value)}, which had been read`;
     return {
       kind: 'stale read',
       subject: this.#subject,
-      predicate: `${verb} ${this.text(witness)}, which had finished ${this.#earlier(witness)}`,
+      predicate: `${this.#isPure(witness) ? seen : `missed ${finished}`} ${this.#earlier(witness)}`,
       mismatch: { expected, got },
       witness,
       inForce: expected,
@@ -244,14 +260,34 @@ class Rules {
       return { ...base, predicate: `fits no order of the operations${reason && `: ${reason}`}` };
     const state = stateWords(this.#machine, last);
     const needs = this.#cell(culprit)?.needs;
+    const isSwap = needs !== undefined && !this.#isPure(culprit);
     const alone = core.length === 1 ? ', nor in any other that was possible then' : '';
     return {
       ...base,
-      predicate: `is not allowed in the state ${state}${alone}`,
-      ...(needs === undefined ? {} : { mismatch: { expected: state, got: valueWords(needs) } }),
+      predicate: `${isSwap ? 'succeeded, which ' : ''}is not allowed in the state ${state}${alone}`,
+      ...(needs === undefined || isSwap ? {} : { mismatch: { expected: state, got: valueWords(needs) } }),
       witness: order.findLast((call) => !this.#isPure(call)),
+      source: this.writerOf(culprit),
       inForce: state,
     };
+  }
+
+  /** The last call that can have written the value which this call read. */
+  writerOf(reader: number): number | undefined {
+    const needs = this.#isPure(reader) ? this.#cell(reader)?.needs : undefined;
+    if (needs === undefined) return undefined;
+    return this.#all().findLast((call) => {
+      const leaves =
+        this.#precedes(reader, call) || this.#isPure(call) ? undefined : this.#cell(call)?.leaves;
+      return leaves !== undefined && equal(leaves, needs);
+    });
+  }
+
+  /** The number of other calls that may have changed the state from the first of these calls to the culprit. */
+  updatesAmong(shown: readonly number[]): number {
+    const [first, { culprit }] = [Math.min(...shown), this.#evidence];
+    const isAmong = (call: number): boolean => !this.#precedes(call, first) && !this.#precedes(culprit, call);
+    return this.#all().filter((call) => isAmong(call) && !shown.includes(call) && !this.#isPure(call)).length;
   }
 
   text(call: number): string {
@@ -291,7 +327,7 @@ class Rules {
     const { invoked, returned, invokedAt, returnedAt } = this.#calls.columns;
     const { culprit } = this.#evidence;
     const nanos = invokedAt[culprit] - returnedAt[call];
-    return nanos > invoked[culprit] - returned[call] ? `${spanWords(nanos)} earlier` : 'before it began';
+    return nanos > invoked[culprit] - returned[call] ? `${spanWords(nanos)} earlier` : 'earlier';
   }
 
   /** What the call added, or what it read. */
@@ -321,7 +357,7 @@ class Rules {
   }
 }
 
-function elementsOf(value: Json): readonly Json[] {
+export function elementsOf(value: Json): readonly Json[] {
   if (Array.isArray(value)) return value as readonly Json[];
   return (isJsonObject(value) ? setElements(value) : undefined) ?? [];
 }

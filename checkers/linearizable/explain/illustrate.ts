@@ -15,6 +15,7 @@ import type { KeyResult } from '../result.ts';
 import type { SearchLimits } from '../search.ts';
 import { modelOfPart, type Part, type StartedModel } from '../split.ts';
 import { isFailure, Trials } from './trials.ts';
+import { plural } from '../../../harness/base/words.ts';
 
 type Order = Pick<LongestOrder, 'order' | 'stuck'>;
 
@@ -25,7 +26,7 @@ const SECOND_ALGORITHMS = ['wgl', 'stream', 'frontier'] as const;
 
 /** The diagnosis as a sentence that names the node that answered, and as a figure with a lane for each process. */
 export function pictureOf(
-  { key, diagnosis }: KeyResult,
+  { key, core, diagnosis }: KeyResult,
   history: History,
 ): Pick<Problem, 'sentence' | 'figures'> {
   if (diagnosis === undefined) return {};
@@ -34,7 +35,12 @@ export function pictureOf(
   const culprit = calls.find(({ invoke }) => invoke.index === diagnosis.culprit.invoked);
   if (culprit === undefined) return {};
   const lanes = processLanes(calls, (call) => callMark(call, call === culprit, texts.get(call.invoke.index)));
-  const title = `The operations that show it${key === null ? '' : `, on key ${show(key)}`}`;
+  const { hidden = 0 } = diagnosis;
+  const isWhole = core.every(({ invoked }) => texts.has(invoked));
+  const title =
+    `${isWhole ? 'The' : 'Some of the'} operations that show it` +
+    (key === null ? '' : `, on key ${show(key)}`) +
+    (hidden === 0 ? '' : ` (not drawn: ${plural(hidden, 'other update')} of that time)`);
   return {
     sentence: `${subjectOf(culprit, diagnosis.subject)} ${diagnosis.predicate}.`,
     figures: [{ shape: 'lanes', title, lanes: [...lanes, ...valueLane(diagnosis, calls, culprit)] }],

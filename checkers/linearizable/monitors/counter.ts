@@ -17,6 +17,7 @@ import { NEVER, type Calls } from '../calls.ts';
 import { DeadlineHeap } from '../../common/deadline-heap.ts';
 import type { Monitor, MonitorVerdict } from './monitor.ts';
 import { orderBy } from './order.ts';
+import { plural } from '../../../harness/base/words.ts';
 
 export interface CounterFunctions {
   readonly add: readonly string[];
@@ -203,7 +204,7 @@ class CounterCheck {
     const why =
       counting.adds[at] === 0
         ? `after it was read as ${this.#result(at)}`
-        : `when at least ${done} additions had been done`;
+        : `when at least ${plural(done, 'addition')} had been done`;
     const reason = `the counter reads ${this.#result(read)} ${why}`;
     return { valid: false, conflict: conflictOf(counting, counted), reason };
   }

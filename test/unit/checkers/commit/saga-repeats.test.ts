@@ -42,7 +42,7 @@ function check(
 }
 
 const why = ({ valid, problems }: Verdict): string =>
-  valid === true ? 'valid' : `${valid}: ${problems[0].explanation}`;
+  valid === true ? 'valid' : `${valid}: ${problems[0].explanation} ${problems[0].sentence}`;
 
 describe('checker of sagas, with repeats', () => {
   const between = ['t', 'u', 'v'].map((id) => ask('fail', { id }));

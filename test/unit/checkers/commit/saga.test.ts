@@ -56,8 +56,8 @@ const judge = (end: End, effects: string): Verdict => check(...request(end), ...
 
 /** What is wrong, the history, and the same one mended. */
 const STORIES: readonly (readonly [title: RegExp, why: RegExp, end: End, bad: string, good: string])[] = [
-  [/half done/, /and "e" \(at shop\) was not/, 'info', 'a b c', 'a b c e'],
-  [/half done/, /"a" \(at shop\) was done, and "b"/, 'info', 'a b -b', 'a b -b -a'],
+  [/half done/, /but not "e" \(at shop\)/, 'info', 'a b c', 'a b c e'],
+  [/half done/, /done "a" \(at shop\), but not "b"/, 'info', 'a b -b', 'a b -b -a'],
   [/half done/, /"c" .*"d" .* alternatives/, 'info', 'a b c d e', 'a b c -c d e'],
   [/repeated effect/, /"a" .* took effect 2 times/, 'info', 'a a b c e', 'a b c e'],
   [/repeated effect/, /"a" .* compensated 2 times/, 'info', 'a b -b -a -a', 'a b -b -a'],
@@ -88,10 +88,7 @@ describe('checker of sagas', () => {
   it('should reject an amount that differs from the ledger, or that was negative', () => {
     const withAmount = (left: number): Verdict =>
       check(...request('ok'), ...audit(ledger('a b c e', { a: left })));
-    assert.match(
-      withAmount(8).problems[0].explanation,
-      /a began with 10. With all changes .* it is 9, not 8/,
-    );
+    assert.match(withAmount(8).problems[0].sentence, /a began with 10. With all changes .* it is 9, not 8/);
     assert.equal(withAmount(9).valid, true);
     const sold = (opening: number): Verdict => {
       const entries = [{ kind: 'done', saga: 's', step: 'a', item: 'a', add: -1, clock: 1 }];
@@ -103,7 +100,7 @@ describe('checker of sagas', () => {
         ...audit({ [AT]: { entries, items } }),
       );
     };
-    assert.match(sold(0).problems[0].explanation, /a began with 0 and fell to -1/);
+    assert.match(sold(0).problems[0].sentence, /a began with 0 and fell to -1/);
     assert.equal(sold(1).valid, true);
   });
 

@@ -160,7 +160,7 @@ describe('watches', () => {
 
   it('should name the change in between', () => {
     const { problems } = verdict(first, set(5, 6, 2), set(7, 8, 3), watch(2, 9, change(1), change(3)));
-    assert.equal(problems[0]?.title, 'A watch of the node of "a" missed the first change');
+    assert.equal(problems[0]?.title, 'A watch of the node of key "a" missed the first change');
     assert.match(problems[0].explanation, /version 2 \(zxid 25\) came in between/);
     assert.deepEqual(problems[0].operations, [3, 4, 2, 7]);
   });

@@ -144,7 +144,7 @@ describe('linearizable', () => {
     assert.equal(problem?.title, 'Key 7 is not linearizable');
     assert.match(
       problem.explanation,
-      /These \d operations are impossible even without all others: the value 1 was there both before/,
+      /2 of the 4 operations shown are impossible together, .* The value 1 was there both before/,
     );
     assert.match(problem.explanation, /^Process 2's read → 1 \(index 7–8\) is not allowed in the state 2\./);
     assert.match(

@@ -59,7 +59,7 @@ describe('result of a check', () => {
       const explained = (key: KeyResult): string => problemsOf(resultOf(key))[0]?.explanation ?? '';
       assert.match(
         explained({ ...wrong(1, size), ...note }),
-        /impossible even .*\. Some of them may be unnecessary\./,
+        /impossible together.*\. Some of them may be unnecessary\./,
       );
       assert.doesNotMatch(explained(wrong(1, size)), /unnecessary/);
     }

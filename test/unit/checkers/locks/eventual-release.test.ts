@@ -105,7 +105,7 @@ describe('eventual release', () => {
 
   it('should report the duration and the outcome', () => {
     const [problem] = verdict(vain(0, 6000)).problems;
-    assert.equal(problem?.title, 'No client got the lock of "a" for 5.99 s');
+    assert.equal(problem?.title, 'No client got the lock of key "a" for 5.99 s');
     assert.match(problem.explanation, /12 attempts .* without success/);
   });
 });

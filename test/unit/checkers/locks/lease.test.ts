@@ -92,7 +92,7 @@ describe('leases', () => {
     assert.deepEqual(details, { grants: 2, overlaps: 1 });
     assert.equal(problems[0]?.title, 'Processes 0 and 1 held the lease at once');
     assert.deepEqual(problems[0].operations, [0, 1, 2, 3]);
-    assert.deepEqual(problems[0].window, [30, 100]);
+    assert.deepEqual(problems[0].window, [10, 30]);
     assert.match(problems[0].explanation, /^For 0\.000 ms, two processes held the lease: /);
     const after = await judge(first, call(100, 130, 1, 'acquire'));
     assert.deepEqual([after.valid, after.problems], [true, []]);

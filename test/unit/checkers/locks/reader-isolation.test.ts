@@ -57,7 +57,7 @@ describe('isolation of readers', () => {
     const { problems } = verdict(acquire(0, 1), update(20, 30, 2, 4), examine(10, 90, 1, 3, 4));
     assert.equal(
       problems[0]?.title,
-      'A client wrote to the resource of "a" while process 1 held the lock as a reader',
+      'A client wrote to the resource of key "a" while process 1 held the lock as a reader',
     );
     assert.match(
       problems[0].explanation,

@@ -17,7 +17,9 @@ describe('load balance', () => {
     // The bound for 3 requests at 3 backends is 1.5, rounded up.
     const log = [backends('a b c'), assigned('1', 'a'), assigned('2', 'b'), assigned('3', 'a')];
     assert.deepEqual(titles(...log), []);
-    assert.deepEqual(titles(...log, assigned('4', 'a')), ['a was overloaded: 3 requests, and 2 are allowed']);
+    assert.deepEqual(titles(...log, assigned('4', 'a')), [
+      'a was overloaded: 3 requests, and the bound is 2',
+    ]);
     assert.deepEqual(titles(...log, ended('1', 'a'), assigned('4', 'a')), []);
   });
 
@@ -29,7 +31,7 @@ describe('load balance', () => {
 
   it('should reject a backend that leaves with requests in progress', () => {
     const busy = [backends('a b'), assigned('1', 'a')];
-    assert.deepEqual(titles(...busy, backends('b')), ['a left with requests in progress: 1']);
+    assert.deepEqual(titles(...busy, backends('b')), ['a left with 1 request in progress']);
     assert.deepEqual(titles(...busy, backends('a b', 'b'), ended('1', 'a'), backends('b')), []);
   });
 

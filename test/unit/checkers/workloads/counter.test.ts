@@ -57,17 +57,22 @@ describe('counter', () => {
 
   it('should name the read, its operations and the possible sums', () => {
     const { problems } = judged(counter(), ...added('ok', 2), ...added('info', 2), ...read(1));
-    assert.deepEqual(problems, [
-      {
-        title: 'Read of 1 was impossible',
-        kind: 'impossible sum',
-        sentence: 'Read by process 1 returned 1, but the counter was between 2 and 4 at that time.',
-        culprit: 4,
-        mismatch: { expected: 'between 2 and 4', got: '1' },
-        explanation: 'While the read ran (operations 4 to 5), the sum was at least 2 and at most 4.',
-        operations: [4, 5],
-      },
-    ]);
+    assert.deepEqual(
+      problems.map(({ figures: _, ...words }) => words),
+      [
+        {
+          title: 'Read of 1 was impossible',
+          kind: 'impossible sum',
+          sentence: 'Read by process 1 returned 1, but the counter was between 2 and 4 at that time.',
+          culprit: 4,
+          mismatch: { expected: 'between 2 and 4', got: '1' },
+          explanation:
+            'The counter began at 0. Then 1 operation added 2, and 1 operation may have added 0 to 2. ' +
+            'But the read at operation 4 returned 1.',
+          operations: [0, 1, 4, 5],
+        },
+      ],
+    );
     assert.throws(() => valid(...read('1')), { name: 'UsageError', message: /operation 1: .* not in "1"/ });
   });
 

@@ -34,7 +34,7 @@ const CASES = [
     ],
     read(1),
     read(3),
-    'stale read: Read by process 9 saw an older value than read → 3, which had finished 1 µs earlier.',
+    'stale read: Read by process 9 missed the value 3, which had been read 1 µs earlier.',
   ],
   [
     'register',
@@ -134,7 +134,7 @@ describe('diagnosis of a history without an order', () => {
       'register',
       stale.map((entry) => ({ ...entry, time: entry.index })),
     );
-    assert.match(sentence, /had finished before it began\.$/);
+    assert.match(sentence, /had finished earlier\.$/);
   });
 
   it('should ask another algorithm than the one that gave the verdict', async () => {

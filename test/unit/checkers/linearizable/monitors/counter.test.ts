@@ -46,7 +46,7 @@ describe('the monitor of a counter', () => {
   }
 
   it('should refuse a read that misses an addition before it', () => {
-    requireConflict(check(7, add(), read(7)), [0, 1], /reads 7 when at least 1 additions had been done/);
+    requireConflict(check(7, add(), read(7)), [0, 1], /reads 7 when at least 1 addition had been done/);
     requireOrder(check(7, add(), read(8)), [0, 1]);
   });
 

@@ -1,0 +1,149 @@
+/**
+ * Explains a wrong read of a counter so that a reader can add it up. The sum starts at an earlier read or at the
+ * initial value. Every addition that can count since then is in the figure, by itself or in a total.
+ *
+ * A history cannot tell which addition counted twice. But requests are sent again when their answer is late, so the
+ * likely ones were slow or got no answer, and ran after the last right read.
+ */
+import { listWords, plural, spanWords } from '../../harness/base/words.ts';
+import type { Problem } from '../../harness/history/checker.ts';
+import { callMark, processLanes, type Lane, type Mark } from '../../harness/history/figure.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { operationWords } from '../../harness/history/words.ts';
+import { entriesOf } from './calls.ts';
+import { returnOf, type Answered } from './elements.ts';
+import { lastTimeOf } from './sketch.ts';
+
+const NAMED_MAX = 3;
+/** An addition is slow if it took this many times longer than the median. */
+const SLOW_FACTOR = 5;
+
+export interface Addition extends Call {
+  readonly amount: number;
+}
+
+/** For a call whose argument is its amount. */
+export function asAddition({ invoke, completion }: Call): Addition {
+  return { invoke, completion, amount: Number(invoke.value) };
+}
+
+/** The sums that a read may return, and the additions that lead to them. */
+export interface Tally {
+  readonly read: Answered;
+  readonly start: Answered | number;
+  readonly certain: readonly Addition[];
+  readonly possible: readonly Addition[];
+  readonly failed: readonly Addition[];
+  readonly least: number;
+  readonly most: number;
+}
+
+const totalOf = (adds: readonly Addition[]): number => adds.reduce((sum, { amount }) => sum + amount, 0);
+const valueOf = (read: Answered | number): number =>
+  typeof read === 'number' ? read : Number(read.completion.value);
+const lengthOf = (call: Call): number => lastTimeOf(call) - call.invoke.time;
+
+/** The least and the most that some of these additions add. */
+const rangeOf = (adds: readonly Addition[]): number[] =>
+  [-1, 1].map((sign) => totalOf(adds.filter(({ amount }) => sign * amount > 0)));
+
+const didAdd = (adds: readonly Addition[]): string => `added ${totalOf(adds)}`;
+const mayAdd = (adds: readonly Addition[]): string => `may have added ${rangeOf(adds).join(' to ')}`;
+
+/** @param start a read that ended before `read` began, or the initial value */
+export function tallyOf(read: Answered, start: Answered | number, adds: readonly Addition[]): Tally {
+  const [from, settled] = typeof start === 'number' ? [-1, -1] : [start.invoke.index, returnOf(start)];
+  const open = adds.filter((add) => returnOf(add) > from && add.invoke.index < returnOf(read));
+  const {
+    certain = [],
+    possible = [],
+    failed = [],
+  } = Object.groupBy(open, (add) => {
+    if (add.completion?.type === 'fail') return 'failed';
+    return add.invoke.index > settled && returnOf(add) < read.invoke.index ? 'certain' : 'possible';
+  });
+  const sum = valueOf(start) + totalOf(certain);
+  const [least, most] = rangeOf(possible).map((change) => sum + change);
+  return { read, start, certain, possible, failed, least, most };
+}
+
+/** The bound that the read breaks, such as `at most 41`. */
+export function brokenBound({ read, least, most }: Tally): string | undefined {
+  if (valueOf(read) > most) return `at most ${most}`;
+  return valueOf(read) < least ? `at least ${least}` : undefined;
+}
+
+/** The additions that best explain a sum that is too high, the likeliest first. */
+function suspectsOf({ certain, possible, failed }: Tally, lastRight: Answered | undefined): Addition[] {
+  const lengths = new Float64Array(certain.map(lengthOf)).sort();
+  const slow = SLOW_FACTOR * (lengths.at((lengths.length - 1) >> 1) ?? 0);
+  const isRecent = (add: Addition): boolean =>
+    (add.completion?.index ?? Infinity) > (lastRight?.invoke.index ?? -1);
+  const isTroubled = (add: Addition): boolean => returnOf(add) === Infinity || lengthOf(add) > slow;
+  const [sent, refused] = [[...certain, ...possible], failed].map((adds) =>
+    adds
+      .filter((add) => add.amount > 0 && (isRecent(add) || isTroubled(add)))
+      .sort((a, b) => lengthOf(b) - lengthOf(a)),
+  );
+  const [recent, troubled] = [sent.filter(isRecent), sent.filter(isTroubled)];
+  const likely = troubled.filter(isRecent);
+  const others = new Set([...refused.filter(isRecent).slice(0, 1), ...troubled.slice(0, 1), ...recent]);
+  return (likely.length > 0 ? likely : [...others]).slice(0, NAMED_MAX);
+}
+
+function suspectWords(add: Addition): string {
+  const { invoke, completion } = add;
+  const how = completion?.type === 'fail' ? 'failed, so it must not count at all' : 'got no answer';
+  const course = completion?.type === 'ok' ? `took ${spanWords(lengthOf(add))}` : how;
+  return `${operationWords(invoke.f, invoke.value, null)} at operation ${invoke.index} (${course})`;
+}
+
+/** One bar for the certain additions that are not drawn, and one for the possible ones. */
+function otherLane({ read, certain, possible }: Tally, named: readonly Addition[]): Lane[] {
+  const bar = (adds: readonly Addition[], words: (rest: readonly Addition[]) => string): Mark[] => {
+    const rest = adds.filter((add) => !named.includes(add));
+    if (rest.length === 0) return [];
+    const to = Math.min(
+      read.completion.time,
+      rest.reduce((last, add) => Math.max(last, lastTimeOf(add)), 0),
+    );
+    const label = `${plural(rest.length, 'operation')} ${words(rest)}`;
+    return [{ from: rest[0].invoke.time, to, label, look: 'state' }];
+  };
+  const marks = [...bar(certain, didAdd), ...bar(possible, mayAdd)];
+  return marks.length === 0 ? [] : [{ name: 'others', marks }];
+}
+
+/** @param lastRight the last read before the wrong one that was not too high */
+export function explainSum(
+  tally: Tally,
+  lastRight?: Answered,
+): Pick<Problem, 'explanation' | 'operations' | 'figures'> {
+  const { read, start, certain, possible, most } = tally;
+  const suspects = valueOf(read) > most ? suspectsOf(tally, lastRight) : [];
+  const named = suspects.length > 0 ? suspects : certain.slice(-NAMED_MAX);
+  const calls = [...(typeof start === 'number' ? [] : [start]), ...named, read];
+  const lanes = processLanes(calls, (call) => {
+    const doubt = call.completion?.type === 'fail' ? ' (counted?)' : ' (counted twice?)';
+    const mark = callMark(call, call === read);
+    return suspects.some((add) => add === call) ? { ...mark, label: mark.label + doubt } : mark;
+  });
+  const origin =
+    typeof start === 'number'
+      ? `The counter began at ${start}`
+      : `An earlier read returned ${valueOf(start)}`;
+  const changes = [
+    ...(certain.length === 0 ? [] : [`${plural(certain.length, 'operation')} ${didAdd(certain)}`]),
+    ...(possible.length === 0 ? [] : [`${plural(possible.length, 'operation')} ${mayAdd(possible)}`]),
+  ];
+  const title = `${origin}. Then ${changes.join(', and ') || 'nothing was added'}.`;
+  const twice =
+    suspects.length === 0
+      ? ''
+      : ` What may have counted once too often: ${listWords(suspects.map(suspectWords))}.`;
+  return {
+    explanation: `${title} But the read at operation ${read.invoke.index} returned ${valueOf(read)}.${twice}`,
+    operations: entriesOf(calls),
+    figures: [{ shape: 'lanes', title, lanes: [...otherLane(tally, named), ...lanes] }],
+  };
+}
