@@ -20,6 +20,7 @@ import { isJsonObject, type Json, type JsonObject } from '../../harness/base/jso
 import { listWords, plural } from '../../harness/base/words.ts';
 import { firstProblems, undecided as noVerdict } from '../common/findings.ts';
 import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
+import { lastTimeOf } from '../common/sketch.ts';
 
 type Decision = 'commit' | 'abort';
 
@@ -145,7 +146,7 @@ interface Violation extends Pick<Problem, 'title' | 'kind' | 'sentence' | 'opera
   readonly blamed: readonly Blamed[];
 }
 
-type Found = Violation & { readonly transaction: Transaction };
+type Found = Violation & Pick<Problem, 'window'> & { readonly transaction: Transaction };
 
 function problemOf({ rule, blamed, transaction, ...words }: Found, grids: CommitmentGrids): Problem {
   const story = transaction.events
@@ -187,7 +188,7 @@ function disagreement(transaction: Transaction): Violation | undefined {
     title: `AC1: ${and(committed)} committed transaction ${id}, and ${and(aborted)} aborted it`,
     rule: 'All processes must reach the same decision.',
     kind: 'committed and aborted',
-    sentence: `${listWords(committed)} committed transaction ${id}, but ${listWords(aborted)} aborted it.`,
+    sentence: `${committed[0]} committed transaction ${id}, but ${aborted[0]} aborted it.`,
     blamed: [
       [aborted[0], 'aborted'],
       [committed[0], 'committed'],
@@ -268,6 +269,7 @@ function undecided(history: History, transactions: readonly Transaction[]): Foun
       blamed: [[node, 'prepared']],
       transaction: transactions.find((one) => one.id === id) ?? new Transaction(id),
       operations: [last.invoke.index],
+      window: [last.invoke.time, lastTimeOf(last)],
     })),
   );
 }

@@ -10,6 +10,7 @@ import { callMark, type Lane, type Mark } from '../../harness/history/figure.ts'
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
+import { figuresUntil } from '../common/sketch.ts';
 
 type State = 'began' | 'prepared' | 'voted no' | 'committed' | 'aborted' | 'forgot its vote';
 
@@ -83,16 +84,19 @@ export class CommitmentGrids {
         marks.push({ from: { logged: commit.time }, label: 'no vote', look: 'wrong' });
       return { name: coordinators.includes(node) ? `${node}, coordinator` : node, node, marks };
     });
+    // A participant that stays prepared is wrong only at the end.
+    const timeOf = ([node, state]: Blamed): number => {
+      const entered = state === 'no vote' ? commit : byNode.get(node)?.find((one) => one.state === state);
+      return entered === undefined || state === 'prepared' ? Infinity : entered.time;
+    };
     const calls = this.#onlyCallWith(began?.steps);
     return {
       nodes,
-      figures: [
-        {
-          shape: 'lanes',
-          title: `Transaction ${id} at each node`,
-          lanes: [...calls.map(clientLane), ...lanes],
-        },
-      ],
+      figures: figuresUntil(Math.max(...blamed.map(timeOf)), {
+        shape: 'lanes',
+        title: `Transaction ${id} at each node`,
+        lanes: [...calls.map(clientLane), ...lanes],
+      }),
       ...(calls.length === 0 ? {} : { operations: entriesOf(calls) }),
     };
   }

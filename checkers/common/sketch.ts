@@ -3,7 +3,7 @@
  * count all violations, and draw only the ones that they report.
  */
 import type { Problem } from '../../harness/history/checker.ts';
-import type { Figure, Lane } from '../../harness/history/figure.ts';
+import type { Figure, Lane, LanesFigure, Mark } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { labelledCalls } from './blame.ts';
 import { firstProblems } from './findings.ts';
@@ -35,6 +35,23 @@ export function sketchCalls(
       return { ...figure, lanes: [...states, ...figure.lanes] };
     },
   };
+}
+
+/**
+ * The figure up to a time in the logs, and then the whole figure if it has more. Reports take the end of the first
+ * figure for the moment of the violation, and blame no fault that began later.
+ */
+export function figuresUntil(logged: number, whole: LanesFigure): LanesFigure[] {
+  const isLater = (moment: Mark['to']): boolean => typeof moment === 'object' && moment.logged > logged;
+  if (!whole.lanes.some(({ marks }) => marks.some(({ from, to }) => isLater(from) || isLater(to))))
+    return [whole];
+  const lanes = whole.lanes.flatMap((lane) => {
+    const marks = lane.marks
+      .filter(({ from }) => !isLater(from))
+      .map((mark): Mark => (isLater(mark.to) ? { ...mark, to: 'open' } : mark));
+    return marks.length === 0 && lane.marks.length > 0 ? [] : { ...lane, marks };
+  });
+  return [{ ...whole, title: `${whole.title}, up to the violation`, lanes }, whole];
 }
 
 /** The time of the call's completion, or of its invocation if it has none. */

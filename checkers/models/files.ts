@@ -5,6 +5,7 @@
  * The model shares no code with the target `dfs`, so that a mistake in its rules cannot hide in both.
  */
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
+import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
@@ -57,6 +58,15 @@ const refusalIn = (result: Json | undefined): Json | undefined =>
   isJsonObject(result) ? result.refused : undefined;
 const looks = ({ f }: ModelOperation): boolean => f === 'read' || f === 'list';
 
+/** Leaves out what the model does not judge, such as the chunks that a write returns. */
+function describe(operation: ModelOperation): string {
+  const { f, argument, result } = operation;
+  const { path, text, moves } = argument as Partial<Argument>;
+  const asked = `${f} ${path ?? show(moves)}${text === undefined ? '' : ` ${show(text)}`}`;
+  const tells = looks(operation) || result === undefined || refusalIn(result) !== undefined;
+  return tells ? `${asked} → ${show(result)}` : asked;
+}
+
 export const files = defineModel<Files>({
   name: 'files',
   summary: 'files in folders, which are written once, renamed and removed',
@@ -79,4 +89,9 @@ export const files = defineModel<Files>({
     return result === undefined || equal(result, shown(state, f, argument)) ? state : undefined;
   },
   pure: (operation) => looks(operation) || refusalIn(operation.result) !== undefined,
+  describe,
+  describeState: (state) =>
+    `{${Object.entries(state)
+      .map(([path, { text }]) => `${path}: ${show(text)}`)
+      .join(', ')}}`,
 });

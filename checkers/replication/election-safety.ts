@@ -16,6 +16,7 @@ import type { Checker, LogEntry, Problem } from '../../harness/history/checker.t
 import { weighed } from '../../harness/history/examined.ts';
 import type { Lane, Mark } from '../../harness/history/figure.ts';
 import { listWords } from '../../harness/base/words.ts';
+import { figuresUntil } from '../common/sketch.ts';
 
 const EVENT = 'became-leader';
 /** Events by which a leader steps down. */
@@ -91,15 +92,17 @@ function lanesOf(leaders: readonly TermEvent[], votes: readonly TermEvent[]): La
 function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = []): Problem {
   const [{ term, service }] = leaders;
   const which = `term ${canonical(term)}${typeof service === 'string' ? ` of ${service}` : ''}`;
-  const told = [...leaders]
-    .sort((a, b) => a.time - b.time)
-    .map(({ node, time }) => `${node} at ${new Date(time).toISOString()}`)
-    .join(', ');
+  const inOrder = leaders.toSorted((a, b) => a.time - b.time);
+  const told = inOrder.map(({ node, time }) => `${node} at ${new Date(time).toISOString()}`).join(', ');
   const nodes = [...new Set(leaders.map(({ node }) => node))].sort();
   const title =
     nodes.length === 1
       ? `${nodes[0]} was elected ${leaders.length} times in ${which}`
-      : `${nodes.length} leaders in ${which}: ${nodes.join(' and ')}`;
+      : `${nodes.length} leaders in ${which}: ${listWords(nodes)}`;
+  const pair = inOrder
+    .slice(0, 2)
+    .map(({ node }) => node)
+    .sort();
   const lanes = lanesOf(leaders, votes);
   return {
     title,
@@ -108,11 +111,11 @@ function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = 
       'votes of a majority, and a node has one vote in a term. So some node voted twice, or forgot its term and vote.',
     kind: 'two elections in one term',
     sentence:
-      nodes.length === 1
-        ? `${title}, so it had forgotten that term in between.`
-        : `${listWords(nodes)} were each elected in ${which}, which may have only one leader.`,
+      pair[0] === pair[1]
+        ? `${pair[0]} was elected twice in ${which}, so it had forgotten that term in between.`
+        : `${listWords(pair)} were each elected in ${which}, which may have only one leader.`,
     nodes: lanes.map(({ name }) => name),
-    figures: [{ shape: 'lanes', title: `Who led ${which}`, lanes }],
+    figures: figuresUntil(inOrder[1].time, { shape: 'lanes', title: `Who led ${which}`, lanes }),
   };
 }
 

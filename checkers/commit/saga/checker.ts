@@ -56,8 +56,7 @@ function judge(
         operations: entriesOf([saga.call, audit]),
         kind: `saga ${kind}`,
         sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
-        // A saga goes on after its client gave up, and one that is half done can still end until the audit.
-        ...(flaw.call && { culprit: flaw.call.invoke.index }),
+        // The request is no culprit, because a saga can go on after it. One that is half done has until the audit.
         ...(flaw.kind === 'half done' && { window: [saga.call.invoke.time, lastTimeOf(audit)] as const }),
         ...drawSaga(saga, flaw, lines.get(saga.id)),
       }),

@@ -5,6 +5,8 @@ import { durability } from '../../../checkers/durability/checker.ts';
 import { isolation } from '../../../checkers/isolation/checker.ts';
 import { linearizable } from '../../../checkers/linearizable/index.ts';
 import { mutualExclusion } from '../../../checkers/locks/mutual-exclusion.ts';
+import { files } from '../../../checkers/models/files.ts';
+import { electionSafety } from '../../../checkers/replication/election-safety.ts';
 import { counter } from '../../../checkers/workloads/counter.ts';
 import { mismatchWords } from '../../../harness/history/checker.ts';
 import { callsAt } from '../../../harness/history/operation.ts';
@@ -56,6 +58,15 @@ describe('evidence against a value', () => {
     const { explanation, operations } = await problemIn(linearizable('kv'), entries);
     assert.match(explanation, / 2 of the 4 operations shown are impossible together/);
     assert.equal(callsAt(operations, entries).length, 4);
+  });
+
+  it('should name files by path and text', async () => {
+    const write = alone(1, 'write', { path: '/b', text: 'x', length: 1 }, { chunks: [7] });
+    const { figures } = await problemIn(
+      linearizable(files),
+      onKey(write, alone(1, 'read', { path: '/b' }, 'y')),
+    );
+    assert.deepEqual(drawn(figures[0]), ['process 1 | write /b "x" | !read /b → "y"', 'value | {/b: "x"}']);
   });
 
   it('should name the place at which two lists part', async () => {
@@ -133,6 +144,18 @@ describe('evidence against two holders', () => {
 });
 
 describe('evidence from logs', () => {
+  it('should end with the second election of a term, and draw the rest apart', async () => {
+    const leads = (time) => [
+      { event: 'became-leader', time, term: 1 },
+      { event: 'applied', time: 900 },
+    ];
+    const { figures } = await problemIn(electionSafety, [], { n1: leads(50), n2: leads(10), n3: leads(20) });
+    assert.deepEqual(
+      figures.map((figure) => Math.max(...momentsIn(figure).map(({ logged }) => logged))),
+      [20, 900],
+    );
+  });
+
   it('should have the time of an early commit, and say its sentence once', async () => {
     const logs = { n3: [{ event: 'committed-while-uncertain', time: 70, transaction: 1 }] };
     const { figures, sentence, explanation } = await problemIn(

@@ -85,6 +85,11 @@ describe('checker of sagas', () => {
     });
   }
 
+  it('should end the time of a saga that is half done at the audit, and not at its request', () => {
+    const [{ culprit, window }] = judge('info', 'a b c').problems;
+    assert.deepEqual({ culprit, window }, { culprit: undefined, window: [0, 3000] });
+  });
+
   it('should reject an amount that differs from the ledger, or that was negative', () => {
     const withAmount = (left: number): Verdict =>
       check(...request('ok'), ...audit(ledger('a b c e', { a: left })));
