@@ -82,7 +82,7 @@ describe('progress', () => {
     );
     assert.match(
       problem.explanation,
-      /tried write 2 times and never succeeded: "no leader in term \d" \(2\)/,
+      /tried write 2 times and never succeeded: "no leader in term \d" \(1, and 1 with other numbers\)/,
     );
     assert.match(
       problem.explanation,
