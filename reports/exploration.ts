@@ -82,7 +82,7 @@ export interface FoundFailure {
   /** The sentence with which its report begins. */
   readonly sentence?: string;
   /** The line of code at which it showed. */
-  readonly place?: CodePlace;
+  readonly place?: CodePlace | undefined;
   readonly seed: string;
   /** Number of runs until the search found it. */
   readonly after: number;

@@ -47,7 +47,7 @@ const KINDS = [
     target: 'sharded-kv',
     variant: 'no-freeze',
     nemesis: 'partition',
-    view: /sends a copy.*takes over.*lost.*stale.*duplicated/i,
+    view: /sends the shard.*takes over.*lost.*stale.*duplicated/i,
   },
   { target: 'mapreduce', variant: 'both-commit', nemesis: 'pause', view: /✗.*attempt.*committed/ },
 ];
