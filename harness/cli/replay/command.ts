@@ -2,7 +2,7 @@
  * `splitbrain replay`: does an earlier run again. The simulator repeats it byte for byte. In containers or processes,
  * the same operations and faults come at the same times, and the question is how often the violation shows.
  */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { UsageError } from '../../base/errors.ts';
 import { wholeNumber } from '../common/options.ts';
 import type { Replay, ReplayOptions } from './runs.ts';
@@ -12,6 +12,9 @@ const EXAMPLES = `
 Examples:
   splitbrain replay store/latest                    repeat the newest run, and compare its history with the recorded one
   splitbrain replay repro.json --trace              write every message to trace.jsonl, and a diagram to report.html
+  splitbrain replay store/latest --debug            wait for Chrome or VS Code, and stop where the bug became certain
+  splitbrain replay store/latest --break-at 17      stop where a node handles the operation with the index 17
+  splitbrain replay repro.json --break-at n3@1.25s  stop at the first thing that n3 does from this time on
   splitbrain replay repro.json --times 100          count how often it fails: in the simulator always, or never
   splitbrain replay repro.json --runtime docker     the same operations and faults in containers, five times
 
@@ -40,6 +43,21 @@ export function replayCommand(): Command {
       '--verify-determinism',
       'first run it twice; if the runs differ, name the first difference and exit with 254',
     )
+    .addOption(
+      debugOption('--debug', "wait for a debugger, and stop in the node's code; writes no run directory"),
+    )
+    .addOption(
+      debugOption(
+        '--break-at <point>',
+        "debug, and stop at a time (1.25s, n3@1.25s) or at an operation's index (17, n3@17)",
+      ),
+    )
+    .addOption(
+      debugOption(
+        '--debug-port <port>',
+        'debug on this port of 127.0.0.1; 0 takes a free one (default: 9229)',
+      ),
+    )
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print a JSON object a line for each run directory')
     .addHelpText('after', EXAMPLES)
@@ -48,7 +66,15 @@ export function replayCommand(): Command {
     });
 }
 
+function debugOption(flags: string, description: string): Option {
+  return new Option(flags, description)
+    .implies({ debug: true })
+    .conflicts(['times', 'trace', 'verifyDeterminism', 'json']);
+}
+
 async function replay(path: string, options: ReplayOptions): Promise<number> {
+  // First, because the imports below load built-in targets.
+  if (options.debug === true) (await import('./debug/sources.ts')).mapTargetsToSources();
   const { runtimeFor } = await import('../common/registry.ts');
   const { testbedFor } = await import('../../api/testbed.ts');
   const { readEarlier, usualRuntime } = await import('../../explore/replay.ts');
@@ -62,8 +88,9 @@ async function replay(path: string, options: ReplayOptions): Promise<number> {
   });
   const simulated = runtime.name === 'sim';
   const times = asked ?? (simulated ? 1 : TIMES_REAL);
-  if (!simulated) refuseOptions(options);
+  if (!simulated) refuseOptions(options, target.system !== undefined);
   for (const note of earlier.notes) process.stderr.write(`note: ${note}\n`);
+  if (options.debug === true) return (await import('./debug/debug.ts')).debug(earlier, testbed, options);
   const { interruptibly, reapLeftovers, requireRuntime } = await import('../common/cluster-steps.ts');
   const { replayElsewhere, replaySimulated } = await import('./runs.ts');
   const observer = terminalObserver(options.json === true);
@@ -76,10 +103,19 @@ async function replay(path: string, options: ReplayOptions): Promise<number> {
   });
 }
 
-function refuseOptions({ runtime, trace, verifyDeterminism }: ReplayOptions): void {
-  const option = trace === true ? '--trace' : verifyDeterminism === true ? '--verify-determinism' : undefined;
+function refuseOptions(options: ReplayOptions, isOutside: boolean): void {
+  const { runtime, trace, verifyDeterminism, breakAt, debug } = options;
+  const given = {
+    '--trace': trace,
+    '--verify-determinism': verifyDeterminism,
+    '--break-at': breakAt,
+    '--debug': debug,
+  };
+  const option = Object.entries(given).find(([, value]) => value !== undefined)?.[0];
   if (option === undefined) return;
-  const remedy =
-    runtime === undefined ? 'an outside system cannot run there' : `leave out --runtime ${runtime}`;
+  const change = runtime === undefined ? 'add --runtime sim' : `leave out --runtime ${runtime}`;
+  const remedy = isOutside
+    ? `an outside system cannot run there, so leave out ${option} and read the nodes' logs in the report`
+    : change;
   throw new UsageError(`${option} works only in the simulator; ${remedy}`);
 }

@@ -43,6 +43,9 @@ export interface ReplayOptions {
   readonly times?: string;
   readonly trace?: boolean;
   readonly verifyDeterminism?: boolean;
+  readonly debug?: boolean;
+  readonly breakAt?: string;
+  readonly debugPort?: string;
   readonly out: string;
   readonly json?: boolean;
 }
@@ -225,7 +228,7 @@ function write(
   }).finally(() => watch.observer.end());
 }
 
-function sayLabelled(label: string, lines: readonly string[]): void {
+export function sayLabelled(label: string, lines: readonly string[]): void {
   for (const [place, line] of lines.entries()) say((place === 0 ? label : '').padEnd(LABEL_WIDTH) + line);
 }
 

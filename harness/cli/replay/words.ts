@@ -40,6 +40,24 @@ export function comparisonWords(
   ];
 }
 
+/** Tells whether the run under a debugger was the same as the one without, and came to its stop. */
+export function debuggedWords(comparison: Comparison, isReached: boolean): string[] {
+  const missed = isReached ? [] : ['The run did not stop at the chosen point.'];
+  if (comparison.same)
+    return [
+      `the same history as without a debugger, byte for byte: ${plural(comparison.entries, 'entry', 'entries')}`,
+      ...missed,
+    ];
+  return [
+    `NOT the same history as without a debugger, from entry ${comparison.entry} on:`,
+    `  without: ${shown(comparison.before)}`,
+    `  with:    ${shown(comparison.now)}`,
+    'So this run has no verdict. An expression in the debugger changed a node,',
+    'or the target is not deterministic: --verify-determinism tells.',
+    ...missed,
+  ];
+}
+
 function shown(line: string | undefined): string {
   if (line === undefined) return 'nothing, it ended before';
   return line.length <= LINE_MAX ? line : `${line.slice(0, LINE_MAX - 1)}…`;

@@ -5,6 +5,7 @@
 import { copyOf, FunctionRunner } from '../../node/function-runner.ts';
 import type { FunctionOutcome, NodeFunction, NodeFunctions } from '../../node/program.ts';
 import { runUnwatched } from './guard/blame.ts';
+import { supervisor } from './guard/supervisor.ts';
 
 /** Processor time of a call, and of each of its steps. */
 const COST_MS = { call: 2, step: 0.01 };
@@ -21,7 +22,8 @@ export function simulatedFunctions(
     run(name, given, deadlineMs) {
       const input = copyOf(given);
       const call = (settle: (outcome: FunctionOutcome) => void): void => {
-        const run = (): FunctionOutcome => runner.run({ name, input, deadlineMs });
+        const within = (ms: number): FunctionOutcome => runner.run({ name, input, deadlineMs: ms });
+        const run = (): FunctionOutcome => supervisor?.call(deadlineMs, within) ?? within(deadlineMs);
         const outcome = deadlineMs === Infinity ? run() : runUnwatched(run);
         const cpuMs = outcome.kind === 'timed-out' ? deadlineMs : COST_MS.call + COST_MS.step * steps[0];
         spend(cpuMs, () => settle(outcome));

@@ -34,6 +34,7 @@ import type { Reply } from '../../cluster/cluster.ts';
 import type { DiskAnswer, SimDisk } from './disk.ts';
 import type { Subject } from './event-queue.ts';
 import { simulatedFunctions } from './functions.ts';
+import { supervisor, type TurnCause } from './guard/supervisor.ts';
 import type { Parcel } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { drawMs, type SimSettings } from './options.ts';
@@ -113,7 +114,8 @@ export class Incarnation {
   /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
   async start(program: NodeProgram, functions: NodeProgram['functions']): Promise<void> {
     const { moments } = this.#plan;
-    const running = await startProgram(program, moments.watch(this.#context(functions)));
+    const context = moments.watch(this.#context(functions));
+    const running = await this.#turn({ what: 'start' }, startProgram, program, context);
     moments.started(running);
     this.#running = running;
     this.#router.started(running);
@@ -137,7 +139,18 @@ export class Incarnation {
 
   deliver(from: NodeId, parcel: Parcel): void {
     if ('probe' in parcel) this.#heard.remember(parcel.probe, from);
-    else this.#receive?.(from, parcel.message, parcel.bytes);
+    else if (supervisor === undefined) this.#receive?.(from, parcel.message, parcel.bytes);
+    else if (this.#receive !== undefined) {
+      const { message, bytes } = parcel;
+      this.#turn({ what: 'message', from, message }, this.#receive, from, message, bytes);
+    }
+  }
+
+  /** Calls the program. On hot paths, check `supervisor` first, because describing the cause costs time. */
+  #turn<Given extends unknown[], T>(cause: TurnCause, code: (...given: Given) => T, ...given: Given): T {
+    return supervisor === undefined
+      ? code(...given)
+      : supervisor.turn(this.#plan, cause, () => code(...given));
   }
 
   /** Answers a client's request. Never rejects. */
@@ -146,7 +159,11 @@ export class Incarnation {
       const handler = this.#router.find(NEEDS_ESCAPES.test(path) ? encodeURI(path) : path);
       if (textBytesAtMost(body) > REQUEST_BYTES_MAX && textBytes(body) > REQUEST_BYTES_MAX)
         throw new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`);
-      return { kind: 'answer', body: encoded(path, handler, await handler(body), received) };
+      const answer =
+        supervisor === undefined || this.#router.isOwn(path)
+          ? handler(body)
+          : this.#turn({ what: 'request', path, body }, handler, body);
+      return { kind: 'answer', body: encoded(path, handler, await answer, received) };
     } catch (error) {
       return this.#failure(path, error);
     }
@@ -245,7 +262,8 @@ export class Incarnation {
     const fire = (): void => {
       if (!wanted) return;
       if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
-      run();
+      if (supervisor === undefined) run();
+      else this.#turn({ what: 'timer' }, run);
     };
     const due = (): void => {
       if (!this.#ended) this.#plan.perform('timer', fire);
@@ -286,7 +304,11 @@ export class Incarnation {
     return new Promise((resolve, reject) => {
       if (!this.#mayAct()) return;
       ask((error, bytes) => {
-        this.#plan.perform('io', () => (error === undefined ? resolve(bytes) : reject(error)));
+        const settle = (): void => (error === undefined ? resolve(bytes) : reject(error));
+        this.#plan.perform(
+          'io',
+          supervisor === undefined ? settle : () => this.#turn({ what: 'disk' }, settle),
+        );
       });
     });
   }

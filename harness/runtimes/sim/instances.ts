@@ -102,6 +102,8 @@ async function topLevelOf(nodeModule: string): Promise<TopLevel | undefined> {
     banner: { js: `export default async (${GIVE}, require) => {` },
     footer: { js: '};' },
     keepNames: true,
+    // Chrome's debugger does not read the original files.
+    sourcesContent: true,
     outfile: `${file}.js`,
     plugins: [leavingOutside(isShared)],
   });

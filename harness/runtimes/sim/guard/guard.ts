@@ -12,6 +12,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { UsageError } from '../../../base/errors.ts';
 import { culpritNow, type Culprit } from './blame.ts';
 import { forbidden, type Forbidden } from './forbidden.ts';
+import { supervisor } from './supervisor.ts';
 import { callerIn, isOfHarness, isOfNode, isOfPackage, placeName, stackHere } from '../../../base/stack.ts';
 
 /** A property that is replaced while simulations run. */
@@ -119,6 +120,7 @@ function guardedFunction(thing: Forbidden): unknown {
 function refuseNow(thing: Forbidden): void {
   const culprit = culpritNow();
   if (culprit === undefined && loads.size === 0) return;
+  if (supervisor?.isInteractive === true) return;
   const stack = stackHere().filter(({ file }) => file !== import.meta.filename);
   const caller = callerIn(stack);
   // Node.js itself makes the call for something allowed: writing to the console, loading a module, showing an

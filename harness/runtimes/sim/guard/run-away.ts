@@ -71,6 +71,17 @@ export function limitEvents(ms: number): void {
   limitMs[0] = ms;
 }
 
+/** Does the work without a limit. A debugger uses processor time in the middle of an event. */
+export async function withoutEventLimit<T>(work: () => Promise<T>): Promise<T> {
+  const before = limitMs[0];
+  limitEvents(2 ** 31 - 1);
+  try {
+    return await work();
+  } finally {
+    limitEvents(before);
+  }
+}
+
 /** Starts the watching thread, once per process. */
 export function watchForRunAways(): void {
   // The watcher can stop only the main thread.
