@@ -81,7 +81,8 @@ function waitForDebugger(asked: number): void {
     `· waiting for a debugger on ${host}; Ctrl-C ends the command\n` +
       `    Chrome:  open chrome://inspect, ${configure}and click "inspect"\n` +
       '    VS Code: start this configuration of launch.json:\n' +
-      `             { "name": "splitbrain", "type": "node", "request": "attach", "port": ${port} }\n`,
+      `             { "name": "splitbrain", "type": "node", "request": "attach", "port": ${port},\n` +
+      '               "resolveSourceMapLocations": null }\n',
   );
   inspector.waitForDebugger();
 }

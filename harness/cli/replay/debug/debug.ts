@@ -3,13 +3,14 @@
  * line of the chosen turn, and the third runs under the user's debugger. So a point that is never reached is refused
  * before anyone attaches, and the last run needs no limits that a pause could exceed.
  *
- * All runs stay in memory. `store/latest` thus keeps its meaning between two attempts, and Ctrl-C leaves nothing behind.
+ * All runs stay in memory. So `store/latest` is the same at the next attempt, and Ctrl-C leaves nothing behind.
  */
 import inspector from 'node:inspector';
 import { join } from 'node:path';
 import { verdictWords } from '../../../../reports/words.ts';
-import { EXIT } from '../../../base/errors.ts';
+import { EXIT, UsageError } from '../../../base/errors.ts';
 import { fromHere } from '../../../base/shell.ts';
+import { isOfPackage } from '../../../base/stack.ts';
 import { printable } from '../../../base/words.ts';
 import { CHECK_MS, decisive } from '../../../explore/evaluate/evaluate.ts';
 import { RUN_AWAY } from '../../../explore/evaluate/pool.ts';
@@ -47,7 +48,12 @@ export async function debug(named: Earlier, testbed: Testbed, options: ReplayOpt
     say('closing the inspector that is open already, because the first runs must not be paused');
     inspector.close();
   }
-  if (named.failure?.kind === RUN_AWAY && point === undefined) return debugEndless(named, testbed, port);
+  if (named.failure?.kind === RUN_AWAY) {
+    if (point === undefined) return debugEndless(named, testbed, port);
+    throw new UsageError(
+      '--break-at needs a run that ends, and a node of this one never gives way; use --debug',
+    );
+  }
   const earlier = point === undefined ? await smallOf(named, testbed) : named;
   say('running it without a debugger, to find the place');
   const rehearsal = await rehearse(earlier.scenario, testbed);
@@ -117,6 +123,10 @@ async function stopOf(choices: readonly Choice[], rehearsal: Rehearsal, testbed:
     const { turn, place } = stop;
     say(`the debugger will stop ${why}`);
     say(`at ${timeWords(turn.time)}, ${turn.node} ${turn.does}: ${fromHere(place.file)}:${place.line}`);
+    if (isOfPackage(place))
+      say(
+        'Chrome ignores this file until you turn off the rule for node_modules under Settings, "Ignore list"',
+      );
     return stop;
   }
   throw neverReached('no code of the program runs from then on; name an earlier one');

@@ -8,7 +8,7 @@ import type { Debugger } from 'node:inspector';
 import { runInThisContext } from 'node:vm';
 import { HarnessError } from '../../../base/errors.ts';
 import { moduleBeside } from '../../../base/module-url.ts';
-import { sourceOf, type CodePlace } from '../../../base/stack.ts';
+import { sourceOf, type StackFrame } from '../../../base/stack.ts';
 import { startThread } from '../../../base/threads/thread.ts';
 import { simulate } from '../../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../../explore/testbed.ts';
@@ -21,7 +21,7 @@ import type { FirstFrame, StepPlan } from './stepper-main.ts';
 export interface Stop {
   readonly turn: Turn;
   readonly location: Debugger.Location;
-  readonly place: Pick<CodePlace, 'file' | 'line'>;
+  readonly place: Pick<StackFrame, 'file' | 'line'>;
 }
 
 /** The stop in the first of these turns that runs code of the program. */
@@ -32,15 +32,20 @@ export async function firstLine(
 ): Promise<Stop | undefined> {
   const [inTurn, found] = [sharedFlag(), sharedFlag()];
   const over = new AbortController();
-  let [number, tried] = [0, 0];
+  let [number, passed] = [0, 0];
+  let turn = turns[0];
   const stepping: Supervisor = {
     isInteractive: false,
     call: asRehearsed(timeouts),
     turn({ world }, _cause, begin) {
-      if (over.signal.aborted || number++ !== turns.at(tried)?.number) return begin();
+      if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
+      passed++;
+      // One event can end several disk operations. The stepping covers all of them.
+      if (Atomics.load(inTurn, 0) === 1) return begin();
+      turn = turns[passed - 1];
       world.whenSettled(() => {
         Atomics.store(inTurn, 0, 0);
-        if (++tried === turns.length || Atomics.load(found, 0) === 1) over.abort();
+        if (passed === turns.length || Atomics.load(found, 0) === 1) over.abort();
       });
       Atomics.store(inTurn, 0, 1);
       runInThisContext('debugger', { filename: '' });
@@ -51,9 +56,7 @@ export async function firstLine(
   const frame = await withStepper(plan, () =>
     supervised(stepping, () => simulate(run.scenario, testbed, { signal: over.signal })),
   );
-  return (
-    frame && { turn: turns[tried - 1], location: frame.location, place: sourceOf(frame.file, frame.location) }
-  );
+  return frame && { turn, location: frame.location, place: sourceOf(frame.file, frame.location) };
 }
 
 function sharedFlag(): Int32Array {

@@ -63,7 +63,9 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
   };
   const replies: number[] = [];
   const journal: SimJournal = {
-    event: ({ kind, time }) => void (kind === EVENT.reply && replies.push(time)),
+    event({ kind, time }) {
+      if (kind === EVENT.reply) replies.push(time);
+    },
   };
   const marked = withClients(scenario, testbed, (factory) => marking(factory, requests));
   const run = await supervised(recording, () => simulate(scenario, marked, { journal }));

@@ -15,7 +15,7 @@ const END_MS = 10_000;
 /** Maximum debugger steps to get the main thread into the program's code. */
 const STEPS_MAX = 100;
 
-const { pulse, limitMs, ended } = insideThread<WatchPlan>().data;
+const { pulse, limitMs, suspensions, ended } = insideThread<WatchPlan>().data;
 
 let beat = 0;
 /** Processor time when the current value of the pulse was first seen. */
@@ -25,7 +25,7 @@ let stopping: NodeJS.Timeout | undefined;
 
 setInterval(() => {
   const now = Atomics.load(pulse, 0);
-  if (now !== beat || now % 2 === 0) {
+  if (now !== beat || now % 2 === 0 || Atomics.load(suspensions, 0) > 0) {
     beat = now;
     since = processorMs();
   } else if (stopping === undefined && processorMs() - since >= Atomics.load(limitMs, 0)) {

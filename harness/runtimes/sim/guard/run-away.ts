@@ -41,6 +41,8 @@ export interface WatchPlan {
   readonly pulse: Int32Array;
   /** Processor time that one event may take, in the first element. */
   readonly limitMs: Int32Array;
+  /** The limit applies only while the first element is 0. */
+  readonly suspensions: Int32Array;
   /** Property of `globalThis` that the watcher calls in the main thread, with the stack. */
   readonly ended: string;
 }
@@ -51,6 +53,7 @@ const ENDED = 'splitbrain: a node did not give way';
 const STDERR = 2;
 
 const limitMs = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)).fill(LIMIT_MS);
+const suspensions = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
 let isWatched = false;
 let report = ({ summary, stack }: RunAway): void => {
@@ -73,12 +76,11 @@ export function limitEvents(ms: number): void {
 
 /** Does the work without a limit. A debugger uses processor time in the middle of an event. */
 export async function withoutEventLimit<T>(work: () => Promise<T>): Promise<T> {
-  const before = limitMs[0];
-  limitEvents(2 ** 31 - 1);
+  Atomics.add(suspensions, 0, 1);
   try {
     return await work();
   } finally {
-    limitEvents(before);
+    Atomics.sub(suspensions, 0, 1);
   }
 }
 
@@ -88,7 +90,7 @@ export function watchForRunAways(): void {
   if (isWatched || !isMainThread) return;
   isWatched = true;
   Object.assign(globalThis, { [ENDED]: ended });
-  const plan: WatchPlan = { pulse, limitMs, ended: ENDED };
+  const plan: WatchPlan = { pulse, limitMs, suspensions, ended: ENDED };
   startThread(moduleBeside(import.meta.url, './run-away-watcher'), {
     data: plan,
     isUnwatched: true,

@@ -4,13 +4,18 @@
  */
 import type { Json, JsonObject } from '../../../base/json.ts';
 import type { FunctionOutcome, NodeId } from '../../../node/program.ts';
-import type { World } from '../world.ts';
 
 /** Why a program gets a turn. */
 export type TurnCause =
   | { readonly what: 'start' | 'timer' | 'disk' }
   | { readonly what: 'message'; readonly from: NodeId; readonly message: Json }
   | { readonly what: 'request'; readonly path: string; readonly body: JsonObject };
+
+interface SupervisedNode {
+  readonly id: NodeId;
+  /** See world.ts. */
+  readonly world: { readonly now: number; whenSettled(run: () => void): void };
+}
 
 export interface Supervisor {
   /** Whether a person may evaluate code in the middle of a turn. The guard cannot tell that code from a node's. */
@@ -19,7 +24,7 @@ export interface Supervisor {
    * Must call `run` at once, which begins a turn of this node. A timer or a disk operation may belong to a probe, and
    * its turn then runs no code of the program.
    */
-  turn<T>(node: { readonly id: NodeId; readonly world: World }, cause: TurnCause, run: () => T): T;
+  turn<T>(node: SupervisedNode, cause: TurnCause, run: () => T): T;
   /** Gives the outcome of a call of one of the program's `functions`. */
   call(deadlineMs: number, run: (deadlineMs: number) => FunctionOutcome): FunctionOutcome;
 }
