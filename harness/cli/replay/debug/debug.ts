@@ -124,9 +124,7 @@ async function stopOf(choices: readonly Choice[], rehearsal: Rehearsal, testbed:
     say(`the debugger will stop ${why}`);
     say(`at ${timeWords(turn.time)}, ${turn.node} ${turn.does}: ${fromHere(place.file)}:${place.line}`);
     if (isOfPackage(place))
-      say(
-        'Chrome ignores this file until you turn off the rule for node_modules under Settings, "Ignore list"',
-      );
+      say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;
   }
   throw neverReached('no code of the program runs from then on; name an earlier one');
