@@ -1,16 +1,22 @@
 /**
- * The cause of a problem: the node that answered, and the faults that were in force. A fault at the same time is a
- * suspect and no proof. Only shrinking shows that a fault is needed, so only its result is worded that way.
+ * The faults behind a problem. Only an experiment makes a fault a cause: the run passes without it. All others are
+ * merely the faults at the time.
  */
 import { PROGRESS } from '../harness/history/progress.ts';
 import { capitalized, listWords, plural } from '../harness/base/words.ts';
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
-import type { FaultRecord } from '../harness/store/results.ts';
+import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
 import { effectOf } from './fault-effect.ts';
 import type { Period, Scene } from './scene.ts';
 
 const SUSPECTS_MAX = 2;
+const NEEDS_MAX = 4;
+const STOPS = new Map([
+  ['killed', 'kill'],
+  ['paused', 'pause'],
+  ['without power', 'power loss'],
+]);
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
@@ -38,7 +44,11 @@ export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunReco
 }
 
 /** A few short sentences. Empty if the problem has no time. */
-export function causeWords(scene: Scene, suspects: readonly FaultRecord[], { results }: RunRecord): string[] {
+export function suspectWords(
+  scene: Scene,
+  suspects: readonly FaultRecord[],
+  { results }: RunRecord,
+): string[] {
   const { period, culprit, nodes } = scene;
   if (period === undefined) return [];
   const answering = culprit?.completion?.type === 'ok' ? nodeOf(culprit) : undefined;
@@ -54,6 +64,48 @@ export function causeWords(scene: Scene, suspects: readonly FaultRecord[], { res
     ...suspects.map((fault) => faultSentence(fault, nodes)),
     ...(more === 0 ? [] : [`${plural(more, 'more fault')} ${more === 1 ? 'was' : 'were'} in force.`]),
   ];
+}
+
+/** The faults that the small run needs. Undefined unless experiments have proved each of them. */
+export function needsWords({ needs, faults, certain }: Diagnosis): string[] | undefined {
+  if (needs === undefined) return undefined;
+  if (needs.length === 0) return ['It fails without any fault.'];
+  const sentences = needs.slice(0, NEEDS_MAX).flatMap((need) => {
+    if ('words' in need) return `It needs ${need.words}.`;
+    const fault = faults.at(need.fault);
+    return fault === undefined
+      ? []
+      : neededSentence(fault, need.between, certain ? [certain.event.node] : []);
+  });
+  return [
+    ...sentences,
+    ...(needs.length > NEEDS_MAX ? [`It needs ${plural(needs.length - NEEDS_MAX, 'more fault')}.`] : []),
+    `Without ${needs.length === 1 ? 'that' : 'any one of these'}, the check finds nothing.`,
+  ];
+}
+
+function neededSentence(
+  fault: FaultRecord,
+  between: readonly string[] | undefined,
+  concerned: readonly string[],
+): string {
+  const { family, nodes, start, confirmed } = fault;
+  const noun = STOPS.get(effectOf(fault).state ?? '');
+  const when = between === undefined ? '' : `, between its ${between.join(' and its ')}`;
+  if (noun !== undefined && confirmed)
+    return `It needs the ${noun} of ${listWords(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
+  const what =
+    family === PROGRESS ? 'the test of progress' : family === 'partition' ? 'a partition' : 'a fault';
+  const clause = faultClause(fault, concerned).replace(/^The /, 'the ');
+  return `It needs ${what} ${spanOf(fault)}: ${clause}${when}${doubtWords(fault)}.`;
+}
+
+function doubtWords({ confirmed }: FaultRecord): string {
+  return confirmed ? '' : ', but no probe confirmed that';
+}
+
+function spanOf({ start, end }: FaultRecord): string {
+  return end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
 }
 
 /** Says which faults the failure needs, according to shrinking. */
@@ -99,11 +151,10 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
 }
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
-  const { start, end, confirmed } = fault;
   const clause = faultClause(fault, concerned) + (effectOf(fault).state === 'killed' ? ' and down' : '');
-  const when = end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
+  const when = spanOf(fault);
   const told = clause === fault.description ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
-  return `${told}${confirmed ? '' : ', but no probe confirmed that'}.`;
+  return `${told}${doubtWords(fault)}.`;
 }
 
 function periodWords(period: Period): string {

@@ -5,7 +5,15 @@
 import type { Validity } from '../harness/history/checker.ts';
 import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import { formatDuration } from '../harness/base/time.ts';
-import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
+import {
+  debugLines,
+  headLines,
+  labelled,
+  roomIn,
+  wrap,
+  wrapCommand,
+  type TerminalOptions,
+} from './terminal.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import { type AssertionCount, assertionWords } from '../harness/explore/coverage/tally.ts';
 import { type CoverageReport, assertionLines, coverageLines } from './coverage.ts';
@@ -83,6 +91,10 @@ export interface FoundFailure {
   readonly sentence?: string;
   /** The line of code at which it showed. */
   readonly place?: CodePlace | undefined;
+  /** The sentence about the event at which it became certain. */
+  readonly certain?: string;
+  /** The path of its repro, if the simulator can replay that. */
+  readonly repro?: string;
   readonly seed: string;
   /** Number of runs until the search found it. */
   readonly after: number;
@@ -153,6 +165,7 @@ export function explorationSummary(
       foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
     ),
     ...labelled('', moreLines(report.found.length - shown.length)),
+    ...shown.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
     ...(shown.length === 0 ? nextLines(report, room) : []),
   ];
   // The code and what was drawn get the spare lines, in equal shares. The first failures get the odd ones.
@@ -270,13 +283,15 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
   const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
   const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
-  const drawnMax = spare - code.length;
+  const certain = wrap(found.certain ?? '', room, isOnly && spare - code.length > 2 ? 2 : 0);
+  const drawnMax = spare - code.length - certain.length;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
     ...labelled('Code', code),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled('Shrunk', shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason)),
     ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
+    ...labelled('Certain', certain),
     ...labelled(
       'Drawn',
       drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [],

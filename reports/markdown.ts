@@ -3,27 +3,30 @@
  * can make no link, image or heading there.
  */
 import { printable, printableLines } from '../harness/base/words.ts';
-import type { Problem } from '../harness/history/checker.ts';
 import { placeLines } from '../harness/history/code-place.ts';
 import { sentenceOf } from '../harness/history/problem-kind.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
-import { brokenClaim, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from './story.ts';
 import {
-  claimsInOrder,
-  claimWords,
-  cut,
-  placedProblem,
-  seconds,
-  setupWords,
-  targetWords,
-  verdictWords,
-} from './words.ts';
+  brokenClaim,
+  causeTitle,
+  certainOf,
+  isDebuggable,
+  placedOf,
+  problemGroups,
+  reasonsToBelieve,
+  repeatOf,
+  storyOf,
+  type Story,
+} from './story.ts';
+import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
 import { withSystemKeys } from './system-keys.ts';
 
 const ROWS_MAX = 8;
 /** Length limit for each escaped text, because CI servers refuse a summary of more than a megabyte. */
 const TEXT_MAX = 1000;
+const DEBUG =
+  '`npx splitbrain replay <run> --debug` stops a debugger in it, and `--trace` draws every message.';
 
 export const markdown: Reporter = {
   name: 'markdown',
@@ -48,7 +51,7 @@ function render(record: RunRecord): string {
   const blocks = [
     `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
     escaped(results.valid === false && story !== undefined ? brokenClaim(record) : results.summary),
-    ...(story === undefined ? [] : storyBlocks(story, placedProblem(results))),
+    ...(story === undefined ? [] : storyBlocks(story)),
     paragraph(
       'Other problems',
       others.slice(0, ROWS_MAX).map(({ problems }) => sentenceOf(problems[0])),
@@ -60,14 +63,14 @@ function render(record: RunRecord): string {
     table(['Verdict', 'Claim', 'Note'], claims),
     paragraph('Repeat it', [`${setupWords(plan)}.`, ...caveats]),
     codeBlock(command),
+    isDebuggable(record) ? DEBUG : '',
   ];
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
 }
 
-function storyBlocks(
-  { sentence, mismatch, problem, scene, cause, also }: Story,
-  placed: Problem | undefined,
-): string[] {
+function storyBlocks(story: Story): string[] {
+  const { sentence, mismatch, problem, scene, cause, also } = story;
+  const placed = placedOf(story);
   const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
     const { invoke, completion } = call;
     const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
@@ -79,7 +82,7 @@ function storyBlocks(
     table(['Operation', 'Key', 'Node', 'Began', 'Ended'], rows),
     placed === undefined || placed === problem ? '' : escaped(sentenceOf(placed)),
     placed === undefined ? '' : codeBlock(placeLines(placed.place, TEXT_MAX, ROWS_MAX).join('\n')),
-    paragraph('Cause', cause),
+    paragraph(causeTitle(story), [...cause, ...certainOf(story)]),
     also === undefined ? '' : `${also}.`,
   ];
 }

@@ -37,7 +37,7 @@ export function sceneOf(problem: Problem, run: Run): Scene {
   const figures = problem.figures ?? drawn(calls, culprit);
   const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
   // A figure may extend past the wrong answer, but later events cannot have caused that answer.
-  const end = Math.max(culprit?.completion?.time ?? Infinity, ...window);
+  const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);
   const times = moments.map((moment) => Math.min(end, timeOf(moment, run)));
   const keys = new Set(calls.map(({ invoke }) => canonical(invoke.key ?? null)));
   const answering = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(

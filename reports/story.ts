@@ -8,11 +8,12 @@ import { countOf, kindOf, sentenceOf } from '../harness/history/problem-kind.ts'
 import { listWords, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
-import { brokenWords, type FaultRecord, type RunResults } from '../harness/store/results.ts';
-import { causeWords, shrunkWords, suspectsOf } from './cause.ts';
+import { brokenWords, type Diagnosis, type FaultRecord, type RunResults } from '../harness/store/results.ts';
+import { needsWords, shrunkWords, suspectWords, suspectsOf } from './cause.ts';
+import { certainWords } from './certain.ts';
 import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
 import { sceneOf, type Scene } from './scene.ts';
-import { isDecisive, problemsOf } from './words.ts';
+import { isDecisive, placedProblem, problemsOf } from './words.ts';
 
 /** Equal problems of one check. The first stands for all. */
 export interface ProblemGroup {
@@ -34,6 +35,12 @@ export interface Story {
   readonly mismatch: string | undefined;
   readonly suspects: readonly FaultRecord[];
   readonly cause: readonly string[];
+  /** Whether experiments have proved the cause. If not, it only lists the faults at the time. */
+  readonly isProved: boolean;
+  /** The run that the problem and its scene belong to. */
+  readonly run: RunRecord;
+  /** Present if that is the small run. */
+  readonly diagnosis?: Diagnosis;
   /** `Also seen on 4 other keys`. */
   readonly also: string | undefined;
 }
@@ -66,9 +73,46 @@ export function storyOf(record: RunRecord): Story | undefined {
   const group = problemGroups(results).find(({ decides, valid }) => decides && valid === results.valid);
   if (group === undefined) return undefined;
   const story = groupStory(group, record);
-  return repro?.shrunk === undefined
-    ? story
-    : { ...story, cause: [...story.cause, shrunkWords(repro.shrunk)] };
+  // Shrinking in the simulator may find another failure than that of a real run.
+  if (results.valid === false && results.diagnosis?.checker === group.foundBy)
+    return smallStory(results.diagnosis, story);
+  if (repro?.shrunk === undefined) return story;
+  const { finished, faults } = repro.shrunk;
+  const isProved = finished || faults.length === 0;
+  const cause = [...story.cause.slice(0, isProved ? 1 : undefined), shrunkWords(repro.shrunk)];
+  return { ...story, cause, isProved, ...(faults.length === 0 && { suspects: [] }) };
+}
+
+function smallStory(diagnosis: Diagnosis, { group, also, run: whole }: Story): Story {
+  const { problem, history, faults, startedMs, concurrency, operations, nodes } = diagnosis;
+  const plan = { ...whole.plan, concurrency };
+  const run = { plan, results: { ...whole.results, faults, startedMs }, history, logs: {} };
+  const story = groupStory({ ...group, problems: [problem] }, run);
+  const needs = needsWords(diagnosis);
+  const where = plan.runtime === 'sim' ? '' : ' in the simulator';
+  const size = `Shrunk${where} to ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.`;
+  const proved = needs && { isProved: true, suspects: faults };
+  return { ...story, ...proved, group, also, diagnosis, cause: [size, ...(needs ?? story.cause)] };
+}
+
+export function causeTitle({ isProved }: Story): string {
+  return isProved ? 'Cause' : 'Faults at the time';
+}
+
+/** The sentence about the event at which the failure became certain, if that is known. */
+export function certainOf(story: Story | undefined): string[] {
+  const certain = story?.diagnosis?.certain;
+  return certain === undefined ? [] : [certainWords(certain)];
+}
+
+/** The problem whose line of code goes with the story: its own, or else another one of the run. */
+export function placedOf({ problem, run }: Story): Problem | undefined {
+  return problem.place === undefined ? placedProblem(run.results) : problem;
+}
+
+/** Whether `replay --debug` and `--trace` apply: the run failed, and its nodes can be simulated. */
+export function isDebuggable({ plan, results }: Pick<RunRecord, 'plan' | 'results'>): boolean {
+  return results.valid === false && (plan.runtime === 'sim' || results.canSimulate === true);
 }
 
 export function groupStory(group: ProblemGroup, record: RunRecord): Story {
@@ -82,7 +126,9 @@ export function groupStory(group: ProblemGroup, record: RunRecord): Story {
     sentence: sentenceOf(problem),
     mismatch: mismatchWords(problem),
     suspects,
-    cause: causeWords(scene, suspects, record),
+    cause: suspectWords(scene, suspects, record),
+    isProved: false,
+    run: record,
     also: alsoWords(scene, group, record),
   };
 }

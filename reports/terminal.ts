@@ -11,8 +11,18 @@ import type { RunRecord } from '../harness/store/reporter.ts';
 import type { RunResults } from '../harness/store/results.ts';
 import { isJsonObject } from '../harness/base/json.ts';
 import { formatDuration } from '../harness/base/time.ts';
+import { fromHere, quoted } from '../harness/base/shell.ts';
+import { changeWords } from './certain.ts';
 import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
-import { brokenClaim, groupStory, problemGroups, storyOf } from './story.ts';
+import {
+  brokenClaim,
+  certainOf,
+  groupStory,
+  isDebuggable,
+  placedOf,
+  problemGroups,
+  storyOf,
+} from './story.ts';
 import { formatCount, plural, printable, printableLines } from '../harness/base/words.ts';
 import {
   claimsInOrder,
@@ -20,7 +30,6 @@ import {
   cut,
   faultsByFamily,
   outcomeWords,
-  placedProblem,
   setupWords,
   stoppedWords,
   targetWords,
@@ -76,6 +85,8 @@ const SHORTENED_FIRST = [
   'Note',
   'Crash',
   'Code',
+  'At the time',
+  'Certain',
   'Cause',
   '',
   'NOT CLAIMED',
@@ -123,6 +134,8 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   const failure = hasFailed ? story : undefined;
   // The sentence about a broken invariant has its name and its time already.
   const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
+  const lead = failure?.diagnosis === undefined ? '' : 'In the whole run: ';
+  const certain = failure?.diagnosis?.certain;
   const run = `${targetWords(plan)}: ${setupWords(plan)}`;
   const head = headLines(
     results.valid,
@@ -131,10 +144,12 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   );
   const parts: Part[] = [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
-    codePart(placedProblem(results), failure?.problem, room),
-    text('Cause', failure?.cause.join(' ') ?? '', 6, 1),
+    codePart(failure && placedOf(failure), failure?.problem, room),
+    text('Cause', failure?.isProved === true ? failure.cause.join(' ') : '', 6, 1),
+    text('At the time', failure?.isProved === false ? failure.cause.join(' ') : '', 6, 1),
+    text('Certain', [...certainOf(failure), certain && changeWords(certain)].join(' '), 4, 2),
     text('Crash', hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(record) : '', 3, 1),
-    { label: 'Problem', lines: (most) => problemLines(record, room, most), size: [6, 1] },
+    { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
     text('Run', failure === undefined ? '' : run, 2, 0),
     {
       label: 'Claims',
@@ -156,9 +171,17 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
       'Report',
       options.directory === undefined ? [] : [`${printable(options.directory)}/report.html`],
     ),
+    ...(options.directory !== undefined && isDebuggable(record)
+      ? debugLines(fromHere(options.directory))
+      : []),
     ...labelled('Repeat', wrapCommand(plan.command, room)),
   ];
   return [...head, ...fitted(parts, SCREEN_LINES - head.length - foot.length), ...foot].join('\n');
+}
+
+/** The command that stops a debugger in the run at this path. */
+export function debugLines(path: string): string[] {
+  return labelled('Debug', [`npx splitbrain replay ${printable(quoted(path))} --debug  # or --trace`]);
 }
 
 /** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */
@@ -269,13 +292,13 @@ function faultWords(results: RunResults): string {
 }
 
 /** The first problem, even if it does not count for the verdict. */
-function problemLines(record: RunRecord, room: number, linesMax: number): string[] {
+function problemLines(record: RunRecord, lead: string, room: number, linesMax: number): string[] {
   const group = problemGroups(record.results).at(0);
   if (group === undefined) return [];
   const { problem, also } = groupStory(group, record);
   const unpromised = record.results.valid === true && group.valid === false ? 'Breaks no promise: ' : '';
   const head = wrap(
-    `${unpromised}${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
+    `${lead}${unpromised}${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
     room,
     linesMax > 2 ? 2 : 1,
   );

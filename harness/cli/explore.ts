@@ -190,6 +190,11 @@ async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promi
     ...(await keepUnjudged(exploration, context)),
   };
   journal?.close(report);
+  // The failures of a shard are annotated when the shards are merged.
+  if (journal === undefined && report.found.length > 0) {
+    const { annotate } = await import('./common/annotations.ts');
+    annotate(report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })));
+  }
   if (options.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
   else
     process.stdout.write(`${explorationSummary(report, { colour: useColour(), width: terminalWidth() })}\n`);

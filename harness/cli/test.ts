@@ -31,7 +31,7 @@ Examples:
   splitbrain test raft --variant no-dedup --test-count 5        a broken Raft, five seeds, to see it caught
   splitbrain test ./my-target.ts --runtime process --seed 7     your own system, as processes, repeatable
   splitbrain test raft --runtime sim --verify-determinism       simulated, after a check that its runs are repeatable
-  splitbrain test raft --runtime sim --shrink 20s               a failure is shrunk; its report has the repro
+  splitbrain test raft --runtime sim --shrink 20s               more time to shrink a failure and find its cause
   splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results for machines
 
 In the simulator, a node whose code never returns ends the command with exit code 1. A node that uses real time,
@@ -92,7 +92,13 @@ export function testCommand(): Command {
       '--verify-determinism',
       'simulator only: first run it twice; if the runs differ, name the first difference and exit with 254',
     )
-    .addOption(new Option('--shrink [budget]', 'shrink a failing run for this much real time').preset('60s'))
+    .addOption(
+      new Option(
+        '--shrink [budget]',
+        'shrink a failing run for this much real time (default: a few seconds in the simulator, otherwise not)',
+      ).preset('60s'),
+    )
+    .addOption(new Option('--no-shrink', 'leave a failing run as it is').env('SPLITBRAIN_NO_SHRINK'))
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print a JSON object a line for each run')
     .addHelpText('after', EXAMPLES)
@@ -116,8 +122,8 @@ export async function runPrepared(prepared: Prepared, options: TestOptions): Pro
   return interruptibly(say, (signal) => runSuite(prepared, options, count, { observer, signal }));
 }
 
-function shrinkBudget({ shrink }: TestOptions): number | undefined {
-  return shrink === undefined ? undefined : duration('--shrink', shrink);
+function shrinkBudget({ shrink }: TestOptions): number | false | undefined {
+  return typeof shrink === 'string' ? duration('--shrink', shrink) : shrink;
 }
 
 /** Runs the test once for each seed, until a run fails with --fail-fast, or the harness fails. */
@@ -142,6 +148,10 @@ async function runSuite(
       const run = await runOnce(prepared, options, seed, watch);
       await printRun(run, options.json === true);
       const { valid, harnessProblems } = run.record.results;
+      if (valid === false) {
+        const { annotate, annotationsOf } = await import('./common/annotations.ts');
+        annotate(annotationsOf(run.record));
+      }
       verdicts.push(valid);
       reached.see({ valid, asserted: assertedIn(run.record.logs) });
       harnessFailed ||= harnessProblems.length > 0;
@@ -186,7 +196,7 @@ export interface FinishedRun {
   readonly record: RunRecord;
 }
 
-/** Runs the test once with this seed, in its own directory. Repeats a simulated failure. Shrinks a failure if asked. */
+/** Runs the test once with this seed, in its own directory. Then follows up a failure. */
 export async function runOnce(
   prepared: Prepared,
   options: TestOptions,
@@ -230,7 +240,7 @@ export async function runOnce(
       const { followUp } = await import('./shrink/failed-run.ts');
       return await followUp(run, budgetMs, watch);
     }
-    if (budgetMs === undefined) return run;
+    if (typeof budgetMs !== 'number') return run;
     const { followUpOnClusters } = await import('./shrink/real.ts');
     const { stockTestbed } = await import('../api/testbed.ts');
     const testbed = stockTestbed(target, targetModule);

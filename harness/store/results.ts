@@ -5,7 +5,7 @@
 import type { Way } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { SimEntry } from '../runtimes/sim/observer.ts';
-import type { OutcomeCounts } from '../history/operation.ts';
+import type { History, OutcomeCounts } from '../history/operation.ts';
 import { kindOf, sentenceOf } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';
 import type { Habits } from '../history/habits.ts';
@@ -13,6 +13,7 @@ import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { Problem, Validity, Verdict } from '../history/checker.ts';
+import type { Certain, Need } from './diagnosis.ts';
 
 export interface TestPlan {
   /** Unique; names the run's directory, containers and labels. */
@@ -219,6 +220,22 @@ export interface Service {
   readonly prolongedNs: number;
 }
 
+/** A small run that fails in the same way as a larger one, and what experiments on it have shown (diagnosis.ts). */
+export interface Diagnosis {
+  readonly operations: number;
+  readonly nodes: number;
+  readonly concurrency: number;
+  readonly checker: string;
+  readonly problem: Problem;
+  /** The clients' operations. If they are many, only those that the problem names. */
+  readonly history: History;
+  readonly faults: readonly FaultRecord[];
+  readonly startedMs: number;
+  /** Present if proved: the check passed without each one of these. Empty: it fails without any fault. */
+  readonly needs?: readonly Need[];
+  readonly certain?: Certain;
+}
+
 export interface RunResults {
   readonly valid: Validity;
   /** One sentence that makes sense to a person who did not write the test. */
@@ -253,6 +270,10 @@ export interface RunResults {
   readonly gaps?: readonly Gap[];
   /** Present if a failing run was repeated: how often, and how many of those runs failed the same check. */
   readonly replays?: { readonly runs: number; readonly same: number };
+  /** Present if a node program failed on real nodes. The simulator can try the same run. */
+  readonly canSimulate?: true;
+  /** Present if a failure was shrunk in the simulator. */
+  readonly diagnosis?: Diagnosis;
 }
 
 /**

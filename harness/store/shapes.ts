@@ -9,9 +9,10 @@ import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/json-file.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { Habits } from '../history/habits.ts';
+import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import { examinedShape, validityShape as validity, wellFormed } from './problem-shape.ts';
-import type { ClaimResult, FaultRecord, RunResults, TestPlan } from './results.ts';
+import type { ClaimResult, Diagnosis, FaultRecord, RunResults, TestPlan } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 
@@ -24,7 +25,13 @@ export function readPlan(directory: string): TestPlan {
 export function readResults(directory: string): RunResults {
   const results = readShaped<RunResults>(join(directory, RUN_FILES.results), resultsShape);
   const checks = results.checks.map((check) => ({ ...check, problems: check.problems.map(wellFormed) }));
-  return { ...results, checks, harnessProblems: results.harnessProblems.map(wellFormed) };
+  const { diagnosis } = results;
+  return {
+    ...results,
+    checks,
+    harnessProblems: results.harnessProblems.map(wellFormed),
+    ...(diagnosis && { diagnosis: { ...diagnosis, problem: wellFormed(diagnosis.problem) } }),
+  };
 }
 
 /** All lines of `running.jsonl` together, except torn ones. */
@@ -146,6 +153,29 @@ const faultShape = z.object({
   healEvidence: z.string(),
 } satisfies FieldShapes<FaultRecord>);
 
+const diagnosisShape = z.object({
+  operations: z.int().min(0),
+  nodes: z.int().min(1),
+  concurrency: z.int().min(1),
+  checker: z.string(),
+  problem: unchecked,
+  history: z.array(
+    z.object({
+      index: z.int(),
+      time: z.number(),
+      process: z.int(),
+      type: z.enum(['invoke', 'ok', 'fail', 'info']),
+      f: z.string(),
+      value: z.json(),
+      node: z.string().optional(),
+    }),
+  ),
+  faults: z.array(faultShape),
+  startedMs: z.number(),
+  needs: z.array(needShape).optional(),
+  certain: certainShape.optional(),
+} satisfies FieldShapes<Diagnosis>);
+
 const resultsShape = z.object({
   valid: validity,
   summary: z.string(),
@@ -188,6 +218,8 @@ const resultsShape = z.object({
   keyPrefix: z.string().optional(),
   gaps: z.array(z.enum(['history', 'logs'])).optional(),
   replays: z.object({ runs: z.int().min(0), same: z.int().min(0) }).optional(),
+  canSimulate: z.literal(true).optional(),
+  diagnosis: diagnosisShape.optional(),
   harnessProblems: z.array(unchecked),
 } satisfies FieldShapes<RunResults>);
 

@@ -5,8 +5,19 @@
 import { sentenceOf } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import type { RunRecord, RunRepro } from '../../harness/store/reporter.ts';
-import { brokenClaim, problemGroups, reasonsToBelieve, repeatOf, storyOf, type Story } from '../story.ts';
-import { cut, placedProblem, setupWords, verdictWords } from '../words.ts';
+import {
+  brokenClaim,
+  causeTitle,
+  certainOf,
+  isDebuggable,
+  placedOf,
+  problemGroups,
+  reasonsToBelieve,
+  repeatOf,
+  storyOf,
+  type Story,
+} from '../story.ts';
+import { cut, setupWords, verdictWords } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
 import { markup, type Child, type Markup } from './markup.ts';
@@ -16,6 +27,8 @@ import { verdictClass } from './sections.ts';
 const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
+const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> stops a debugger
+  in it, and <code>--trace</code> draws every message.</p>`;
 
 export function firstScreen(record: RunRecord): Markup {
   const { plan, results } = record;
@@ -33,7 +46,7 @@ export function firstScreen(record: RunRecord): Markup {
           ${capitalized(`${variant}${setupWords(plan)}`)}. Exit code ${exitCode}.</p>
       </div>
       ${caution(record)}
-      ${story === undefined ? '' : [evidence(story, record), code(story, record)]}
+      ${story === undefined ? '' : [evidence(story), code(story)]}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeat(record)}</div>
       ${story === undefined ? '' : elsewhere(story, record)}
     </div>`;
@@ -46,16 +59,16 @@ function caution({ results: { valid, notes = [], harnessProblems } }: RunRecord)
   return words === '' ? '' : markup`<p class="caution">${cut(words, SENTENCE_MAX)}</p>`;
 }
 
-function evidence(story: Story, record: RunRecord): Markup {
+function evidence(story: Story): Markup {
   const figure = story.scene.figures.at(0);
   const words = markup`<p>${cut(story.problem.explanation, EXPLANATION_MAX)}</p>`;
-  return markup`${figure === undefined ? words : drawFigure(figure, story, record)}${storyActions(story, 1)}`;
+  return markup`${figure === undefined ? words : drawFigure(figure, story, story.run)}${storyActions(story, 1)}`;
 }
 
 /** The code frame. That of another problem than the story's needs its own sentence, and gets less room. */
-function code({ problem }: Story, { results }: RunRecord): Child {
-  const placed = placedProblem(results);
-  if (placed === undefined || placed === problem) return codeFrame(placed?.place);
+function code(story: Story): Child {
+  const placed = placedOf(story);
+  if (placed === undefined || placed === story.problem) return codeFrame(placed?.place);
   return codeFrame(placed.place, 1, cut(sentenceOf(placed), SENTENCE_MAX));
 }
 
@@ -63,8 +76,10 @@ function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
   const sentences = story?.cause ?? [];
   const mistake = results.valid === false ? plan.mistake : undefined;
   if (sentences.length === 0 && mistake === undefined) return '';
+  const title = story === undefined || sentences.length === 0 ? 'The variant' : causeTitle(story);
   const lines = sentences.map((sentence) => markup`<span>${sentence}</span> `);
-  return markup`<div id="cause"><h2>Cause</h2><p>${lines}</p>
+  return markup`<div id="cause"><h2>${title}</h2><p>${lines}</p>
+    ${certainOf(story).map((words) => markup`<p><a href="#small-run">${words}</a></p>`)}
     ${mistake === undefined ? '' : markup`<p class="hint">This variant is broken on purpose: ${mistake}</p>`}</div>`;
 }
 
@@ -86,7 +101,8 @@ function repeat(record: RunRecord): Markup {
   return markup`<div id="repeat"><h2>Repeat it</h2>
     <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
-    ${record.repro === undefined ? '' : download(record.repro, command)}</div>`;
+    ${record.repro === undefined ? '' : download(record.repro, command)}
+    ${record.repro !== undefined && isDebuggable(record) ? DEBUG : ''}</div>`;
 }
 
 /** A link to download repro.json. The link embeds the file, so the page alone is enough to repeat the failure. */
@@ -102,7 +118,8 @@ function download({ text, command, shrunk }: RunRepro, given: string): Markup {
 
 function elsewhere(story: Story, record: RunRecord): Markup {
   const others = problemGroups(record.results).filter(({ decides }) => decides).length - 1;
+  const isSmall = story.diagnosis !== undefined;
   const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
-  return markup`<div class="elsewhere">${alsoSeen(story, record)}
-    <a href="#problems">The full evidence${more}</a></div>`;
+  return markup`<div class="elsewhere">${isSmall ? '' : alsoSeen(story, record)}
+    <a href="#problems">The ${isSmall ? 'whole run' : 'full evidence'}${more}</a></div>`;
 }

@@ -9,6 +9,7 @@ import { periodOf, sceneOf, timesOf, type Scene } from '../scene.ts';
 import { countOf, sentenceOf } from '../../harness/history/problem-kind.ts';
 import { groupStory, problemGroups, storyOf, type Story } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
+import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
 import { markup, type Child, type Markup } from './markup.ts';
 import { failedCalls, operationsTable } from './operations-table.ts';
@@ -34,7 +35,7 @@ export function problemsSection(record: RunRecord): Markup {
 
 function card(story: Story, number: number, failures: readonly Call[], record: RunRecord): Markup {
   const { group, problem, scene, cause } = story;
-  const isTold = number === 1 && storyOf(record) !== undefined;
+  const isTold = number === 1 && storyOf(record)?.problem === problem;
   const summary = record.results.checks.find(({ checker }) => checker === group.foundBy)?.summary;
   const aside = group.decides ? '' : ', which does not count for the verdict';
   const [sentence, explanation, outcome] = withoutRepeats([
@@ -49,6 +50,7 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
       <h3 id="problem-${number}">${number}. ${problem.title}</h3>
       ${isTold ? '' : markup`<p><strong>${sentence}</strong> ${cause.join(' ')}</p>`}
       ${scene.figures.slice(isTold ? 1 : 0).map((figure) => drawFigure(figure, story, record))}
+      ${isTold ? '' : codeFrame(problem.place)}
       <p>${explanation}</p>
       <p class="hint">Found by ${group.foundBy}${aside}. ${outcome}</p>
       ${storyActions(story, number)}
@@ -69,10 +71,12 @@ function withoutRepeats(texts: readonly (string | undefined)[]): string[] {
 }
 
 /** What was expected, and the buttons that lead to the proof. `number` counts the groups from 1. */
-export function storyActions({ problem, scene, mismatch }: Story, number: number): Markup {
+export function storyActions({ problem, scene, mismatch, diagnosis }: Story, number: number): Markup {
   const walk = markup`<button type="button" data-walk="${number}">Walk the linearization</button>`;
+  const buttons = markup`${timelineButton(scene, ` problem ${number}`)}
+    ${problem.linearization === undefined ? '' : walk}`;
   return markup`<div class="actions">${mismatch === undefined ? '' : markup`<strong>${mismatch}</strong>`}
-    ${timelineButton(scene, ` problem ${number}`)} ${problem.linearization === undefined ? '' : walk}</div>`;
+    ${diagnosis === undefined ? buttons : markup`<a href="#small-run">All of the small run</a>`}</div>`;
 }
 
 /** The other problems of the story's group, folded. */

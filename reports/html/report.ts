@@ -26,6 +26,7 @@ import {
   planSection,
   testedSection,
 } from './sections.ts';
+import { smallRunSection } from './small-run.ts';
 import { STORY_STYLE } from './story-style.ts';
 import { traceSection } from './trace-section.ts';
 import { tracePart } from './trace-part.ts';
@@ -77,7 +78,9 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
     ...(trace === undefined ? ['messages'] : []),
     ...(decisions === undefined ? ['decisions'] : []),
   ]);
+  const small = smallRunSection(record);
   const sections = [
+    ...(small === undefined ? [] : [['small-run', 'The small run']]),
     ['problems', 'What failed'],
     ...extras.filter((_, place) => added[place] !== undefined).map(({ id, title }) => [id, title]),
     ...SECTIONS.filter(([id]) => !missing.has(id)),
@@ -85,6 +88,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   const links = sections.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
   const main = markup`
   <section aria-label="Guide">${guide()}</section>
+  ${small}
   ${problemsSection(record)}
   ${added}
   ${timelineSection(record)}

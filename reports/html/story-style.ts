@@ -26,6 +26,9 @@ export const STORY_STYLE = `
 .actions strong { color: var(--bad); margin-right: auto; overflow-wrap: anywhere; }
 .elsewhere { gap: 4px 28px; font-size: 14px; } .also li { margin: 4px 0; } .also { min-width: 0; }
 .problem { overflow-wrap: break-word; } .problem .actions { margin-bottom: 8px; }
+#small-run h3 { margin: 16px 0 4px; } #small-run table { font-size: 13px; } #small-run th { white-space: nowrap; }
+#small-run p { overflow-wrap: anywhere; } #small-run td { overflow-wrap: anywhere; min-width: 7em; }
+#small-run td mark { color: inherit; font-weight: 700; background: color-mix(in srgb, var(--bad) 14%, transparent); }
 tr.culprit td { color: var(--bad); font-weight: 600; }
 
 figure { margin: 14px 0 10px; font-size: 13px; line-height: 1.3; print-color-adjust: exact; break-inside: avoid; }

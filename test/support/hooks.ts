@@ -10,6 +10,8 @@ import { shortenOwnImports } from '../../harness/base/loading/own-imports.ts';
 shortenOwnImports();
 // The failures that tests provoke must not become annotations of this project's own pipeline.
 delete process.env['GITHUB_ACTIONS'];
+// Shrinking takes seconds of both cores for each failure. The tests of shrinking turn it on again.
+process.env['SPLITBRAIN_NO_SHRINK'] = '1';
 
 /** Running clusters, each with the line of a test file that started it. */
 const running = new Map<SimCluster, string>();

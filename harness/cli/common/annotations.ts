@@ -3,8 +3,8 @@
  * request. The runner reads workflow commands from both outputs. These go to standard error, so `--json` stays JSON.
  */
 import { relative, resolve } from 'node:path';
-import { storyOf } from '../../../reports/story.ts';
-import { cut, placedProblem, targetWords } from '../../../reports/words.ts';
+import { placedOf, storyOf } from '../../../reports/story.ts';
+import { cut, targetWords } from '../../../reports/words.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import { printableLines } from '../../base/words.ts';
 import { placeLines, type CodePlace } from '../../history/code-place.ts';
@@ -33,7 +33,8 @@ export function annotate(annotations: readonly Annotation[]): void {
 export function annotationsOf(record: RunRecord): Annotation[] {
   const { plan, results } = record;
   if (results.valid !== false) return [];
-  const problems = new Set([storyOf(record)?.problem, placedProblem(results)]);
+  const story = storyOf(record);
+  const problems = new Set(story && [story.problem, placedOf(story)]);
   return [...problems]
     .filter((problem) => problem !== undefined)
     .map((problem) => ({

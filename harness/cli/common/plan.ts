@@ -42,7 +42,7 @@ export interface TestOptions {
   readonly recoveryLimit?: string;
   readonly checkLimit?: string;
   /** Real time for shrinking a failure. */
-  readonly shrink?: string;
+  readonly shrink?: string | false;
   readonly seed?: string;
   readonly variant?: string;
   readonly sim?: string;

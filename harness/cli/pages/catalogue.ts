@@ -8,7 +8,7 @@
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import { html } from '../../../reports/html/report.ts';
-import { storyOf } from '../../../reports/story.ts';
+import { certainOf, storyOf } from '../../../reports/story.ts';
 import {
   distinctFailures,
   familiesOf,
@@ -169,7 +169,13 @@ export class Catalogue {
       return { sentence, cause: ['Only its repro is stored. Replay it for a report.'] };
     try {
       const story = storyOf(await this.load(run));
-      return { sentence, cause: story?.cause ?? [], place: story?.problem.place };
+      // The cause names the nodes and times of the small run, so the sentence must be about that run too.
+      const told = story?.diagnosis === undefined ? sentence : story.sentence;
+      return {
+        sentence: told,
+        cause: [...(story?.cause ?? []), ...certainOf(story)],
+        place: story?.problem.place,
+      };
     } catch (error) {
       return { sentence, cause: [`The cause cannot be read: ${messageOf(error)}`] };
     }

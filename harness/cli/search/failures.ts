@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Exploration, Found } from '../../explore/explore.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
@@ -21,12 +22,12 @@ import { fromHere, quoted } from '../../base/shell.ts';
 import { noteFacts } from '../../store/running.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
-import { storyOf } from '../../../reports/story.ts';
+import { certainOf, storyOf } from '../../../reports/story.ts';
 import { type ExploreOptions, type PreparedExploration, REAL_SEARCH } from './plan.ts';
 import { RealRuns } from './real.ts';
 import { commandOf } from './words.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
-import { amendRun, keepRepro, shrinkInto, type WrittenShrunk } from '../shrink/failed-run.ts';
+import { amendRun, keepRepro, shrinkInto, withDiagnosis, type WrittenShrunk } from '../shrink/failed-run.ts';
 import { followUpOnClusters } from '../shrink/real.ts';
 import { onRuntime } from '../shrink/words.ts';
 import { finishRun } from '../common/recheck.ts';
@@ -96,10 +97,23 @@ export async function keepFailure(
   const base = withRepro({ directory, ...(record && { record }) }, { scenario, failure });
   if (!isFatal(failure.kind) && record?.results.valid !== false) return { ...base, unrepeatable: true };
   const shrunk =
-    shrinkMs === undefined || watch.signal.aborted ? {} : await shrinkIt(directory, found, shrinkMs, keeper);
+    shrinkMs === undefined || watch.signal.aborted
+      ? undefined
+      : await shrinkIt(directory, found, shrinkMs, keeper);
   // The search has already seen this scenario fail once. Report that as a repetition of the stored run.
-  if (record !== undefined) await amendRun({ directory, record }, [[failure.kind]]);
-  return { ...base, ...shrunk };
+  const run =
+    record && (await amendRun(withDiagnosis({ directory, record }, shrunk?.diagnosis), [[failure.kind]]));
+  return { ...base, ...toldOf(run?.record), ...(shrunk && sizeOf(shrunk)) };
+}
+
+/** What the first screen of the failure's report says. */
+function toldOf(record: WrittenRun['record'] | undefined): Pick<Kept, 'sentence' | 'place' | 'certain'> {
+  const story = record?.results.valid === false ? storyOf(record) : undefined;
+  return defined({
+    sentence: story?.problem.sentence,
+    place: story?.problem.place,
+    certain: certainOf(story).at(0),
+  });
 }
 
 /** Like `keepFailure`, for a run on real clusters. It has its directory already. */
@@ -125,16 +139,16 @@ async function keepReal(
 function withRepro({ directory, record }: Written, repro: Omit<Repro, 'versions'>): Omit<Kept, 'after'> {
   const { scenario, failure, runtime } = repro;
   const file = keepRepro(directory, repro);
-  const sentence = record?.results.valid === false ? storyOf(record)?.problem.sentence : undefined;
   return {
     kind: failure.kind,
     summary: failure.summary,
-    ...(sentence === undefined ? {} : { sentence }),
+    ...toldOf(record),
     seed: scenario.seed,
     drawn: drawnIn(scenario),
     directory: fromHere(directory),
     ...(record === undefined ? {} : { report: fromHere(join(directory, PAGE)) }),
     command: `npx splitbrain replay ${quoted(fromHere(file))}${onRuntime(runtime)}`,
+    ...(runtime === undefined && { repro: fromHere(file) }),
   };
 }
 
@@ -216,18 +230,18 @@ function drawnIn(scenario: Scenario): string[] {
   );
 }
 
-/** Shrinks the failure. The result is empty if the user stopped it too early, or if the run did not fail again. */
+/** Shrinks the failure. Undefined if the user stopped it too early, or if the run did not fail again. */
 async function shrinkIt(
   directory: string,
   found: Pick<Found, 'scenario' | 'failure'>,
   budgetMs: number,
   { testbed, evaluator, watch }: Keeper,
-): Promise<Pick<Kept, 'shrunk' | 'drawn' | 'further'>> {
+): Promise<WrittenShrunk | undefined> {
   try {
-    return sizeOf(await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch }));
+    return await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch });
   } catch (error) {
     if (!watch.signal.aborted) watch.observer.phase(`not shrunk: ${messageOf(error)}`);
-    return {};
+    return undefined;
   }
 }
 

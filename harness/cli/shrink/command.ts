@@ -30,6 +30,7 @@ Examples:
 Operations, faults, nodes, clients, times and delays are removed or made smaller while the same checker still fails. The
 result is a repro.json, which "splitbrain replay" repeats, and a test for mocha that fails until the bug is fixed. Both
 are written into the run's directory, or beside the given repro.json. The run's report then has the new repro.
+In the simulator, it also names the faults that the failure needs, and the event at which it became certain.
 
 An outside system is shrunk on real clusters. So is a node program with --runtime, or if it failed on real nodes and
 does not fail in the simulator. A failure there does not show every time, so each candidate is tried several times, and
@@ -117,10 +118,15 @@ async function simulated(job: Job): Promise<number> {
     if (watch.signal.aborted) return interruptedBefore(earlier, quiet);
     if (failure !== undefined) {
       const budgetMs = duration('--budget', options.budget ?? BUDGET.simulated);
+      // A run whose `test` has shrunk it a little goes on from there.
+      const { symptoms } = before;
+      const begun = earlier.path !== earlier.file && earlier.repro?.shrunk && earlier.repro.scenario;
+      const leads =
+        begun && symptoms ? { scenarios: [{ ...begun, target: scenario.target }], symptoms } : undefined;
       const shrunk = await shrinkInto(
         directory,
         { scenario, failure },
-        { testbed, evaluator, budgetMs, watch },
+        { testbed, evaluator, budgetMs, leads, watch },
       );
       return await tell(shrunk, { failure }, job);
     }
@@ -174,10 +180,10 @@ async function tell(
   first: Pick<AboutShrunk, 'failure' | 'runtime'>,
   { earlier, directory, options }: Job,
 ): Promise<number> {
-  const { amendRun } = await import('./failed-run.ts');
+  const { amendRun, withDiagnosis } = await import('./failed-run.ts');
   const { loadRun } = await import('../../store/load.ts');
   const isOwn = isRunDirectory(directory) && realpathSync(directory) === dirname(earlier.file);
-  if (isOwn) await amendRun({ directory, record: await loadRun(directory) });
+  if (isOwn) await amendRun(withDiagnosis({ directory, record: await loadRun(directory) }, shrunk.diagnosis));
   const about = { ...shrunk, ...first, failure: shrunk.outcome.failure ?? first.failure };
   say(options.json === true ? shrunkJson(shrunk, about) : shrunkWords(shrunk, about));
   return EXIT.invalid;

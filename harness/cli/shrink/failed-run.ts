@@ -1,7 +1,7 @@
 /**
- * What commands do with a failing run once it has its reports: they repeat it and shrink it. The reports are written
- * again after each step, so a user who stops the command loses only that step.
+ * What commands do with a failing run once it has its reports: they repeat it, shrink it, and write the reports again.
  */
+import { availableParallelism } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
@@ -9,13 +9,15 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { writeRepro, type Repro } from '../../run/repro/repro.ts';
 import { reproIn } from '../../run/repro/run-repro.ts';
 import { scenarioOf, type Scenario } from '../../run/repro/scenario.ts';
-import { reproOf, shrink, type Shrunk, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
+import { diagnose, type Diagnosed } from '../../explore/diagnose/diagnose.ts';
+import { simulatedLeads } from '../../explore/shrink/leads.ts';
+import { reproOf, type ShrinkOptions, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import { findTestbed } from '../../api/testbed.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
 import { CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../../run/checks/check-run.ts';
-import { decisive, type CheckResult } from '../../store/results.ts';
+import { decisive, symptomsOf, type CheckResult, type Diagnosis } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
 import { readPlan } from '../../store/shapes.ts';
@@ -23,6 +25,22 @@ import { formatDuration } from '../../base/time.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
 import { reporters } from '../common/registry.ts';
 import { liveShrinking } from './words.ts';
+import { storyOf } from '../../../reports/story.ts';
+
+/**
+ * The shrinking that a failure gets without being asked for. Runs that are under way at the limit are dropped. Each
+ * process has to warm up, so more of them gain little in this time.
+ */
+const QUICK = { budgetMs: 4000, limitMs: 4300, jobs: 4 };
+
+/** The run with the diagnosis of its new repro in place of an older one. */
+export function withDiagnosis(
+  { directory, record }: WrittenRun,
+  diagnosis: Diagnosis | undefined,
+): WrittenRun {
+  const { diagnosis: _older, ...results } = record.results;
+  return { directory, record: { ...record, results: { ...results, ...(diagnosis && { diagnosis }) } } };
+}
 
 export function failedChecks(checks: readonly CheckResult[]): string[] {
   return checks.filter(({ valid }) => valid === false).map(({ checker }) => checker);
@@ -61,38 +79,71 @@ export function keepRepro(directory: string, repro: Omit<Repro, 'versions'>): st
   }
 }
 
-/** Repeats a failing simulated run of `splitbrain test`, and shrinks it if there is a budget. Never rejects. */
+/** Repeats a failing simulated run of `splitbrain test`, and shrinks it unless the budget is false. Never rejects. */
 export async function followUp(
   first: WrittenRun,
-  budgetMs: number | undefined,
+  budgetMs: number | false | undefined,
   watch: Watch,
 ): Promise<WrittenRun> {
   const { plan, results } = first.record;
   const failure = decisive(results, false);
   // A run that was cut short cannot be compared with a whole one.
   if (failure === undefined || results.gaps?.includes('history') === true) return first;
-  let run = first;
+  const others: string[][] = [];
+  let diagnosis: Diagnosis | undefined;
   let evaluator: Evaluator | undefined;
   try {
     watch.signal.throwIfAborted();
-    const scenario = scenarioOf(readPlan(run.directory), RUN_FILES.plan);
+    const scenario = scenarioOf(readPlan(first.directory), RUN_FILES.plan);
     const testbed = await findTestbed(plan.target);
+    const jobs = Math.min(availableParallelism(), budgetMs === undefined ? QUICK.jobs : Infinity);
+    // The processes load the target while this one repeats the run.
+    if (budgetMs !== false) evaluator = poolEvaluator(testbed.modules, { jobs });
     const checks = await showing('it failed; repeating it in memory', watch, () =>
       repeat(first, scenario, testbed, watch),
     );
     watch.signal.throwIfAborted();
-    run = await amendRun(run, [failedChecks(checks)]);
-    if (budgetMs === undefined) return run;
-    evaluator = poolEvaluator(testbed.modules);
-    await shrinkInto(run.directory, { scenario, failure }, { testbed, evaluator, budgetMs, watch });
-    return await amendRun(run);
+    others.push(failedChecks(checks));
+    if (evaluator !== undefined && budgetMs !== false)
+      diagnosis = await diagnoseRun(first, { scenario, failure }, budgetMs, { testbed, evaluator, watch });
   } catch (error) {
     if (!watch.signal.aborted)
-      watch.observer.phase(`not ${run === first ? 'repeated' : 'shrunk'}: ${messageOf(error)}`);
-    return run;
-  } finally {
-    await evaluator?.close();
+      watch.observer.phase(`not ${others.length === 0 ? 'repeated' : 'shrunk'}: ${messageOf(error)}`);
   }
+  const amended = others.length === 0 ? first : amendRun(withDiagnosis(first, diagnosis), others);
+  return (await Promise.all([evaluator?.close(), amended]))[1];
+}
+
+/** Without a budget, it ends at a limit, whatever the runs cost. */
+async function diagnoseRun(
+  run: WrittenRun,
+  found: Pick<Repro, 'scenario' | 'failure'>,
+  budgetMs: number | undefined,
+  { testbed, evaluator, watch }: Omit<Shrinking, 'budgetMs'>,
+): Promise<Diagnosis | undefined> {
+  const limit = budgetMs === undefined ? [AbortSignal.timeout(QUICK.limitMs)] : [];
+  const signal = AbortSignal.any([watch.signal, ...limit]);
+  signal.addEventListener('abort', () => void evaluator.close(), { once: true });
+  try {
+    const shrinking = {
+      testbed,
+      evaluator,
+      budgetMs: budgetMs ?? QUICK.budgetMs,
+      watch: { ...watch, signal },
+    };
+    const leads = leadsFor(run, found.scenario);
+    return (await shrinkInto(run.directory, found, { ...shrinking, leads })).diagnosis;
+  } catch (error) {
+    if (!limit.some(({ aborted }) => aborted)) throw error;
+    throw new Error('it needs more time; use "splitbrain shrink", or --shrink 1m', { cause: error });
+  }
+}
+
+function leadsFor({ record }: WrittenRun, scenario: Scenario): ShrinkOptions['leads'] {
+  const [story, symptoms] = [storyOf(record), symptomsOf(record.results)];
+  if (story === undefined || symptoms === undefined) return undefined;
+  const problem = { ...story.problem, ...(story.scene.period && { window: story.scene.period }) };
+  return { scenarios: simulatedLeads(scenario, record.history, problem), symptoms };
 }
 
 /** Simulates the run again, and returns the checks of that second run. */
@@ -111,38 +162,41 @@ async function repeat(
   return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
 }
 
-export interface Shrinking {
+export interface Shrinking extends Pick<ShrinkOptions, 'leads'> {
   readonly testbed: Testbed;
   readonly evaluator: Evaluator;
   readonly budgetMs: number;
   readonly watch: Watch;
 }
 
-export type WrittenShrunk = Shrunk & { readonly file: string; readonly tookMs: number };
+export type WrittenShrunk = Diagnosed & { readonly file: string; readonly tookMs: number };
 
 /** Shrinks a failure, and writes the result into this directory as `repro.json`. Rejects like `shrink`. */
 export async function shrinkInto(
   directory: string,
   { scenario, failure }: Pick<Repro, 'scenario' | 'failure'>,
-  { testbed, evaluator, budgetMs, watch }: Shrinking,
+  { testbed, evaluator, budgetMs, leads, watch }: Shrinking,
 ): Promise<WrittenShrunk> {
   const begun = performance.now();
   let state: ShrinkProgress | undefined;
   const options = {
     testbed,
     budgetMs,
+    leads,
     signal: watch.signal,
     progress: (now: ShrinkProgress) => (state = now),
   };
   const shrunk = await showing(
     `shrinking it for ${formatDuration(budgetMs)} at most`,
     watch,
-    () => shrink(scenario, failure, evaluator, options),
+    () => diagnose(scenario, failure, evaluator, options),
     (elapsedMs) => liveShrinking(state, elapsedMs),
   );
+  const event = shrunk.diagnosis?.certain?.event;
+  const certain = event && { certain: { node: event.node, time: event.time } };
   return {
     ...shrunk,
-    file: writeRepro(directory, reproOf(shrunk, failure)),
+    file: writeRepro(directory, { ...reproOf(shrunk, failure), ...certain }),
     tookMs: performance.now() - begun,
   };
 }

@@ -1,8 +1,13 @@
 /** The sentences that `splitbrain shrink` prints. All functions are pure, so tests cover each sentence. */
-import { formatCount, plural } from '../../base/words.ts';
+import { formatCount, plural, printable, printableLines } from '../../base/words.ts';
 import { describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Shrunk, ShrinkProgress } from '../../explore/shrink/shrink.ts';
+import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
+import { placeLines } from '../../history/code-place.ts';
+import type { Diagnosis } from '../../store/results.ts';
+import { needsWords } from '../../../reports/cause.ts';
+import { certainWords, changeWords, eventWords, futuresWords } from '../../../reports/certain.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
 export function liveShrinking(
@@ -29,7 +34,7 @@ export function onRuntime(runtime: string | undefined): string {
   return runtime === undefined ? '' : ` --runtime ${runtime}`;
 }
 
-export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: AboutShrunk): string {
+export function shrunkWords(shrunk: Diagnosed, { failure, file, tookMs, runtime }: AboutShrunk): string {
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
   const goOn = `npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`;
@@ -38,15 +43,33 @@ export function shrunkWords(shrunk: Shrunk, { failure, file, tookMs, runtime }: 
     ...(runtime === undefined ? [] : [failsWords(shrunk)]),
     ...(shrunk.finished ? [] : [`Stopped before nothing simpler was left to try. To go on: ${goOn}`]),
     '',
-    `${failure.kind}: ${failure.summary}`,
+    printableLines(`${failure.kind}: ${failure.summary}`),
     '',
-    describeScenario(shrunk.scenario),
+    printableLines(describeScenario(shrunk.scenario)),
     '',
+    ...(shrunk.diagnosis === undefined ? [] : diagnosisLines(shrunk.diagnosis)),
     runtime === undefined
       ? `Written to ${path}. The test for mocha beside it fails until the bug is fixed.`
       : `Written to ${path}. "splitbrain keep" adds it to your suite.`,
     `To see more: npx splitbrain replay ${quoted(path)}${onRuntime(runtime) || ' --trace'}`,
+    ...(runtime === undefined ? [`To debug it: npx splitbrain replay ${quoted(path)} --debug`] : []),
   ].join('\n');
+}
+
+function diagnosisLines(diagnosis: Diagnosis): string[] {
+  const { certain, problem } = diagnosis;
+  const moment = certain && [
+    certainWords(certain),
+    futuresWords(certain),
+    changeWords(certain),
+    certain.earlier.length === 0 ? '' : `Before that, ${certain.earlier.map(eventWords).join('; ')}.`,
+  ];
+  const lines = [
+    ...(needsWords(diagnosis) ?? []),
+    ...(moment ?? ['No event was found at which it became certain.']),
+    ...placeLines(problem.place ?? certain?.event.code.at(0)),
+  ];
+  return [...lines.filter((line) => line !== '').map(printable), ''];
 }
 
 function failsWords({ fails }: Shrunk): string {
@@ -67,7 +90,7 @@ export function notRepeatedWords(outcomes: readonly Outcome[], { kind }: Failure
   ].join('\n');
 }
 
-export function shrunkJson(shrunk: Shrunk, { failure, file, tookMs }: AboutShrunk): object {
+export function shrunkJson(shrunk: Diagnosed, { failure, file, tookMs }: AboutShrunk): object {
   const { scenario, outcome, tried, accepted, finished, fails } = shrunk;
   const left = {
     operations: outcome.operations,
@@ -84,6 +107,7 @@ export function shrunkJson(shrunk: Shrunk, { failure, file, tookMs }: AboutShrun
     ...(fails && { fails }),
     tookMs: Math.round(tookMs),
     scenario,
+    ...(shrunk.diagnosis && { diagnosis: shrunk.diagnosis }),
   };
 }
 

@@ -106,7 +106,7 @@ export function keepCommand(): Command {
     .argument('<run>', "the failed run's directory, or its repro.json")
     .option('--name <name>', 'of the file (default: made from the target and the failure)')
     .option('--config <file>', 'the configuration (default: splitbrain.config.ts)')
-    .option('--budget <duration>', 'real time for shrinking, if the failure is not shrunk yet', '60s')
+    .option('--budget <duration>', 'real time for shrinking, if that has not finished yet', '60s')
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
       const { keepRegression } = await import('./keep.ts');

@@ -63,16 +63,22 @@ async function smallestOf(earlier: Earlier, testbed: Testbed, budgetMs: number, 
     throw new UsageError(
       `${fromHere(earlier.path)} did not fail; name the directory or the repro.json of a failure`,
     );
-  if (repro?.shrunk !== undefined) return repro;
-  if (runtime !== 'sim' || testbed.target.system !== undefined)
-    return { scenario, failure, ...(runtime === 'sim' ? {} : { runtime }) };
+  const given: Kept = repro?.shrunk
+    ? repro
+    : { scenario, failure, ...(runtime === 'sim' ? {} : { runtime }) };
+  // The few seconds that `test` takes for shrinking are often too few to finish.
+  if (given.shrunk?.finished === true || given.runtime !== undefined || testbed.target.system !== undefined)
+    return given;
   const evaluator = poolEvaluator(testbed.modules);
   try {
     // The bug may already be fixed. Then there is nothing to shrink, and the scenario is kept as it is.
-    if ((await evaluator.evaluate(scenario)).failure?.kind !== failure.kind) return { scenario, failure };
+    if ((await evaluator.evaluate(given.scenario)).failure?.kind !== failure.kind) return given;
     const phase = `shrinking it for ${formatDuration(budgetMs)} at most`;
     const options = { testbed, budgetMs, signal: watch.signal };
-    return reproOf(await showing(phase, watch, () => shrink(scenario, failure, evaluator, options)), failure);
+    return reproOf(
+      await showing(phase, watch, () => shrink(given.scenario, failure, evaluator, options)),
+      failure,
+    );
   } finally {
     await evaluator.close();
   }

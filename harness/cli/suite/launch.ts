@@ -45,6 +45,8 @@ export async function launch(words: readonly string[], launching: Launching): Pr
   const { store, signal, cwd, launcher = LAUNCHER } = launching;
   const child = spawn(process.execPath, [launcher, ...words, '--json', `--out=${store}`], {
     cwd,
+    // A suite shrinks within a budget of its own. The launcher of a base may be too old for the option.
+    env: { ...process.env, SPLITBRAIN_NO_SHRINK: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const interrupt = (): void => void child.kill('SIGINT');

@@ -145,11 +145,14 @@ async function bundled(file: string): Promise<string> {
 function foreignOutside(program: string): Plugin {
   const targets = join(ROOT, 'targets', sep);
   return leavingOutside((file) =>
-    file.startsWith(targets)
-      ? !program.startsWith(targets)
-      : file !== program &&
-        (file.includes(`${sep}node_modules${sep}`) || HARNESS.some((own) => file.startsWith(own))),
+    file.startsWith(targets) ? !program.startsWith(targets) : file !== program && !isOfProgram(file),
   );
+}
+
+/** Whether the file is a user's, or part of a stock target. */
+export function isOfProgram(file: string): boolean {
+  if (file.startsWith(join(ROOT, 'targets', sep))) return true;
+  return !file.includes(`${sep}node_modules${sep}`) && !HARNESS.some((own) => file.startsWith(own));
 }
 
 function assertionsIn(

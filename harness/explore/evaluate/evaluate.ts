@@ -26,6 +26,10 @@ import {
 import type { Counted } from '../coverage/program.ts';
 import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { TypesSent } from '../../runtimes/sim/late.ts';
+import type { Sighting } from '../../store/diagnosis.ts';
+import { EventLog } from '../diagnose/events.ts';
+import { futureOf, type FuturePlan } from '../diagnose/future.ts';
+import type { Witnessed } from '../diagnose/witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
@@ -86,6 +90,9 @@ export interface Outcome {
   readonly messageTypes?: readonly string[];
   /** Claims and availability, if asked for. */
   readonly trial?: TrialResult;
+  /** The failure, or one of its events, as `Extras.witness` asks for them. */
+  readonly witnessed?: Witnessed | undefined;
+  readonly sighting?: Sighting | undefined;
 }
 
 /** Results to compute in addition to the verdict. */
@@ -97,6 +104,10 @@ export interface Extras {
   readonly trial?: boolean;
   /** Not together with `features`. */
   readonly messageTypes?: boolean;
+  /** Describes the failure for a report, or the event with this turn. Not together with other observers. */
+  readonly witness?: true | number;
+  /** Changes the run from one of its events on. */
+  readonly future?: FuturePlan;
   /** First runs the scenario twice, and rejects with a UsageError if the two runs differ. */
   readonly verifyDeterminism?: boolean;
   /** Time limit for each checker, if it is not the default. */
@@ -194,15 +205,28 @@ export function evaluatorHere(testbed: Testbed): Evaluator {
     width: 1,
     async evaluate(scenario, extras = {}) {
       if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed);
+      if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness);
+      const future = extras.future && futureOf(extras.future, scenario);
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
-      const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent }));
+      const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future }));
       const judgement = await judge(run, testbed, extras.checkMs ?? CHECK_MS);
       const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
       return sent === undefined ? outcome : { ...outcome, messageTypes: [...sent.types] };
     },
     close: () => Promise.resolve(),
   };
+}
+
+async function witness(scenario: Scenario, testbed: Testbed, turn: true | number): Promise<Outcome> {
+  const { witnessEvent, witnessRun } = await import('../diagnose/witness.ts');
+  const log = new EventLog();
+  const run = await simulate(scenario, testbed, { observer: log, journal: log });
+  const judgement = await judge(run, testbed, CHECK_MS);
+  const outcome = outcomeOf(run, judgement, {});
+  return turn === true
+    ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
+    : { ...outcome, sighting: await witnessEvent(run, turn, log, testbed) };
 }
 
 export function outcomeOf(

@@ -5,7 +5,7 @@
 import { SimCluster } from '../../runtimes/sim/cluster.ts';
 import type { SimObserver } from '../../runtimes/sim/observer.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import type { SimJournal } from '../../runtimes/sim/world.ts';
+import type { SimFuture, SimJournal } from '../../runtimes/sim/world.ts';
 import type { LogEntry, Problem, Validity } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
@@ -33,6 +33,8 @@ export interface SimulatedRun {
   readonly simulatedNs: number;
   /** Milliseconds since the epoch at time 0 of the history. */
   readonly startedMs: number;
+  /** The same moment in virtual time. */
+  readonly startedNs: number;
   /** The names of the target's `invariants`, if they were tested. */
   readonly watched?: readonly string[] | undefined;
   readonly faults: readonly FaultRecord[];
@@ -43,8 +45,9 @@ export interface SimulatedRun {
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
 }
 
-/** Options that do not change the run. */
+/** Only `future` changes the run. */
 export interface SimulateOptions {
+  readonly future?: SimFuture;
   readonly observer?: SimObserver;
   readonly journal?: SimJournal;
   readonly signal?: AbortSignal;
@@ -78,16 +81,19 @@ export async function simulate(
   });
   if (options.observer !== undefined) cluster.observe(options.observer);
   if (options.journal !== undefined) cluster.keepJournal(options.journal);
+  if (options.future !== undefined) cluster.fork(options.future);
   const recorder = memoryRecorder();
   const workload = findWorkload(testbed.target, scenario.workload);
   const checkers = scenario.failFast === true ? deciding(target, workload, plan) : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
   let outcome: DriveOutcome;
+  let startedNs: number;
   // Taken before the cluster stops, because stopping draws random numbers to tear unsynced writes.
   let checksum: string;
   try {
     await cluster.start();
     await requireWhole(cluster);
+    startedNs = cluster.time.now();
     outcome = await drive(
       {
         plan,
@@ -119,6 +125,7 @@ export async function simulate(
     checksum,
     simulatedNs: cluster.time.now(),
     startedMs: outcome.startedMs,
+    startedNs,
     watched: outcome.watched,
     faults: outcome.faults,
     ...(outcome.stopped === undefined ? {} : { stopped: outcome.stopped }),

@@ -6,16 +6,25 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { PROGRESS } from '../../history/progress.ts';
-import type { Evaluator, Failure, Outcome } from '../evaluate/evaluate.ts';
+import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
 import { byName } from '../../runtimes/sim/late.ts';
 import type { Testbed } from '../testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import type { Repro, Share } from '../../run/repro/repro.ts';
+import type { Symptoms } from '../../store/results.ts';
 import { rangesByWorkload } from '../../run/search-options.ts';
 import { withLate } from './simplify/cluster.ts';
-import { withFaults } from './simplify/faults.ts';
 import { stepsOf } from './size.ts';
+import { unscheduledOf, withoutEach } from './troubles.ts';
+
+/**
+ * The removal of a fault shifts the rest of a run, and that alone can hide a failure. So a run without a fault is also
+ * tried under these seeds.
+ */
+const OTHER_SEEDS = ['1', '2', '3'];
+/** If unfinished shrinking has left more faults, most of them matter only by shifting the run. */
+const UNFINISHED_FAULTS_MAX = 3;
 
 export interface ShrinkProgress {
   /** The smallest failing scenario so far. */
@@ -31,6 +40,8 @@ export interface Shrunk extends ShrinkProgress {
   readonly finished: boolean;
   /** True if shrinking finished, and removing any one of the remaining faults made the failing check pass. */
   readonly needsEachFault: boolean;
+  /** In the simulator: the same for each trouble (troubles.ts), whether shrinking finished or not. */
+  readonly isProved?: boolean;
   /** On real clusters: how often the result failed, if there was time to measure that. */
   readonly fails?: Share;
   /** On real clusters: the failure of the harness that ended shrinking. */
@@ -42,6 +53,10 @@ export interface ShrinkOptions {
   readonly testbed: Pick<Testbed, 'families' | 'target'>;
   /** Budget in real time. */
   readonly budgetMs: number;
+  /** Further time to try the result without each fault, if the budget runs out. Default: none. */
+  readonly proofMs?: number;
+  /** Guesses that are cheaper than the scenario, with the symptoms that they must show. */
+  readonly leads?: { readonly scenarios: readonly Scenario[]; readonly symptoms: Symptoms } | undefined;
   readonly signal?: AbortSignal;
   /** Called after each evaluation. */
   readonly progress?: (state: ShrinkProgress) => void;
@@ -80,35 +95,34 @@ export async function shrink(
   const search = new Search(evaluator, failure, options);
   const deadline = performance.now() + options.budgetMs;
   const rules = rulesOf(options.testbed);
-  await search.start(scenario);
+  if (!(await search.follow(deadline))) await search.start(scenario);
   const wasGenerated = search.isGenerated;
   let finished = await simplify(search, deadline, rules);
   if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
   if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
   await search.end();
   await search.time();
-  const needsEachFault = finished && (await search.needsEachFault());
-  return { ...search.state, finished, needsEachFault };
+  const isFew = finished || search.state.scenario.faults.length <= UNFINISHED_FAULTS_MAX;
+  const isProved = isFew && (await search.prove(finished ? Infinity : deadline + (options.proofMs ?? 0)));
+  return { ...search.state, finished, needsEachFault: finished && isProved, isProved };
 }
 
 /** The content of `repro.json` after this failure was shrunk. */
 export function reproOf(
-  { scenario, outcome, needsEachFault, fails }: Shrunk,
+  { scenario, outcome, needsEachFault, isProved, fails }: Shrunk,
   failure: Failure,
 ): Omit<Repro, 'versions'> {
   const { faults, families } = outcome;
   const named = families?.map((family, place) => `${family}: ${faults[place]}`) ?? faults;
-  // List late messages and the progress phase as faults, though no schedule has them. Otherwise a report could say that
-  // none is needed.
-  const late = (scenario.settings.late ?? []).map(
-    ({ types }) => `late messages: ${Array.isArray(types) ? types.join(', ') : 'of some types'}`,
-  );
+  // List the simulator's own troubles and the progress phase as faults, though no schedule has them. Otherwise a report
+  // could say that none is needed.
+  const others = isProved === undefined ? [] : unscheduledOf(scenario).map(({ words }) => words);
   const alone = scenario.progressLimitMs > 0 ? [`${PROGRESS}: a majority left alone at the end`] : [];
   const shrunk = {
     // A process that died has counted no operations.
     operations: outcome.operations || (scenario.operations?.length ?? 0),
     nodes: scenario.nodes.length,
-    faults: [...named, ...late, ...alone],
+    faults: [...named, ...others, ...alone],
     finished: needsEachFault,
   };
   return { scenario, failure: outcome.failure ?? failure, shrunk, ...(fails && { fails }) };
@@ -176,6 +190,14 @@ class Search {
     return this.state.scenario.operations === undefined;
   }
 
+  /** Starts from the first lead that fails in the same way. Returns whether there is one. */
+  async follow(deadline: number): Promise<boolean> {
+    const { leads } = this.#options;
+    if (leads === undefined) return false;
+    this.#first = { ...this.#first, symptoms: leads.symptoms };
+    return (await this.#takeFirst(leads.scenarios, deadline)) === true && this.fails(this.state.scenario);
+  }
+
   /** Runs the first scenario, to learn how it fails and which types of messages are late. */
   async start(scenario: Scenario): Promise<void> {
     const { late = [] } = scenario.settings;
@@ -228,7 +250,7 @@ class Search {
     const isAllowed = all.find(({ name }) => name === this.#first.failure.kind)?.needsNoFinal === true;
     const hasFinal = outcome.operations > (scenario.operations?.length ?? Infinity);
     if (!isAllowed || !hasFinal || scenario.progressLimitMs > 0) return false;
-    const { unrolled } = await this.#evaluator.evaluate(scenario, { unrolled: true });
+    const { unrolled } = (await this.#evaluate(scenario, { unrolled: true })) ?? {};
     return unrolled !== undefined && this.fails(unrolled);
   }
 
@@ -239,7 +261,7 @@ class Search {
   async time(): Promise<void> {
     if (this.aborted || this.#best?.scenario.faults.every(({ trigger }) => trigger === undefined) !== false)
       return;
-    const { timed } = await this.#evaluator.evaluate(this.#best.scenario, { timed: true });
+    const { timed } = (await this.#evaluate(this.#best.scenario, { timed: true })) ?? {};
     if (timed !== undefined) await this.fails(timed);
   }
 
@@ -247,19 +269,34 @@ class Search {
    * Drops the faults that the failure does not need, and returns whether each remaining one is proven necessary.
    * Shrinking alone does not prove that: it skips candidates without a verdict, and `time` changes the scenario later.
    */
-  async needsEachFault(): Promise<boolean> {
-    const { scenario } = this.state;
-    for (const place of scenario.faults.keys()) {
-      const without = withFaults(scenario, scenario.faults.toSpliced(place, 1));
-      if (await this.fails(without)) return this.needsEachFault();
-      if (this.aborted || !this.#isGone(await this.#outcomeOf(without))) return false;
+  async prove(deadline: number): Promise<boolean> {
+    let isProved = true;
+    for (const without of withoutEach(this.state.scenario)) {
+      const tries = [without, ...OTHER_SEEDS.map((seed) => ({ ...without, seed }))];
+      const isTaken = await this.#takeFirst(tries, deadline);
+      if (isTaken !== false) return isTaken === true && this.prove(deadline);
+      isProved &&= this.#isGone(await this.#outcomeOf(without));
     }
-    return true;
+    return isProved;
   }
 
   /** Waits for the evaluations under way. */
   async end(): Promise<void> {
-    if (!this.aborted) await Promise.all(this.#underWay);
+    // A candidate that fails may start the evaluation of its recorded form.
+    while (!this.aborted && this.#underWay.size > 0) await Promise.all(this.#underWay);
+  }
+
+  /** Takes the first of these that fails in the same way, and returns whether one does. Undefined if time is up. */
+  async #takeFirst(scenarios: readonly Scenario[], deadline: number): Promise<boolean | undefined> {
+    for (const [place, scenario] of scenarios.entries()) {
+      if (this.aborted || performance.now() >= deadline) return undefined;
+      for (const next of scenarios.slice(place, place + this.#evaluator.width)) this.begin(next);
+      const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
+      if (outcome === undefined || !failsAlike(outcome, this.#first)) continue;
+      this.#best = { scenario, outcome };
+      return true;
+    }
+    return this.aborted ? undefined : false;
   }
 
   /** Whether a step that only tidies makes clients do more, as when final reads must wait for an election. */
@@ -281,14 +318,13 @@ class Search {
     const digest = digestOf(scenario);
     const known = this.#outcomes.get(digest);
     if (known !== undefined) return known;
-    const outcome = this.#evaluate(scenario);
+    const outcome = this.#evaluate(scenario, { recorded: scenario.operations === undefined });
     this.#outcomes.set(digest, outcome);
     return outcome;
   }
 
   /** A scenario that cannot be run counts as one that does not fail. */
-  #evaluate(scenario: Scenario): Promise<Outcome | undefined> {
-    const extras = { recorded: scenario.operations === undefined };
+  #evaluate(scenario: Scenario, extras: Extras): Promise<Outcome | undefined> {
     const outcome = this.#evaluator.evaluate(scenario, extras).catch(() => undefined);
     const over = outcome.then(() => {
       this.#underWay.delete(over);

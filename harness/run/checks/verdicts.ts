@@ -98,6 +98,7 @@ export function resultsOf(
   const { plan, history, faults } = evidence;
   const { valid, checks, claims, problems, doubts, service } = judgeRun(evidence);
   const { startedMs, watched, stopped, notes = [], gaps = [], keyPrefix = '' } = more;
+  const canSimulate = valid === false && plan.runtime !== 'sim' && evidence.target.system === undefined;
   const results = {
     valid,
     claims,
@@ -112,6 +113,7 @@ export function resultsOf(
     ...(notes.length === 0 ? {} : { notes }),
     ...(gaps.length === 0 ? {} : { gaps }),
     ...(keyPrefix === '' ? {} : { keyPrefix }),
+    ...(canSimulate && { canSimulate }),
     harnessProblems: problems,
   };
   return { ...results, summary: summarize(plan, results, doubts) };

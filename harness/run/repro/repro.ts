@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/json-file.ts';
 import { version } from '../../base/version.ts';
+import { printable } from '../../base/words.ts';
 import { isPath } from '../load-target.ts';
 import { targetFrom } from '../checkout.ts';
 import type { RunRepro } from '../../store/reporter.ts';
@@ -173,7 +174,7 @@ describe(${quoted(`${target}${variant}`)}, function () {
 }
 
 function commented(text: string): string {
-  return text.replaceAll(/\s+/g, ' ').replaceAll('*/', '* /');
+  return printable(text.replaceAll(/\s+/g, ' ')).replaceAll('*/', '* /');
 }
 
 function quoted(text: string): string {

@@ -36,7 +36,7 @@ import { SimNode } from './node.ts';
 import { drawMs, parseSettings, type SimSettings } from './options.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { SimObserver } from './observer.ts';
-import { EVENT, World, type SimJournal } from './world.ts';
+import { EVENT, World, type SimFuture, type SimJournal } from './world.ts';
 
 const BY_ITSELF = native('the simulator itself');
 
@@ -209,6 +209,10 @@ export class SimCluster implements Cluster {
 
   keepJournal(journal: SimJournal): void {
     this.#world.journal = journal;
+  }
+
+  fork(future: SimFuture): void {
+    this.#world.future = future;
   }
 
   async start(): Promise<void> {

@@ -38,6 +38,8 @@ type DiskAction = Extract<SimEntry, { readonly what: 'disk' }>['action'];
 /** An operation on a file. */
 interface Task {
   readonly takes: Distribution;
+  /** The number of the event that asked for it. */
+  asked?: number;
   begin?(): void;
   end(): void;
   /** Called when the node crashes between `begin` and `end`. */
@@ -225,6 +227,7 @@ class SimFile {
   }
 
   #enqueue(task: Task): void {
+    task.asked = this.#world.events;
     this.#tasks.push(task);
     if (this.#current === undefined) this.#next();
   }
@@ -241,7 +244,7 @@ class SimFile {
       task.end();
       this.#next();
     };
-    this.#world.after(takesMs, EVENT.disk, done, this.#subject);
+    this.#world.after(takesMs, EVENT.disk, done, this.#subject).parent = task.asked ?? 0;
   }
 
   get edition(): number {

@@ -18,10 +18,12 @@ export function subjectOf(name: string): Subject {
 
 export interface SimEvent {
   /** Virtual time in nanoseconds. */
-  readonly time: number;
+  time: number;
   /** A random tie-breaker for simultaneous events. It has 32 bits with a sign, so V8 stores it in place. */
   readonly tie: number;
   readonly sequence: number;
+  /** The number of the event that asked for this one. Events are counted from 1 as they run. */
+  parent: number;
   /** Kind of event (EVENT), for checksum and journal. */
   readonly kind: number;
   readonly subject: Subject;
@@ -59,6 +61,14 @@ export class EventQueue {
     const last = this.#heap.pop();
     if (last !== undefined && last !== event) this.#rise(last, this.#sinkGap(place));
     return true;
+  }
+
+  /** Moves each event by these nanoseconds. */
+  postpone(delayOf: (event: SimEvent) => number): void {
+    for (const event of this.#heap.splice(0)) {
+      event.time += delayOf(event);
+      this.push(event);
+    }
   }
 
   /** Puts the event into the gap at this place, or as far above it as it belongs. */

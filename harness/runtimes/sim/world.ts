@@ -76,6 +76,16 @@ export function standStill<T>(work: Promise<T>): Promise<T> {
 export interface SimJournal {
   /** The checksum covers everything before, and this event's time, kind and subject. */
   event(event: SimEvent, checksum: number): void;
+  /** Everything that the last event has caused has run. May be called several times for one event. */
+  settled?(): void;
+}
+
+/** Another future of a run; see harness/explore/diagnose/future.ts. */
+export interface SimFuture {
+  /** The number of events that happen as they did. */
+  readonly kept: number;
+  /** Nanoseconds by which a later event comes late. */
+  delay(event: SimEvent): number;
 }
 
 /** Ends a wait with a value or an error. Later calls are ignored. */
@@ -104,6 +114,10 @@ export class World {
 
   /** Set to compare runs event by event. */
   journal: SimJournal | undefined;
+
+  future: SimFuture | undefined;
+  /** The future, once it has begun. */
+  #forked: SimFuture | undefined;
 
   #refusal: UsageError | undefined;
 
@@ -192,7 +206,9 @@ export class World {
     const wait = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
     const time = this.#now + wait;
     const tie = (this.#ties.int(2 ** 32) - 2 ** 31) | 0;
-    const event = { time, tie, sequence: this.#sequence++, kind, subject, content, run, place: -1 };
+    const parent = this.#events;
+    const event = { time, tie, sequence: this.#sequence++, parent, kind, subject, content, run, place: -1 };
+    if (this.#forked !== undefined) event.time += this.#forked.delay(event);
     this.#queue.push(event);
     return event;
   }
@@ -289,6 +305,7 @@ export class World {
   /** Runs the next event or glance. Returns false if time stands still. */
   #step(): boolean {
     beginEvent();
+    this.journal?.settled?.();
     if (this.#settled.length > 0) {
       for (let run; (run = this.#settled.shift()) !== undefined;) run();
       beginEvent();
@@ -300,6 +317,7 @@ export class World {
       // What follows from the glance belongs to the harness, so the next event must wait.
       return true;
     }
+    if (this.future?.kept === this.#events) this.#fork(this.future);
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
     if (event === undefined)
@@ -312,5 +330,10 @@ export class World {
     this.journal?.event(event, this.#checksum.value);
     event.run();
     return true;
+  }
+
+  #fork(future: SimFuture): void {
+    this.#forked = future;
+    this.#queue.postpone((event) => future.delay(event));
   }
 }

@@ -19,6 +19,10 @@ docs/broken-variants.md are made from that file. After an interruption, continue
 With --catalogue, it searches once for each planted mistake (docs/planted-mistakes.md), and records that in
 test/tools/mutants/catalogue/results.json. --missing, --quick, --tables and --out work there too.
 
+With --causes, it searches once for each variant, and tests its report. The repro is replayed without each fault that
+the report calls a cause. It also counts how often the event at which the failure became certain runs the variant's own
+code, and lists the others. It writes nothing, and exits with 1 if a cause is not needed.
+
 Examples:
   npm run mutants                                              everything: takes hours
   npm run mutants -- --runtime sim                             only the simulator: some minutes for each target
@@ -39,6 +43,7 @@ Exit codes:
 export interface MutantsOptions extends Choice {
   readonly missing?: boolean;
   readonly quick?: boolean;
+  readonly causes?: boolean;
   readonly tables?: boolean;
   readonly out: string;
   /** Names of planted mistakes or their targets; empty for all. Absent if variants are measured. */
@@ -62,6 +67,15 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .option('--missing', 'skip rows that were measured before')
     .option('--quick', 'one try for each row; write nothing')
     .option('--tables', 'write the tables and measure nothing')
+    .addOption(
+      new Option('--causes', 'test the causes that the reports name').conflicts([
+        'catalogue',
+        'tables',
+        'runtime',
+        'missing',
+        'quick',
+      ]),
+    )
     .option('--out <directory>', 'the store for runs of correct targets', 'store')
     .addOption(
       new Option('--catalogue [names...]', 'measure planted mistakes: all, or by name or target').conflicts([

@@ -11,6 +11,7 @@ import { EXIT, HarnessError, UsageError } from '../../../harness/base/errors.ts'
 import { loadTarget } from '../../../harness/run/load-target.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
 import { version } from '../../../harness/base/version.ts';
+import { measureCauses } from './causes.ts';
 import { faultsOfTry } from './container-faults.ts';
 import { FULL, QUICK } from './effort.ts';
 import { measure, type Measuring } from './measure.ts';
@@ -41,6 +42,7 @@ async function mutants(options: MutantsOptions): Promise<number> {
   const targets = await Promise.all(Object.values(registry).map(loadTarget));
   const known = chooseRows(targets, {}).map(nameOf);
   const chosen = chooseRows(targets, options);
+  if (options.causes === true) return interruptibly(say, (signal) => measureCauses(chosen, { signal, say }));
   if (options.tables === true) {
     writeTables(targets, readResults());
     return EXIT.valid;

@@ -33,15 +33,10 @@ export const earlierEnd: Pass = function* (scenario, [from = 0]) {
 export const laterStart: Pass = function* (scenario) {
   const { operations, faults, timeLimitMs } = scenario;
   for (const part of START_PARTS) {
-    const cutMs = Math.floor(timeLimitMs * part);
-    const rest = {
-      ...scenario,
-      faults: faults.filter(({ end }) => end > cutMs),
-      ...(operations && { operations: operations.filter(({ at }) => at >= cutMs) }),
-    };
+    const rest = startedAt(scenario, Math.floor(timeLimitMs * part));
     // A cut that removes nothing is left to `shorterGaps`.
     if (rest.faults.length < faults.length || rest.operations?.length !== operations?.length)
-      yield { scenario: mapTimes(rest, (ms) => Math.max(0, ms - cutMs)), cursor: [] };
+      yield { scenario: rest, cursor: [] };
   }
 };
 
@@ -119,6 +114,17 @@ function* together(scenario: Scenario, [first = 0]: Cursor): Iterable<Simplifica
 
 function floor(ms: number, unit: number): number {
   return Math.floor(ms / unit) * unit;
+}
+
+/** The part of the scenario from this time on, moved to time 0. */
+export function startedAt(scenario: Scenario, cutMs: number): Scenario {
+  const { operations, faults } = scenario;
+  const rest = {
+    ...scenario,
+    faults: faults.filter(({ end }) => end > cutMs),
+    ...(operations && { operations: operations.filter(({ at }) => at >= cutMs) }),
+  };
+  return mapTimes(rest, (ms) => Math.max(0, ms - cutMs));
 }
 
 /** Ends the scenario at this time, and drops all later operations and faults. */

@@ -1,0 +1,57 @@
+/**
+ * Explains a simulated failure by experiment: shrinks it, tries it without each fault that is left, and finds the event
+ * at which it became certain. A step that the budget has no time for is left out, and nothing is guessed in its place.
+ */
+import { HarnessError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Diagnosis } from '../../store/results.ts';
+import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
+import { isFatal } from '../evaluate/pool.ts';
+import { shrink, type Shrunk, type ShrinkOptions } from '../shrink/shrink.ts';
+import { unscheduledOf } from '../shrink/troubles.ts';
+import { findCertain } from './certainty.ts';
+
+/** The time that shrinking leaves for the later steps: a share of the budget, but more of a short one. */
+const RESERVE = { share: 0.2, leastMs: 2000, mostShare: 0.45 };
+
+export interface Diagnosed extends Shrunk {
+  readonly diagnosis?: Diagnosis;
+}
+
+/** Rejects like `shrink`. */
+export async function diagnose(
+  scenario: Scenario,
+  failure: Failure,
+  evaluator: Evaluator,
+  options: ShrinkOptions,
+): Promise<Diagnosed> {
+  const { budgetMs, signal } = options;
+  const deadline = performance.now() + budgetMs;
+  const reserveMs = Math.min(
+    RESERVE.mostShare * budgetMs,
+    Math.max(RESERVE.leastMs, RESERVE.share * budgetMs),
+  );
+  const times = { budgetMs: budgetMs - reserveMs, proofMs: reserveMs / 2 };
+  const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...times });
+  if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
+  const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;
+  return { ...shrunk, ...defined({ diagnosis: await examine(shrunk, evaluator, isOver) }) };
+}
+
+async function examine(
+  { scenario, isProved }: Pick<Shrunk, 'scenario' | 'isProved'>,
+  evaluator: Evaluator,
+  isOver: () => boolean,
+): Promise<Diagnosis | undefined> {
+  const witnessed = (await evaluator.evaluate(scenario, { witness: true }).catch(unlessBug))?.witnessed;
+  if (witnessed === undefined) return undefined;
+  const needs = [...witnessed.faults, ...unscheduledOf(scenario).map(({ words }) => ({ words }))];
+  const certain = await findCertain(scenario, witnessed, evaluator, isOver).catch(unlessBug);
+  return { ...witnessed.small, ...(isProved === true && { needs }), ...defined({ certain }) };
+}
+
+/** A pool that is closed at a deadline rejects with a HarnessError. The steps before keep their results then. */
+function unlessBug(error: unknown): undefined {
+  if (!(error instanceof HarnessError)) throw error;
+}

@@ -1,0 +1,151 @@
+/**
+ * Follows a simulated run, and keeps what its nodes handled: each message, request, timer and start, with its sender
+ * and the node's status afterwards. A handler that waits for the disk takes several turns, which count as one event.
+ */
+import { isJsonObject, type Json } from '../../base/json.ts';
+import { typeOf } from '../../node/message-type.ts';
+import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
+import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
+import { EVENT, type SimJournal } from '../../runtimes/sim/world.ts';
+import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
+
+/** Times are virtual, since the start of the simulation. */
+export interface Handled extends Omit<NodeEvent, 'code'> {
+  /** The numbers of its events in the simulated world. */
+  readonly turns: number[];
+  /** The event that sent the message, or else the last one at this node that was no timer. */
+  readonly cause: Handled | undefined;
+}
+
+type Fields = Record<string, string>;
+
+const TEXT_MAX = 300;
+const FIELDS_MAX = 30;
+
+/** Whether the harness sent this message or request, to confirm a fault. */
+export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
+  if (!isJsonObject(content)) return false;
+  return 'probe' in content || (typeof content['path'] === 'string' && content['path'].startsWith('_/'));
+}
+
+export class EventLog implements SimObserver, SimJournal {
+  /** In the order of the turns. */
+  readonly byTurn = new Map<number, Handled>();
+  readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause'>>();
+  readonly #lastInput = new Map<string, Handled>();
+  readonly #booting = new Set<string>();
+  readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
+  readonly #said: { readonly time: number; readonly node: string; readonly words: string }[] = [];
+  readonly #stops: { readonly time: number; readonly node: string }[] = [];
+  #turn = 0;
+  #parent = 0;
+
+  event({ time, kind, subject, parent }: SimEvent): void {
+    this.#turn++;
+    this.#parent = parent;
+    if (kind === EVENT.boot && this.#booting.delete(subject.name))
+      this.#begin({ time, node: subject.name, what: 'start' });
+  }
+
+  note(entry: SimEntry): void {
+    const { time } = entry;
+    switch (entry.what) {
+      case 'send': {
+        const name = typeOf(entry.message);
+        this.#messages.set(entry.id, {
+          name,
+          content: textOf(entry.message),
+          cause: this.byTurn.get(this.#turn),
+        });
+        this.#said.push({ time, node: entry.from, words: `${name} to ${entry.to}` });
+        break;
+      }
+      case 'deliver':
+        this.#begin({
+          time,
+          node: entry.to,
+          what: 'message',
+          from: entry.from,
+          ...this.#messages.get(entry.id),
+        });
+        break;
+      case 'request':
+        if (!isProbe({ content: entry }))
+          this.#begin({
+            time,
+            node: entry.node,
+            what: 'request',
+            name: entry.path,
+            content: textOf(entry.body),
+          });
+        break;
+      case 'reply':
+        if (entry.kind === 'answer' && !isProbe({ content: entry }))
+          this.#said.push({ time, node: entry.node, words: `answer to ${entry.path}` });
+        break;
+      case 'timer':
+        this.#begin({ time, node: entry.node, what: 'timer' });
+        break;
+      case 'disk':
+        if (entry.action !== 'damage') this.#goOn(this.byTurn.get(this.#parent));
+        break;
+      case 'life':
+        if (entry.change === 'boot') this.#booting.add(entry.node);
+        if (entry.change === 'down' || entry.change === 'pause') this.#stops.push(entry);
+        if (entry.change === 'down') this.#statuses.push({ turn: this.#turn, node: entry.node });
+        break;
+      case 'state':
+        this.#statuses.push({ turn: this.#turn, node: entry.node, status: fieldsOf(entry.status) });
+        break;
+      case 'drop':
+    }
+  }
+
+  /** The nodes' states after this turn of the event. A node that the event has ended shows its last status. */
+  statesAfter(event: Handled, last: number, nodes: readonly string[]): Sighting['states'] {
+    return nodes.map((node) => {
+      const own = this.#statuses.filter((one) => one.node === node);
+      const at = (turn: number): Fields | undefined => own.findLast((one) => one.turn <= turn)?.status;
+      const first = at(node === event.node ? event.turns[0] - 1 : last);
+      const status = at(last) ?? first;
+      if (status === undefined) return { node, before: {} };
+      // After a restart, the difference to the last life shows what the node has forgotten.
+      const earlier =
+        first ?? own.findLast((one) => one.turn < event.turns[0] && one.status)?.status ?? status;
+      const changed = Object.keys({ ...earlier, ...status }).filter((name) => earlier[name] !== status[name]);
+      return { node, status, before: Object.fromEntries(changed.map((name) => [name, earlier[name] ?? ''])) };
+    });
+  }
+
+  /** What the node sent last before its first death or pause from this time on, and first after that. */
+  aroundStop(node: string, from: number): [string, string] | undefined {
+    const stop = this.#stops.find((one) => one.node === node && one.time >= from)?.time ?? Infinity;
+    const own = this.#said.filter((one) => one.node === node);
+    const next = own.findIndex(({ time }) => time > stop);
+    return next < 1 ? undefined : [own[next - 1].words, own[next].words];
+  }
+
+  #begin(about: Omit<Handled, 'turns' | 'cause'> & Partial<Handled>): void {
+    const event = { ...about, turns: [], cause: about.cause ?? this.#lastInput.get(about.node) };
+    if (event.what !== 'timer') this.#lastInput.set(event.node, event);
+    this.#goOn(event);
+  }
+
+  #goOn(event: Handled | undefined): void {
+    if (event === undefined || this.byTurn.has(this.#turn)) return;
+    event.turns.push(this.#turn);
+    this.byTurn.set(this.#turn, event);
+  }
+}
+
+function textOf(value: Json): string {
+  const text = JSON.stringify(value);
+  return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text;
+}
+
+function fieldsOf(status: Readonly<Record<string, Json | undefined>>): Fields {
+  const fields = Object.entries(status).slice(0, FIELDS_MAX);
+  return Object.fromEntries(
+    fields.flatMap(([name, value]) => (value === undefined ? [] : [[name, textOf(value)]])),
+  );
+}

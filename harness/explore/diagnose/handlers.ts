@@ -1,0 +1,119 @@
+/**
+ * Finds the functions of a node program that run in chosen turns of a simulation, by V8's counters of calls. A stack
+ * would not do: it shows only the dispatcher when a message arrives, and nothing after an `await`.
+ *
+ * V8 has one mode of counting for a process. A process that has done this can measure no coverage afterwards.
+ */
+import { readFileSync } from 'node:fs';
+import { Session, type Profiler } from 'node:inspector';
+import { pathOf, sourceOf } from '../../base/stack.ts';
+import type { CodePlace } from '../../history/code-place.ts';
+import { placeAt } from '../../run/checks/places.ts';
+import { bundleOfLives } from '../../runtimes/sim/instances.ts';
+import type { SimJournal } from '../../runtimes/sim/world.ts';
+import { isOfProgram } from '../coverage/program.ts';
+import type { Handled } from './events.ts';
+
+interface Called {
+  readonly url: string;
+  readonly name: string;
+  /** Offsets in the script. */
+  readonly start: number;
+  readonly end: number;
+  /** In the whole run. */
+  calls: number;
+}
+
+const FUNCTIONS_MAX = 60;
+
+export class CallCounter implements SimJournal {
+  readonly #session = new Session();
+  readonly #functions = new Map<string, Called>();
+  readonly #byTurn: Map<number, Called[]>;
+  #turn = 0;
+  #isWatching = false;
+
+  constructor(turns: readonly number[]) {
+    this.#byTurn = new Map(turns.map((turn) => [turn, []]));
+    this.#session.connect();
+    this.#session.post('Profiler.enable');
+    this.#session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
+  }
+
+  event(): void {
+    this.#isWatching = this.#byTurn.has(++this.#turn);
+    if (this.#isWatching) this.#take();
+  }
+
+  settled(): void {
+    if (this.#isWatching) this.#byTurn.set(this.#turn, this.#take());
+    this.#isWatching = false;
+  }
+
+  stop(): void {
+    this.#take();
+    this.#session.disconnect();
+  }
+
+  /**
+   * The handler of the event, and then its other functions, the rarest first. A handler runs for each of the `alike`
+   * events of its type, and a dispatcher for others too. So it is the rarest function that ran so often, unless one is
+   * named after the type.
+   */
+  async codeOf({ turns, name = '' }: Handled, alike: number): Promise<CodePlace[]> {
+    const ranIn = (turn: number): Called[] => this.#byTurn.get(turn) ?? [];
+    const all = [...new Set(turns.flatMap(ranIn))];
+    const ranked = all
+      .filter((one) => one.name !== '' || !all.some((other) => isWithin(one, other)))
+      .sort((a, b) => a.calls - b.calls || b.end - b.start - (a.end - a.start));
+    const first = ranked.filter((one) => ranIn(turns[0]).includes(one));
+    const type = lettersOf(name.slice(name.lastIndexOf('.') + 1));
+    const handler =
+      first.find((one) => type !== '' && lettersOf(one.name).replace(/^(on|handle)/, '') === type) ??
+      first.find(({ calls }) => calls >= alike);
+    const told = [...new Set(handler === undefined ? ranked : [handler, ...ranked])].slice(0, FUNCTIONS_MAX);
+    const places = await Promise.all(told.map(placeOf));
+    return places
+      .flat()
+      .map(({ source, ...place }, index) => (index === 0 && source ? { ...place, source } : place));
+  }
+
+  /** The program's functions that were called since the last time. */
+  #take(): Called[] {
+    let scripts: readonly Profiler.ScriptCoverage[] = [];
+    // A session within the thread answers before `post` returns.
+    this.#session.post('Profiler.takePreciseCoverage', (error, answer) => {
+      if (error === null) scripts = answer.result;
+    });
+    return scripts
+      .filter(({ url }) => url.startsWith('file:') && isOfProgram(pathOf(url)))
+      .flatMap(({ url, functions }) =>
+        functions.flatMap(
+          ({ functionName: name, ranges: [{ startOffset: start, endOffset: end, count }] }) => {
+            if (count === 0 || name.startsWith('<')) return [];
+            const called = this.#functions.get(`${url} ${start}`) ?? { url, name, start, end, calls: 0 };
+            this.#functions.set(`${url} ${start}`, called);
+            called.calls += count;
+            return called;
+          },
+        ),
+      );
+  }
+}
+
+function isWithin(inner: Called, outer: Called): boolean {
+  return inner.url === outer.url && outer.start < inner.start && inner.end <= outer.end;
+}
+
+function lettersOf(name: string): string {
+  return name.toLowerCase().replaceAll(/[^a-z]/g, '');
+}
+
+/** Empty for a function that the bundler has added. */
+async function placeOf({ url, name, start }: Called): Promise<CodePlace[]> {
+  const lives = url.endsWith('?lives') ? await bundleOfLives(url.replace(/\?lives$/, '')) : undefined;
+  if (lives !== undefined && name.startsWith('__')) return [];
+  const lines = (lives?.text ?? readFileSync(pathOf(url), 'utf8')).slice(0, start).split('\n');
+  const { file, line } = sourceOf(url, { lineNumber: lines.length - 1, columnNumber: lines.at(-1)?.length });
+  return [placeAt({ file, line, function: name })];
+}

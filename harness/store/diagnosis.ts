@@ -1,0 +1,61 @@
+/**
+ * What experiments have found out about a simulated failure: a small run that fails in the same way, the faults that
+ * it needs, and the event at which it became certain. harness/explore/diagnose makes it. All times, nodes and
+ * operations here are those of the small run, which `repro.json` describes.
+ */
+import { z } from 'zod';
+import type { CodePlace } from '../history/code-place.ts';
+import { codePlaceShape } from './problem-shape.ts';
+
+const count = z.int().min(0);
+
+/** Something that a node's program handles. It includes the disk operations that its handler waits for. */
+const nodeEvent = z.object({
+  /** Nanoseconds since the start of the test. */
+  time: z.number(),
+  node: z.string(),
+  what: z.enum(['message', 'request', 'timer', 'start']),
+  /** The type of the message, or the name of the request. */
+  name: z.string().exactOptional(),
+  from: z.string().exactOptional(),
+  /** The message or request as JSON. A long one is cut. */
+  content: z.string().exactOptional(),
+  /** The program's functions that ran: the handler, and then the others, the rarest first. */
+  code: z.array<z.ZodType<CodePlace>>(codePlaceShape),
+});
+
+const nodeState = z.object({
+  node: z.string(),
+  /** The fields of `status()` after the event, each as JSON. Absent if the node was down or still starting. */
+  status: z.record(z.string(), z.string()).exactOptional(),
+  /** The earlier values of the fields that the event has changed. A new field has an empty text. */
+  before: z.record(z.string(), z.string()),
+});
+
+const sighting = z.object({
+  event: nodeEvent,
+  /** The few events that led to it, the oldest first. */
+  earlier: z.array(nodeEvent),
+  states: z.array(nodeState),
+});
+
+export const certainShape = sighting.extend({
+  /** How many futures were drawn, and how many of them failed if drawn just before the event and just after it. */
+  futures: z.object({ drawn: count, before: count, after: count }),
+});
+
+export const needShape = z.union([
+  z.object({
+    /** Its place among the faults of the small run. */
+    fault: count,
+    /** If it stopped one node: the last thing that the node sent before, and the first after. */
+    between: z.tuple([z.string(), z.string()]).exactOptional(),
+  }),
+  /** Trouble that no schedule has: `lost messages`. */
+  z.object({ words: z.string() }),
+]);
+
+export type NodeEvent = z.infer<typeof nodeEvent>;
+export type Sighting = z.infer<typeof sighting>;
+export type Certain = z.infer<typeof certainShape>;
+export type Need = z.infer<typeof needShape>;

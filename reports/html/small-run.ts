@@ -1,0 +1,102 @@
+/** The section "The small run": the event at which the failure became certain, with state and code, and all steps. */
+import { placeWords } from '../../harness/history/code-place.ts';
+import { pairCalls } from '../../harness/history/operation.ts';
+import { callWords, nodeOf, showKey } from '../../harness/history/words.ts';
+import type { Certain } from '../../harness/store/diagnosis.ts';
+import type { RunRecord } from '../../harness/store/reporter.ts';
+import type { Diagnosis } from '../../harness/store/results.ts';
+import { certainWords, eventWords, futuresWords } from '../certain.ts';
+import { storyOf } from '../story.ts';
+import { cut, seconds } from '../words.ts';
+import { codeFrame } from './code-frame.ts';
+import { markup, scrolling, type Child, type Markup } from './markup.ts';
+
+const STEPS_MAX = 50;
+const WORDS_MAX = 200;
+
+export function smallRunSection(record: RunRecord): Child {
+  const diagnosis = storyOf(record)?.diagnosis;
+  if (diagnosis === undefined) return undefined;
+  const { certain } = diagnosis;
+  const none = markup`<p>No event was found at which the failure became certain.
+    <code>npx splitbrain shrink repro.json</code> takes more time for that.</p>`;
+  return markup`
+    <section id="small-run" aria-labelledby="small-run-title">
+      <h2 id="small-run-title">The small run</h2>
+      <p class="hint">Nodes, times and values here and above are those of repro.json. The sections below show the
+        whole run.</p>
+      ${certain === undefined ? none : moment(certain)}
+      ${steps(diagnosis)}
+    </section>`;
+}
+
+function moment(certain: Certain): Markup {
+  const { event, earlier } = certain;
+  const rows = [...earlier, event].map((one) => {
+    const [handler = '', ...others] = one.code.map(placeWords);
+    const more = markup`<details><summary>Its other functions, the rarest first</summary>
+      <ol>${others.map((words) => markup`<li>${words}</li>`)}</ol></details>`;
+    return [
+      seconds(one.time),
+      one === event ? markup`<strong>${eventWords(one)}</strong>` : eventWords(one),
+      markup`<code>${one.content}</code>`,
+      markup`${handler}${others.length === 0 ? '' : more}`,
+    ];
+  });
+  return markup`<p><strong>${certainWords(certain)}</strong> ${futuresWords(certain)}</p>
+    ${codeFrame(event.code.at(0))}
+    ${table('The events that led to it', ['Time', 'Event', 'Message', 'Handler'], rows)}
+    ${states(certain)}`;
+}
+
+/** A row for each field of `status()`. Those that have changed come first. */
+function states({ states: all }: Certain): Child {
+  const names = [...all.map(({ before }) => before), ...all.map(({ status = {} }) => status)].flatMap(
+    Object.keys,
+  );
+  const own = (fields: Readonly<Record<string, string>>, name: string): string | undefined =>
+    Object.hasOwn(fields, name) ? fields[name] : undefined;
+  const rows = [...new Set(names)].map((name) => [
+    name,
+    ...all.map(({ status = {}, before }) => {
+      const [was, is] = [own(before, name), own(status, name)];
+      return was === undefined ? is : markup`<mark>${was || 'nothing'} → ${is ?? 'nothing'}</mark>`;
+    }),
+  ]);
+  const nodes = all.map(({ node, status }) => (status === undefined ? `${node} (down)` : node));
+  return table("The nodes' status() after that event", ['Field', ...nodes], rows);
+}
+
+function steps({ history, faults, operations, concurrency }: Diagnosis): Child {
+  const calls = pairCalls(history).map((call) => {
+    const { time, process, key } = call.invoke;
+    const words = `${key === undefined ? '' : `key ${showKey(key)}: `}${callWords(call)}`;
+    const who = `client ${Number(process) % concurrency}`;
+    return { start: time, end: call.completion?.time, who, words, nodes: [nodeOf(call)] };
+  });
+  const struck = faults.map((fault) => ({ ...fault, who: fault.family, words: fault.description }));
+  const rows = [...calls, ...struck]
+    .sort((a, b) => a.start - b.start)
+    .slice(-STEPS_MAX)
+    .map(({ start, end, who, words, nodes }) => [
+      seconds(start),
+      end === undefined ? 'never' : seconds(end),
+      who,
+      cut(words, WORDS_MAX),
+      nodes.join(' '),
+    ]);
+  const all = operations + faults.length;
+  const title = `${rows.length < all ? `${rows.length} of its ${all}` : 'All its'} operations and faults`;
+  return table(title, ['Began', 'Ended', 'Who', 'What', 'Nodes'], rows);
+}
+
+function table(title: string, columns: readonly string[], rows: readonly (readonly Child[])[]): Child {
+  if (rows.length === 0) return undefined;
+  const head = columns.map((name) => markup`<th>${name}</th>`);
+  const body = rows.map(
+    ([name, ...cells]) =>
+      markup`<tr><th scope="row">${name}</th>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`,
+  );
+  return markup`<h3>${title}</h3>
+    ${scrolling(title, markup`<table><thead><tr>${head}</tr></thead><tbody>${body}</tbody></table>`)}`;
+}
