@@ -3,6 +3,7 @@
  * several times (future.ts). A binary search finds two neighbouring turns: after the first, some futures escape the
  * failure, and after the second nearly none does.
  */
+import { UsageError } from '../../base/errors.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
@@ -23,8 +24,8 @@ export async function findCertain(
   for (const calmFrom of new Set([looksFrom, undefined])) {
     const trials = new Trials(evaluator.width, async (place, number) => {
       const future = { kept: turns[place], number, calmFrom };
-      const { symptoms } = await evaluator.evaluate(scenario, { future });
-      return symptoms?.kinds.some((kind) => kind.startsWith(`${small.checker}: `)) === true;
+      const outcome = await evaluator.evaluate(scenario, { future }).catch(unlessBroken);
+      return outcome?.symptoms?.kinds.some((kind) => kind.startsWith(`${small.checker}: `)) === true;
     });
     const first = Math.max(0, booting - 1);
     let [open, certain] = [first - 1, turns.length];
@@ -43,6 +44,11 @@ export async function findCertain(
     return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
   }
   return undefined;
+}
+
+/** A node whose start hangs serves nothing, which the harness takes for a mistake in the target. Such a run escapes. */
+function unlessBroken(error: unknown): undefined {
+  if (!(error instanceof UsageError)) throw error;
 }
 
 /** Whether the future with this number fails, if it begins after the turn at this place. */

@@ -24,7 +24,7 @@ interface Called {
   calls: number;
 }
 
-const FUNCTIONS_MAX = 60;
+const FUNCTIONS_MAX = 120;
 
 export class CallCounter implements SimJournal {
   readonly #session = new Session();

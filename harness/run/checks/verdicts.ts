@@ -42,7 +42,7 @@ import type { Target } from '../target.ts';
  */
 export interface Evidence {
   readonly plan: ClaimsRequest['plan'] & ServiceRequest['plan'] & Pick<TestPlan, 'scheduleFile'>;
-  readonly target: Pick<Target, 'name' | 'claims' | 'workloads' | 'checkers'>;
+  readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers'>;
   readonly history: History;
   readonly logs: CheckContext['logs'];
   readonly checks: readonly CheckResult[];
