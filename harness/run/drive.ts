@@ -94,6 +94,8 @@ export interface DriveRequest {
   readonly follower?: Follower;
   /** Receives parts of the outcome as soon as they are known, in case the test is killed. */
   readonly note?: (facts: RunFacts) => void;
+  /** Called when the clients' work has ended, before healing and the final operations. */
+  readonly worked?: () => void;
   readonly signal: AbortSignal;
   readonly observer: RunObserver;
 }
@@ -269,6 +271,7 @@ class Drive {
     const doubts: string[] = [];
     try {
       await this.#main();
+      this.#request.worked?.();
       await this.#heal();
       if (!this.#over.aborted) await this.#leaveAlone();
       if (!this.#over.aborted && this.#request.final !== false) await this.#final();

@@ -16,14 +16,15 @@ const ESCAPES_MAX = 1;
 /** Undefined if no event makes the difference, or if the time is over. Rejects like the evaluator. */
 export async function findCertain(
   scenario: Scenario,
-  { small, turns, booting, looksFrom }: Witnessed,
+  { small, turns, booting, wrongRead }: Witnessed,
   evaluator: Evaluator,
   isOver: () => boolean,
 ): Promise<Certain | undefined> {
   // If the failure is certain from the start, the final operations bring it about, so they must meet trouble too.
-  for (const calmFrom of new Set([looksFrom, undefined])) {
+  // An error or a failed assertion shows without them.
+  for (const isEndless of small.problem.place === undefined ? [false, true] : [true]) {
     const trials = new Trials(evaluator.width, async (place, number) => {
-      const future = { kept: turns[place], number, calmFrom };
+      const future = { kept: turns[place], number, isEndless, wrongRead };
       const outcome = await evaluator.evaluate(scenario, { future }).catch(unlessBroken);
       return outcome?.symptoms?.kinds.some((kind) => kind.startsWith(`${small.checker}: `)) === true;
     });

@@ -3,9 +3,10 @@
  * client ports are in trouble, a different half in each future: messages and requests are lost, and the others are
  * late. Ordinary delays would not do, because a shrunk run often fails under all of them from its start.
  *
- * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. From
- * then on nothing is lost, and things are only a little late.
+ * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. The
+ * read may still come late: if that mends it, nothing was damaged before the read.
  */
+import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { isProbe } from './events.ts';
@@ -20,18 +21,27 @@ export interface FuturePlan {
   readonly kept: number;
   /** Which of the futures it is, from 0. */
   readonly number: number;
-  /** The virtual time at which the trouble ends. Absent: never. */
-  readonly calmFrom?: number | undefined;
+  /** Whether the trouble lasts through the final operations. */
+  readonly isEndless: boolean;
+  readonly wrongRead?: WrongRead | undefined;
+}
+
+/** The read that showed the failure: its function, and the virtual time at which it began. */
+export interface WrongRead {
+  readonly f: string;
+  readonly time: number;
 }
 
 const NEVER_NS = 1e14;
-/** The longest delay in calm times, as a share of the clients' timeout, and at most. */
-const CALM = { share: 0.2, requestMs: 600, otherMs: 5 };
+/** The longest delay of a timer or a disk. */
+const LATE_MS = 3000;
+/** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
+const READ = { ms: 600, share: 0.2 };
 const LOST: readonly number[] = [EVENT.message, EVENT.request];
 const LATE: readonly number[] = [EVENT.timer, EVENT.disk];
 
 export function futureOf(
-  { kept, number, calmFrom }: FuturePlan,
+  { kept, number, isEndless, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {
   const lots = new Map<string, number>();
@@ -41,17 +51,20 @@ export function futureOf(
     lots.set(name, lot);
     return lot;
   };
+  let isCalm = false;
   return {
     kept,
+    calmDown: () => (isCalm = true),
     delay(event) {
-      const { kind, subject, time } = event;
+      const { kind, subject, time, content } = event;
       if ((!LOST.includes(kind) && !LATE.includes(kind)) || isProbe(event)) return 0;
       const lot = lotOf(`${kind} ${subject.name}`);
       if (lot < 0.5) return 0;
-      if (calmFrom === undefined || (time < calmFrom && LOST.includes(kind))) return NEVER_NS;
-      const mostMs = kind === EVENT.request ? CALM.requestMs : CALM.otherMs;
-      const lateMs = lot * Math.min(mostMs, CALM.share * operationTimeoutMs);
-      return Math.max(0, calmFrom - time) + Math.round(lateMs * NANOS_PER_MS);
+      if (isEndless) return NEVER_NS;
+      if (!isCalm && time < (wrongRead?.time ?? Infinity))
+        return LOST.includes(kind) ? NEVER_NS : Math.round(lot * LATE_MS * NANOS_PER_MS);
+      const isRead = kind === EVENT.request && isJsonObject(content) && content['path'] === wrongRead?.f;
+      return isRead ? Math.round(lot * Math.min(READ.ms, READ.share * operationTimeoutMs) * NANOS_PER_MS) : 0;
     },
   };
 }

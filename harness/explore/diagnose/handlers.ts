@@ -25,6 +25,8 @@ interface Called {
 }
 
 const FUNCTIONS_MAX = 120;
+/** Lines of source that show the beginning of a function. */
+const BODY = { before: 0, after: 9 };
 
 export class CallCounter implements SimJournal {
   readonly #session = new Session();
@@ -115,5 +117,5 @@ async function placeOf({ url, name, start }: Called): Promise<CodePlace[]> {
   if (lives !== undefined && name.startsWith('__')) return [];
   const lines = (lives?.text ?? readFileSync(pathOf(url), 'utf8')).slice(0, start).split('\n');
   const { file, line } = sourceOf(url, { lineNumber: lines.length - 1, columnNumber: lines.at(-1)?.length });
-  return [placeAt({ file, line, function: name })];
+  return [placeAt({ file, line, function: name }, performance.timeOrigin, BODY)];
 }

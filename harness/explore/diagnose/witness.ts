@@ -1,15 +1,13 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
-import type { Problem } from '../../history/checker.ts';
-import { callsAt, pairCalls, type Call } from '../../history/operation.ts';
+import { callsAt, pairCalls } from '../../history/operation.ts';
 import { withPlaces } from '../../run/checks/places.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { decisive, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulatedRun } from '../evaluate/simulate.ts';
 import type { Testbed } from '../testbed.ts';
 import type { EventLog, Handled } from './events.ts';
+import type { WrongRead } from './future.ts';
 import { CallCounter } from './handlers.ts';
 
 export interface Witnessed {
@@ -20,8 +18,7 @@ export interface Witnessed {
   readonly turns: readonly number[];
   /** The number of those that precede the test. */
   readonly booting: number;
-  /** The virtual time from which clients only look at the damage. Absent if the failure shows without them. */
-  readonly looksFrom?: number;
+  readonly wrongRead?: WrongRead;
 }
 
 /** A longer run keeps only the operations that its problem names. */
@@ -45,10 +42,11 @@ export async function witnessRun(
   const [placed] = await withPlaces([check], { target, ...modules, plan });
   const { linearization: _walk, unlisted: _unlisted, ...problem } = placed.problems[0];
   const all = pairCalls(history);
-  const named = [...(problem.operations ?? []), ...(problem.culprit === undefined ? [] : [problem.culprit])];
+  const culprit = problem.culprit === undefined ? [] : [problem.culprit];
+  const named = [...(problem.operations ?? []), ...culprit];
   const calls = all.length <= CALLS_MAX ? all : callsAt(named, history);
   const entries = calls.flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]));
-  const looks = looksFrom(problem, all, scenario);
+  const read = callsAt(culprit, history).find(({ invoke }) => READS.includes(invoke.f))?.invoke;
   return {
     small: {
       operations: all.length,
@@ -66,23 +64,8 @@ export async function witnessRun(
     })),
     turns: [...log.byTurn.keys()],
     booting: [...log.byTurn.values()].filter(({ time }) => time <= startedNs).length,
-    ...(looks !== undefined && { looksFrom: startedNs + looks }),
+    ...(read && { wrongRead: { f: read.f, time: startedNs + read.time } }),
   };
-}
-
-/** The start of the wrong read, or else of the final operations. */
-function looksFrom(
-  { culprit, place }: Problem,
-  calls: readonly Call[],
-  scenario: Scenario,
-): number | undefined {
-  if (place !== undefined) return undefined;
-  const { operations, timeLimitMs } = scenario;
-  return calls.find(({ invoke, completion }, index) => {
-    const isFinal = index >= (operations?.length ?? Infinity) || invoke.time >= timeLimitMs * NANOS_PER_MS;
-    const isWrong = culprit !== undefined && (invoke.index === culprit || completion?.index === culprit);
-    return isFinal || (isWrong && READS.includes(invoke.f));
-  })?.invoke.time;
 }
 
 function between(

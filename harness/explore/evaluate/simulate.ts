@@ -106,6 +106,7 @@ export async function simulate(
         simulated: true,
         ...(scenario.operations === undefined ? {} : { operations: scenario.operations }),
         final: scenario.final,
+        worked: () => options.future?.calmDown(),
         ...(follower === undefined ? {} : { follower }),
         signal: options.signal ?? new AbortController().signal,
         observer: { phase: () => undefined, live: () => undefined },

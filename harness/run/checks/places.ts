@@ -128,10 +128,11 @@ async function scriptsOf({ target, targetModule }: TargetCode): Promise<Readonly
 export function placeAt(
   { file, line, column = 0, function: name = '' }: Omit<StackFrame, 'function'> & Partial<StackFrame>,
   startedMs = Infinity,
+  around = AROUND,
 ): CodePlace {
-  const firstLine = Math.max(1, line - AROUND.before);
+  const firstLine = Math.max(1, line - around.before);
   const lines = linesOf(file, startedMs)
-    .slice(firstLine - 1, line + AROUND.after)
+    .slice(firstLine - 1, line + around.after)
     .map((text) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text));
   return {
     file: fromHere(file),

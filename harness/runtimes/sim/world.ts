@@ -86,6 +86,8 @@ export interface SimFuture {
   readonly kept: number;
   /** Nanoseconds by which a later event comes late. */
   delay(event: SimEvent): number;
+  /** Call when the clients' work has ended. */
+  calmDown(): void;
 }
 
 /** Ends a wait with a value or an error. Later calls are ignored. */
