@@ -21,7 +21,7 @@ const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'
 
 /**
  * The faults that may have caused a problem, the likeliest first. These are the faults active during the scene. A fault
- * that had ended counts only if none was active, or if shrinking showed that its family is needed.
+ * that had ended counts only if none was active, or if shrinking has left a fault of its family.
  */
 export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunRecord): FaultRecord[] {
   if (period === undefined) return [];
@@ -91,7 +91,10 @@ function neededSentence(
 ): string {
   const { family, nodes, start, confirmed } = fault;
   const noun = STOPS.get(effectOf(fault).state ?? '');
-  const when = between === undefined ? '' : `, between its ${between.join(' and its ')}`;
+  const when =
+    between === undefined
+      ? ''
+      : `, between its ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
   if (noun !== undefined && confirmed)
     return `It needs the ${noun} of ${listWords(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
   const what =

@@ -174,7 +174,7 @@ function failedChecks(results: RunResults): string[] {
 export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
   if (results.valid !== false) return [...evidenceOf(results), probes(results), ...openClaims(results)];
   if (story === undefined) return [probes(results)];
-  return [probes(results), secondOpinion(story, results), replay(results)];
+  return [probes(story.run.results), secondOpinion(story, results), replay(results)];
 }
 
 function evidenceOf(results: RunResults): Reason[] {

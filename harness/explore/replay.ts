@@ -13,7 +13,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { needsOf } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
-import type { TestPlan } from '../store/results.ts';
+import type { Diagnosis, TestPlan } from '../store/results.ts';
 import { locateTarget } from '../run/checkout.ts';
 import { asksForFaults } from '../run/checks/verdicts.ts';
 import { RUN_FILES } from '../store/directory.ts';
@@ -36,6 +36,8 @@ export interface Earlier {
   readonly failure?: Failure;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro;
+  /** What shrinking has found out about the run in the directory. */
+  readonly diagnosis?: Diagnosis | undefined;
   /** The `test` or `explore` command that made the run, if it was simulated. */
   readonly command?: string;
   /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
@@ -90,6 +92,7 @@ async function ofRun(directory: string): Promise<Earlier> {
     ...(simulated ? { history: historyIn(directory) } : {}),
     ...(simulated && !plan.command.startsWith('npx splitbrain replay') ? { command: plan.command } : {}),
     ...(repro === undefined ? {} : { repro }),
+    ...(results.diagnosis && { diagnosis: results.diagnosis }),
     complete: complete && results.gaps?.includes('history') !== true,
     notes: simulated ? notes : [...notes, elsewhere(plan.runtime)],
   };

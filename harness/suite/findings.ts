@@ -130,7 +130,7 @@ function exampleOf(
   run: RunLine,
   kept: KeptLine | undefined,
   store: string,
-): Pick<Finding, 'sentence' | 'seed' | 'directory' | 'report' | 'shrunk' | 'command'> {
+): Pick<Finding, 'sentence' | 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
   const { seed, sentence = '' } = run;
   const place = kept?.directory ?? run.directory;
   if (place === undefined) return { sentence, seed, command: commandFor(entry, seed) };
@@ -142,6 +142,7 @@ function exampleOf(
     seed,
     directory: place,
     report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
+    ...(hasRepro && { repro: path(RUN_FILES.repro) }),
     shrunk: kept?.shrunk,
     command: hasRepro ? `npx splitbrain replay ${quoted(path(RUN_FILES.repro))}` : commandFor(entry, seed),
   };

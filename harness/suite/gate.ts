@@ -63,6 +63,8 @@ export interface Finding {
   readonly directory?: string | undefined;
   /** This path and those in the command are relative to the working directory. */
   readonly report?: string | undefined;
+  /** Present if the simulator can replay it. */
+  readonly repro?: string | undefined;
   readonly shrunk?: Readonly<Record<'operations' | 'faults' | 'nodes', number>> | undefined;
   readonly command?: string | undefined;
 }

@@ -1,7 +1,7 @@
 /** The verdict of a suite on one screen. It names only what needs attention; the page has all entries. */
 import { placeLines } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Finding, type Gate } from '../../harness/suite/gate.ts';
-import { type TerminalOptions, headLines, labelled, roomIn, wrap } from '../terminal.ts';
+import { type TerminalOptions, debugLines, headLines, labelled, roomIn, wrap } from '../terminal.ts';
 import { plural, printable } from '../../harness/base/words.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
 
@@ -38,6 +38,7 @@ export function gateSummary(
     ...some(findings, FINDINGS_MAX, 'failure', (finding) =>
       findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
     ),
+    ...findings.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
     ...some(red, ITEMS_MAX, 'red entry', ({ name, state, words, command }) => [
       ...told(ENTRY_STATES[state].word, `${name}: ${words}`),
       ...whole([command]),

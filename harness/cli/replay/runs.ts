@@ -17,7 +17,7 @@ import { fromHere, quoted } from '../../base/shell.ts';
 import { plural } from '../../base/words.ts';
 import { loadRun } from '../../store/load.ts';
 import { terminalSummary } from '../../../reports/index.ts';
-import { amendRun, failedChecks, keepRepro } from '../shrink/failed-run.ts';
+import { amendRun, failedChecks, keepRepro, withDiagnosis } from '../shrink/failed-run.ts';
 import { reporters } from '../common/registry.ts';
 import {
   comparisonWords,
@@ -89,7 +89,9 @@ export async function replaySimulated(replay: Replay): Promise<number> {
     cut || earlier.history === undefined ? undefined : compareHistories(earlier, first.record.history);
   const judged = [briefly(first.record.results)];
   const repeated = times === 1 || cut ? undefined : await repeat(replay, first, judged);
-  const run = await withOthers(first, earlier, judged.slice(1));
+  // With another history the code has changed, and the experiments of then say nothing about it.
+  const diagnosis = comparison?.same === true ? earlier.diagnosis : undefined;
+  const run = await withOthers(withDiagnosis(first, diagnosis), earlier, judged.slice(1));
   const { record } = run;
   const verdicts = judged.map(({ valid }) => valid);
   if (options.json === true) {

@@ -2,7 +2,7 @@
  * The sentences that `splitbrain replay` prints about repetitions. All functions are pure, so tests cover each
  * sentence.
  */
-import { plural } from '../../base/words.ts';
+import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
 import type { Comparison, Earlier } from '../../explore/replay.ts';
 import type { Validity } from '../../history/checker.ts';
@@ -60,14 +60,17 @@ export function debuggedWords(comparison: Comparison, isReached: boolean): strin
 
 function shown(line: string | undefined): string {
   if (line === undefined) return 'nothing, it ended before';
-  return line.length <= LINE_MAX ? line : `${line.slice(0, LINE_MAX - 1)}…`;
+  return printable(line.length <= LINE_MAX ? line : `${line.slice(0, LINE_MAX - 1)}…`);
 }
 
 /** Tells whether the recorded failure showed again. `found` is the failure of the repetition, if it failed. */
 export function failureWords(recorded: Failure, found: Failure | undefined): string[] {
   if (found?.kind === recorded.kind) return [`as on record: ${recorded.kind} fails`];
   const instead = found === undefined ? '' : `; ${found.kind} fails instead`;
-  return [`not as on record: ${recorded.kind} failed then, and does not now${instead}`, recorded.summary];
+  return [
+    `not as on record: ${recorded.kind} failed then, and does not now${instead}`,
+    printable(recorded.summary),
+  ];
 }
 
 export function repeatedWords({ runs, failed, same }: Repeated): string[] {

@@ -32,7 +32,12 @@ export async function diagnose(
     RESERVE.mostShare * budgetMs,
     Math.max(RESERVE.leastMs, RESERVE.share * budgetMs),
   );
-  const times = { budgetMs: budgetMs - reserveMs, proofMs: reserveMs / 2 };
+  // The later steps tell little about a run with many faults, so such a run is shrunk for longer.
+  const times = {
+    enoughMs: budgetMs - reserveMs,
+    budgetMs: budgetMs - reserveMs / 3,
+    proofMs: reserveMs / 6,
+  };
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...times });
   if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
   const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;

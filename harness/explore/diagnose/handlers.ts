@@ -25,6 +25,8 @@ interface Called {
 }
 
 const FUNCTIONS_MAX = 120;
+/** V8 counts a call for each `await` from which a function goes on. */
+const RESUMPTIONS = 3;
 /** Lines of source that show the beginning of a function. */
 const BODY = { before: 0, after: 9 };
 
@@ -57,22 +59,15 @@ export class CallCounter implements SimJournal {
     this.#session.disconnect();
   }
 
-  /**
-   * The handler of the event, and then its other functions, the rarest first. A handler runs for each of the `alike`
-   * events of its type, and a dispatcher for others too. So it is the rarest function that ran so often, unless one is
-   * named after the type.
-   */
+  /** The handler of the event, and then its other functions, the rarest first. `alike` counts the events of its type. */
   async codeOf({ turns, name = '' }: Handled, alike: number): Promise<CodePlace[]> {
     const ranIn = (turn: number): Called[] => this.#byTurn.get(turn) ?? [];
     const all = [...new Set(turns.flatMap(ranIn))];
     const ranked = all
       .filter((one) => one.name !== '' || !all.some((other) => isWithin(one, other)))
-      .sort((a, b) => a.calls - b.calls || b.end - b.start - (a.end - a.start));
+      .sort((a, b) => a.calls - b.calls || sizeOf(b) - sizeOf(a));
     const first = ranked.filter((one) => ranIn(turns[0]).includes(one));
-    const type = lettersOf(name.slice(name.lastIndexOf('.') + 1));
-    const handler =
-      first.find((one) => type !== '' && lettersOf(one.name).replace(/^(on|handle)/, '') === type) ??
-      first.find(({ calls }) => calls >= alike);
+    const handler = handlerAmong(first, name.slice(name.lastIndexOf('.') + 1), Math.max(1, alike));
     const told = [...new Set(handler === undefined ? ranked : [handler, ...ranked])].slice(0, FUNCTIONS_MAX);
     const places = await Promise.all(told.map(placeOf));
     return places
@@ -101,6 +96,25 @@ export class CallCounter implements SimJournal {
         ),
       );
   }
+}
+
+/**
+ * The function that is named after the event's type. Otherwise the largest that ran about once for each event of that
+ * type, because a dispatcher also runs for the others.
+ */
+function handlerAmong(functions: readonly Called[], type: string, alike: number): Called | undefined {
+  const named = functions.filter(
+    ({ name }) => type !== '' && lettersOf(name).replace(/^(on|handle)/, '') === lettersOf(type),
+  );
+  const regular = functions.filter(({ calls }) => calls >= alike);
+  const [largest] = regular
+    .filter(({ calls }) => calls <= RESUMPTIONS * regular[0].calls)
+    .sort((a, b) => sizeOf(b) - sizeOf(a));
+  return named.find(({ name }) => !/^#(?!on|handle)/.test(name)) ?? named.at(0) ?? largest;
+}
+
+function sizeOf({ start, end }: Called): number {
+  return end - start;
 }
 
 function isWithin(inner: Called, outer: Called): boolean {

@@ -10,8 +10,8 @@ import { leadsOf } from './clues.ts';
 import { withFaults } from './simplify/faults.ts';
 import { endedAt, startedAt } from './simplify/times.ts';
 
-/** A run with this many operations takes about a tenth of a second. */
-const CHEAP = 500;
+/** The operations of a cheap run: a share of the whole run's, within limits. */
+const CHEAP = { share: 0.05, least: 50, most: 300 };
 /** How long before the evidence its cause is looked for. */
 const BEFORE_MS = 2500;
 /** Time after the violation, in which its operations end. */
@@ -25,29 +25,28 @@ export function simulatedLeads(scenario: Scenario, history: History, problem: Pr
   const { operations = [], timeLimitMs } = recorded;
   const [from, to] = problem.window?.map((ns) => Math.max(0, ns / NANOS_PER_MS)) ?? [0, timeLimitMs];
   const endMs = Math.min(timeLimitMs, Math.ceil(to + AFTER_MS));
-  const cheapMs = Math.ceil(operations.at(CHEAP)?.at ?? timeLimitMs);
-  const calm = withFaults(endedAt(scenario, Math.min(cheapMs, endMs)), []);
+  const cheap = Math.min(CHEAP.most, Math.max(CHEAP.least, Math.ceil(CHEAP.share * operations.length)));
+  const cheapMs = Math.ceil(operations.at(cheap)?.at ?? timeLimitMs);
   const prefix = endedAt(scenario, endMs);
+  // Stalls would prolong a run, and the test of progress would add a fault to it.
+  const { stallMs: _stall, overtimes: _overtimes, ...brief } = { ...prefix, progressLimitMs: 0 };
+  const calm = withFaults(endedAt(brief, Math.min(cheapMs, endMs)), []);
   if (endMs <= cheapMs) return [calm, prefix];
-  const clues = leadsOf({ scenario: endedAt(recorded, endMs), history, problem, struck: [] }).filter(
-    (lead) => (lead.operations?.length ?? 0) <= CHEAP,
+  const listed = endedAt({ ...recorded, progressLimitMs: 0 }, endMs);
+  const clues = leadsOf({ scenario: listed, history, problem, struck: [] }).filter(
+    (lead) => (lead.operations?.length ?? 0) <= cheap,
   );
-  const near = thinned(startedAt(prefix, Math.max(0, Math.floor(Math.min(from, endMs) - BEFORE_MS))));
-  const guesses = [scenario.seed, ...SEEDS].flatMap((seed) =>
+  const near = thinned(startedAt(brief, Math.max(0, Math.floor(Math.min(from, endMs) - BEFORE_MS))), cheap);
+  const guesses = [...new Set([scenario.seed, ...SEEDS])].flatMap((seed) =>
     [...clues.slice(0, 2), near].map((lead) => ({ ...lead, seed })),
   );
-  const isPrefixCheap = endMs <= (operations.at((guesses.length * CHEAP) / 2)?.at ?? Infinity);
-  return [
-    calm,
-    ...guesses.slice(0, isPrefixCheap ? 3 : undefined),
-    ...clues.slice(2),
-    thinned(prefix),
-    prefix,
-  ];
+  // The prefix nearly always fails, so the guesses before it must not cost much more than it does.
+  const affordable = Math.ceil((2 * (listed.operations?.length ?? 0)) / cheap);
+  return [calm, ...[...guesses, ...clues.slice(2), thinned(brief, cheap)].slice(0, affordable), prefix];
 }
 
-/** The same faults with fewer generated operations. */
-function thinned(scenario: Scenario): Scenario {
+/** The same faults with about this number of generated operations. */
+function thinned(scenario: Scenario, operations: number): Scenario {
   const { rate = Infinity, timeLimitMs } = scenario;
-  return { ...scenario, rate: Math.min(rate, Math.ceil((1000 * CHEAP) / timeLimitMs)) };
+  return { ...scenario, rate: Math.min(rate, Math.ceil((1000 * operations) / timeLimitMs)) };
 }

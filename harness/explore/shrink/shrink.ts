@@ -53,6 +53,8 @@ export interface ShrinkOptions {
   readonly testbed: Pick<Testbed, 'families' | 'target'>;
   /** Budget in real time. */
   readonly budgetMs: number;
+  /** After this time, shrinking stops as soon as few faults are left. Default: it uses its whole budget. */
+  readonly enoughMs?: number;
   /** Further time to try the result without each fault, if the budget runs out. Default: none. */
   readonly proofMs?: number;
   /** Guesses that are cheaper than the scenario, with the symptoms that they must show. */
@@ -102,7 +104,7 @@ export async function shrink(
   if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
   await search.end();
   await search.time();
-  const isFew = finished || search.state.scenario.faults.length <= UNFINISHED_FAULTS_MAX;
+  const isFew = finished || search.hasFewFaults;
   const isProved = isFew && (await search.prove(finished ? Infinity : deadline + (options.proofMs ?? 0)));
   return { ...search.state, finished, needsEachFault: finished && isProved, isProved };
 }
@@ -137,7 +139,7 @@ async function simplify(search: Search, deadline: number, rules: TestbedRules): 
   const scenarios = new ScenarioArbitrary(
     () => state.scenario,
     rules,
-    () => !search.aborted && search.isGenerated === isGenerated,
+    () => !search.stops() && search.isGenerated === isGenerated,
   );
   const arbitrary = new Prefetching(scenarios, search);
   const property = fc.asyncProperty(arbitrary, async (candidate) => !(await search.fails(candidate)));
@@ -146,7 +148,7 @@ async function simplify(search: Search, deadline: number, rules: TestbedRules): 
     numRuns: 1,
     plugins: [fc.interruptAfterTimeLimit(left)],
   });
-  return !interrupted && !search.aborted;
+  return !interrupted && !search.stops();
 }
 
 /** Tells fast-check whether a candidate fails, and evaluates each scenario only once. */
@@ -159,6 +161,7 @@ class Search {
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #aborted: Promise<undefined>;
   #best: { readonly scenario: Scenario; readonly outcome: Outcome } | undefined;
+  readonly #begun = performance.now();
   #tried = 0;
   #accepted = 0;
 
@@ -178,6 +181,15 @@ class Search {
 
   get aborted(): boolean {
     return this.#options.signal?.aborted === true;
+  }
+
+  get hasFewFaults(): boolean {
+    return this.state.scenario.faults.length <= UNFINISHED_FAULTS_MAX;
+  }
+
+  stops(): boolean {
+    const { enoughMs = Infinity } = this.#options;
+    return this.aborted || (this.hasFewFaults && performance.now() - this.#begun > enoughMs);
   }
 
   get state(): ShrinkProgress {

@@ -161,6 +161,10 @@ export function parseScenario(
   return { ...result.data, settings: parseSettings(result.data.settings, `${file}: settings`) };
 }
 
+export function isScenario(value: unknown): boolean {
+  return shape.safeParse(value).success;
+}
+
 /** The test plan of a scenario, for reports and for other runtimes than the simulator. */
 export function planOf(
   scenario: Scenario,

@@ -1,5 +1,5 @@
 /** Shrinking passes for what a search has drawn for the program and its clients, such as options and rare paths. */
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import { isScenario, type Scenario } from '../../../run/repro/scenario.ts';
 import { choicesOf } from '../size.ts';
 import { withoutParts, type Pass } from './pass.ts';
 
@@ -11,8 +11,12 @@ export const fewerChoices: Pass = function* (scenario) {
     const others = Object.entries(scenario).filter(([name]) => name !== field);
     const without = Object.fromEntries(others) as unknown as Scenario;
     yield { scenario: without, cursor: [] };
-    for (const { kept } of withoutParts(Object.entries(choices), [], Infinity))
-      if (kept.length > 0) yield { scenario: { ...scenario, [field]: Object.fromEntries(kept) }, cursor: [] };
+    for (const { kept } of withoutParts(Object.entries(choices), [], Infinity)) {
+      const fewer = { ...scenario, [field]: Object.fromEntries(kept) };
+      // Some entries are required. Without one, the run might still fail, but its repro could not be read.
+      if (kept.length > 0 && isScenario({ ...fewer, operations: [], faults: [] }))
+        yield { scenario: fewer, cursor: [] };
+    }
   }
 };
 
