@@ -27,7 +27,14 @@ import { type ExploreOptions, type PreparedExploration, REAL_SEARCH } from './pl
 import { RealRuns } from './real.ts';
 import { commandOf } from './words.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
-import { amendRun, keepRepro, shrinkInto, withDiagnosis, type WrittenShrunk } from '../shrink/failed-run.ts';
+import {
+  amendRun,
+  keepRepro,
+  leadsFor,
+  shrinkInto,
+  withDiagnosis,
+  type WrittenShrunk,
+} from '../shrink/failed-run.ts';
 import { followUpOnClusters } from '../shrink/real.ts';
 import { onRuntime } from '../shrink/words.ts';
 import { finishRun } from '../common/recheck.ts';
@@ -93,13 +100,14 @@ export async function keepFailure(
   const { scenario, failure } = found;
   const { watch } = keeper;
   const write = isFatal(failure.kind) ? writeInPool : writeHere;
-  const { directory, record } = await showing(WRITING, watch, () => write(scenario, keeper));
-  const base = withRepro({ directory, ...(record && { record }) }, { scenario, failure });
+  const written = await showing(WRITING, watch, () => write(scenario, keeper));
+  const { directory, record } = written;
+  const base = withRepro(written, { scenario, failure });
   if (!isFatal(failure.kind) && record?.results.valid !== false) return { ...base, unrepeatable: true };
   const shrunk =
     shrinkMs === undefined || watch.signal.aborted
       ? undefined
-      : await shrinkIt(directory, found, shrinkMs, keeper);
+      : await shrinkIt(written, found, shrinkMs, keeper);
   // The search has already seen this scenario fail once. Report that as a repetition of the stored run.
   const run =
     record && (await amendRun(withDiagnosis({ directory, record }, shrunk?.diagnosis), [[failure.kind]]));
@@ -232,13 +240,14 @@ function drawnIn(scenario: Scenario): string[] {
 
 /** Shrinks the failure. Undefined if the user stopped it too early, or if the run did not fail again. */
 async function shrinkIt(
-  directory: string,
+  { directory, record }: Written,
   found: Pick<Found, 'scenario' | 'failure'>,
   budgetMs: number,
   { testbed, evaluator, watch }: Keeper,
 ): Promise<WrittenShrunk | undefined> {
   try {
-    return await shrinkInto(directory, found, { testbed, evaluator, budgetMs, watch });
+    const leads = record && !isFatal(found.failure.kind) ? leadsFor(record, found.scenario) : undefined;
+    return await shrinkInto(directory, found, { testbed, evaluator, budgetMs, leads, watch });
   } catch (error) {
     if (!watch.signal.aborted) watch.observer.phase(`not shrunk: ${messageOf(error)}`);
     return undefined;

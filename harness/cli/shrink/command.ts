@@ -126,7 +126,7 @@ async function simulated(job: Job): Promise<number> {
       const shrunk = await shrinkInto(
         directory,
         { scenario, failure },
-        { testbed, evaluator, budgetMs, leads, watch },
+        { testbed, evaluator, budgetMs, leads, isThorough: options.budget === undefined, watch },
       );
       return await tell(shrunk, { failure }, job);
     }

@@ -9,7 +9,7 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { writeRepro, type Repro } from '../../run/repro/repro.ts';
 import { reproIn } from '../../run/repro/run-repro.ts';
 import { scenarioOf, type Scenario } from '../../run/repro/scenario.ts';
-import { diagnose, type Diagnosed } from '../../explore/diagnose/diagnose.ts';
+import { diagnose, type DiagnoseOptions, type Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { simulatedLeads } from '../../explore/shrink/leads.ts';
 import { reproOf, type ShrinkOptions, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
@@ -131,7 +131,7 @@ async function diagnoseRun(
       budgetMs: budgetMs ?? QUICK.budgetMs,
       watch: { ...watch, signal },
     };
-    const leads = leadsFor(run, found.scenario);
+    const leads = leadsFor(run.record, found.scenario);
     return (await shrinkInto(run.directory, found, { ...shrinking, leads })).diagnosis;
   } catch (error) {
     if (!limit.some(({ aborted }) => aborted)) throw error;
@@ -139,7 +139,7 @@ async function diagnoseRun(
   }
 }
 
-function leadsFor({ record }: WrittenRun, scenario: Scenario): ShrinkOptions['leads'] {
+export function leadsFor(record: WrittenRun['record'], scenario: Scenario): ShrinkOptions['leads'] {
   const [story, symptoms] = [storyOf(record), symptomsOf(record.results)];
   if (story === undefined || symptoms === undefined) return undefined;
   const problem = { ...story.problem, ...(story.scene.period && { window: story.scene.period }) };
@@ -162,7 +162,7 @@ async function repeat(
   return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
 }
 
-export interface Shrinking extends Pick<ShrinkOptions, 'leads'> {
+export interface Shrinking extends Pick<DiagnoseOptions, 'leads' | 'isThorough'> {
   readonly testbed: Testbed;
   readonly evaluator: Evaluator;
   readonly budgetMs: number;
@@ -175,19 +175,17 @@ export type WrittenShrunk = Diagnosed & { readonly file: string; readonly tookMs
 export async function shrinkInto(
   directory: string,
   { scenario, failure }: Pick<Repro, 'scenario' | 'failure'>,
-  { testbed, evaluator, budgetMs, leads, watch }: Shrinking,
+  { evaluator, watch, ...given }: Shrinking,
 ): Promise<WrittenShrunk> {
   const begun = performance.now();
   let state: ShrinkProgress | undefined;
   const options = {
-    testbed,
-    budgetMs,
-    leads,
+    ...given,
     signal: watch.signal,
     progress: (now: ShrinkProgress) => (state = now),
   };
   const shrunk = await showing(
-    `shrinking it for ${formatDuration(budgetMs)} at most`,
+    `shrinking it for ${formatDuration(given.budgetMs)} at most`,
     watch,
     () => diagnose(scenario, failure, evaluator, options),
     (elapsedMs) => liveShrinking(state, elapsedMs),

@@ -15,6 +15,11 @@ import { findCertain } from './certainty.ts';
 /** The time that shrinking leaves for the later steps: a share of the budget, but more of a short one. */
 const RESERVE = { share: 0.2, leastMs: 2000, mostShare: 0.45 };
 
+export interface DiagnoseOptions extends ShrinkOptions {
+  /** Whether the search for the event goes on after the budget. */
+  readonly isThorough?: boolean;
+}
+
 export interface Diagnosed extends Shrunk {
   readonly diagnosis?: Diagnosis;
 }
@@ -24,10 +29,10 @@ export async function diagnose(
   scenario: Scenario,
   failure: Failure,
   evaluator: Evaluator,
-  options: ShrinkOptions,
+  options: DiagnoseOptions,
 ): Promise<Diagnosed> {
   const { budgetMs, signal } = options;
-  const deadline = performance.now() + budgetMs;
+  const deadline = options.isThorough === true ? Infinity : performance.now() + budgetMs;
   const reserveMs = Math.min(
     RESERVE.mostShare * budgetMs,
     Math.max(RESERVE.leastMs, RESERVE.share * budgetMs),

@@ -98,6 +98,7 @@ export async function shrink(
   const deadline = performance.now() + options.budgetMs;
   const rules = rulesOf(options.testbed);
   if (!(await search.follow(deadline))) await search.start(scenario);
+  await search.spellOut();
   const wasGenerated = search.isGenerated;
   let finished = await simplify(search, deadline, rules);
   if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
@@ -149,6 +150,13 @@ async function simplify(search: Search, deadline: number, rules: TestbedRules): 
     plugins: [fc.interruptAfterTimeLimit(left)],
   });
   return !interrupted && !search.stops();
+}
+
+function extrasFor({ operations, settings: { late = [] } }: Scenario): Extras {
+  return {
+    recorded: operations === undefined,
+    messageTypes: late.some(({ types }) => !Array.isArray(types)),
+  };
 }
 
 /** Tells fast-check whether a candidate fails, and evaluates each scenario only once. */
@@ -207,22 +215,24 @@ class Search {
     const { leads } = this.#options;
     if (leads === undefined) return false;
     this.#first = { ...this.#first, symptoms: leads.symptoms };
-    return (await this.#takeFirst(leads.scenarios, deadline)) === true && this.fails(this.state.scenario);
+    return (await this.#takeFirst(leads.scenarios, deadline)) === true;
   }
 
-  /** Runs the first scenario, to learn how it fails and which types of messages are late. */
+  /** Runs the first scenario, to learn how it fails. */
   async start(scenario: Scenario): Promise<void> {
-    const { late = [] } = scenario.settings;
-    const outcome = await this.#evaluator.evaluate(scenario, {
-      recorded: true,
-      messageTypes: late.length > 0,
-    });
+    const outcome = await this.#evaluator.evaluate(scenario, extrasFor(scenario));
     const { failure } = this.#first;
     if (!failsAlike(outcome, this.#first))
       throw new Error(`the scenario does not fail as it is said to: ${failure.kind}: ${failure.summary}`);
     this.#first = { ...outcome, failure };
     this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
     this.#best = { scenario, outcome };
+  }
+
+  /** Lists the generated operations, and names the types of the late messages. */
+  async spellOut(): Promise<void> {
+    const { scenario, outcome } = this.state;
+    const { late = [] } = scenario.settings;
     await this.fails(scenario);
     const { messageTypes } = outcome;
     if (messageTypes === undefined) return;
@@ -330,7 +340,7 @@ class Search {
     const digest = digestOf(scenario);
     const known = this.#outcomes.get(digest);
     if (known !== undefined) return known;
-    const outcome = this.#evaluate(scenario, { recorded: scenario.operations === undefined });
+    const outcome = this.#evaluate(scenario, extrasFor(scenario));
     this.#outcomes.set(digest, outcome);
     return outcome;
   }

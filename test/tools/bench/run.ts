@@ -19,6 +19,7 @@ import { isolation } from './checkers/isolation.ts';
 import { weakIsolation } from './checkers/isolation-weak.ts';
 import { linearizable } from './checkers/linearizable.ts';
 import { reading } from './checkers/reading.ts';
+import { quickShrinking } from './search/quick-shrinking.ts';
 import { start } from './checkers/start.ts';
 import { links } from './links.ts';
 import { logWrites } from './log-writes.ts';
@@ -39,6 +40,7 @@ const benchmarks = [
   weakIsolation,
   reading,
   start,
+  quickShrinking,
   links,
   simulator,
   exploration,

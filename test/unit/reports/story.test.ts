@@ -65,6 +65,29 @@ describe('story of a run', () => {
     ]);
   });
 
+  it('should name no fault that began after the window, though the figure goes on', () => {
+    const late = fault('pause', 'n5 paused', 6.15, 8);
+    const named = (end) => {
+      const problems = [{ ...STALE, culprit: undefined, window: [6 * SECOND, end * SECOND] }];
+      return storyOf(run({ problems, faults: [late] })).suspects;
+    };
+    assert.deepEqual([named(6.1), named(6.2)], [[], [late]]);
+  });
+
+  it('should offer the debugger only for nodes that can be simulated', () => {
+    const offers = (runtime, more) => {
+      const record = run({ plan: { runtime } });
+      const results = { ...record.results, ...more };
+      return terminalSummary({ ...record, results }, { width: 100, directory: 'x' }).includes(
+        'replay x --debug',
+      );
+    };
+    assert.deepEqual(
+      [offers('sim'), offers('docker', { canSimulate: true }), offers('docker')],
+      [true, true, false],
+    );
+  });
+
   it('should take what a fault did from its effect, and from its description only if it has none', () => {
     const cause = (description, effect) => causeOf([fault('mine', description, 6, 7, { effect })]);
     const down = 'n5 was killed and down from 6 s to 7 s.';
@@ -96,7 +119,7 @@ describe('story of a run', () => {
     const repro = (finished) => ({ shrunk: { faults: ['kill: n1 killed'], finished } });
     assert.match(
       causeOf([earlier, CUT], repro(true)),
-      /^n5 was killed .* it needs 1 fault \(in the repro, kill: n1 killed\)/,
+      /^Shrinking showed that it needs 1 fault \(in the repro, kill: n1 killed\)/,
     );
     assert.match(causeOf([earlier, CUT], repro(false)), /Shrinking left 1 fault .* fewer may do/);
   });
@@ -238,7 +261,7 @@ describe('story in the terminal', () => {
       'FAIL        raft broke its promise "linearizable".',
       '            Read on n5 missed write 5, which had finished 100 ms earlier.',
       '            Expected 5, got nothing.',
-      'Cause       n5 answered at 6.3 s. n5 was cut off from the other four from 5.8 s',
+      'At the time n5 answered at 6.3 s. n5 was cut off from the other four from 5.8 s',
       '            to 7.4 s.',
       'Problem     Key 1 is not linearizable, found by linearizable.',
       '            The read is not allowed in the state 5.',

@@ -1,0 +1,90 @@
+/** From a failing `test` to its cause, its page and a debugger in its handler. */
+import assert from 'node:assert/strict';
+import { realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { loadRun } from '../../../harness/store/load.ts';
+import { markdown } from '../../../reports/markdown.ts';
+import { seriousFindings } from '../../support/accessibility.ts';
+import { useBrowser } from '../../support/browser.ts';
+import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
+
+const TEST =
+  'test ./test/fixtures/targets/voting-target.ts --runtime sim --nemesis kill:n3,pause --rate 10 --seed 1';
+const CAUSE =
+  /Shrunk to 3 operations on 3 nodes\. It needs the kill of n3 at .*, between its vote to n\d and its vote/;
+
+describe('the small run of a failure', function () {
+  this.timeout(120_000);
+  const browser = useBrowser();
+  const store = temporaryDirectory();
+  const test = (more: string[], options) =>
+    splitbrain([...TEST.split(' '), '--time-limit', '10s', '--out', store.path, ...more], options);
+  let [result, directory, record] = [];
+
+  before(async () => {
+    // The default budget may be too short on a busy machine.
+    result = await test(['--shrink', '100s'], { env: { GITHUB_ACTIONS: 'true' } });
+    directory = realpathSync(join(store.path, 'latest'));
+    record = await loadRun(directory);
+  });
+  after(() => store.remove());
+
+  it('should be told in the terminal, with the commands that go further', () => {
+    const { code, stdout, stderr } = result;
+    assert.equal(code, 1);
+    assert.match(
+      stdout.replaceAll(/\s+/g, ' '),
+      new RegExp(`Cause ${CAUSE.source}.* Certain .*voting-target.ts:\\d+`),
+    );
+    assert.match(stdout, /^Debug +npx splitbrain replay \S+ --debug +# or --trace$/m);
+    assert.match(stderr, /^::error .*::Two leaders/m);
+  });
+
+  it('should be sought without being asked for', async () => {
+    const started = (child) =>
+      child.stderr.on('data', (text) => String(text).includes('shrinking it') && child.kill('SIGINT'));
+    const { code, stderr } = await test([], { env: { SPLITBRAIN_NO_SHRINK: undefined }, started });
+    assert.match(stderr, /shrinking it for \d\.\d s at most/);
+    assert.equal(code, 1);
+  });
+
+  it('should be on the first screen, and show the states as text', async () => {
+    await using page = await browser().newPage({ viewport: { width: 390, height: 844 } });
+    await page.goto(pathToFileURL(join(directory, 'report.html')).href);
+    await page.waitForSelector('html[data-ready]');
+    assert.match(await page.textContent('#cause'), new RegExp(`^Cause${CAUSE.source}`));
+    assert.match(await page.textContent('#debug'), /replay repro.json --debug[^]*--trace/);
+    assert.match(
+      await page.textContent('#small-run'),
+      /voting-target.ts:\d+[^]*"<b>leader<\/b>"[^]*All its op/,
+    );
+    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+    assert.deepEqual(await seriousFindings(page), []);
+  });
+
+  it('should call no fault a cause without a proof, or with one for another check', () => {
+    const { diagnosis } = record.results;
+    const titleWith = (change) => {
+      const results = { ...record.results, diagnosis: { ...diagnosis, ...change } };
+      return /\*\*(Cause|Faults at the time):/.exec(markdown.render({ ...record, results }))[1];
+    };
+    assert.deepEqual([{}, { needs: undefined }, { checker: 'other' }].map(titleWith), [
+      'Cause',
+      'Faults at the time',
+      'Faults at the time',
+    ]);
+  });
+
+  it('should stop a debugger in the event that it names', async () => {
+    const { node, name } = record.results.diagnosis.certain.event;
+    const { url, ended } = await startDebugging([directory, '--debug']);
+    const attached = await Attached.to(url);
+    assert.equal((await attached.paused()).file, 'voting-target.ts');
+    attached.detach();
+    const { stdout, stderr } = await ended;
+    assert.match(stderr, new RegExp(`became certain\\n.* ${node} handles .*${name}`));
+    assert.match(stdout, /^Debugged +the same history/);
+  });
+});
