@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { findTestbed } from '../../../harness/api/testbed.ts';
 import { EXIT } from '../../../harness/base/errors.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
+import type { Diagnosis } from '../../../harness/store/results.ts';
 import { readResults } from '../../../harness/store/shapes.ts';
 import { needsWords } from '../../../reports/cause.ts';
 import { certainWords } from '../../../reports/certain.ts';
@@ -16,7 +17,7 @@ import type { Measuring } from './measure.ts';
 import { nameOf, type Row } from './row.ts';
 import { triesOf } from './tries.ts';
 
-const SHRINKING = ['--shrink-budget', '15s'];
+const SHRINKING = ['--shrink-budget', '10s'];
 
 const RESULTS = {
   missed: 'Not found, or no small run',
@@ -64,7 +65,7 @@ async function resultsOf(row: Row, { out, signal, say }: Measuring): Promise<Res
   for (const { args } of triesOf(row, FULL, () => []).slice(1, 4)) {
     const command = [...args.filter((word) => word !== '--no-shrink'), ...SHRINKING, '--out', out, '--json'];
     const found = (JSON.parse((await splitbrain(command, signal)).stdout) as ExplorationReport).found.at(0);
-    const diagnosis = found && readResults(found.directory).diagnosis;
+    const diagnosis = found && (await diagnosisIn(found.directory, signal));
     if (found === undefined || diagnosis === undefined) continue;
     const { scenario } = readRepro(join(found.directory, 'repro.json'));
     const wrong = await untruths(diagnosis, scenario, await findTestbed(scenario.target));
@@ -77,4 +78,11 @@ async function resultsOf(row: Row, { out, signal, say }: Measuring): Promise<Res
     return [cause, certain.earlier.some(runsMistake) ? 'before' : 'elsewhere'];
   }
   return ['missed'];
+}
+
+/** Goes on with `shrink` if the search had too little time, as the report advises. */
+async function diagnosisIn(directory: string, signal: AbortSignal): Promise<Diagnosis | undefined> {
+  const { needs, certain } = readResults(directory).diagnosis ?? {};
+  if (needs === undefined || certain === undefined) await splitbrain(['shrink', directory, '--json'], signal);
+  return readResults(directory).diagnosis;
 }
