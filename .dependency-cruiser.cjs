@@ -73,7 +73,7 @@ module.exports = {
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
-      '^harness/(base/|history/|store/(results|reporter)\\.ts|suite/gate\\.ts|explore/coverage/tally\\.ts)',
+      '^harness/(base/|history/|store/(results|diagnosis|reporter)\\.ts|suite/gate\\.ts|explore/coverage/tally\\.ts)',
     ]),
     only(
       'targets-see-contracts',

@@ -25,7 +25,7 @@ export function certainWords({ event }: Certain): string {
 }
 
 export function futuresWords({ futures: { drawn, before, after } }: Certain): string {
-  return `With the rest of the run drawn anew, ${before} of ${drawn} runs fail before this event, and ${after} after it.`;
+  return `With the rest drawn anew, ${before} of ${drawn} runs fail before this event, and ${after} after it.`;
 }
 
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */

@@ -145,7 +145,9 @@ async function runSuite(
         await verifyPrepared(prepared, seed, watch);
       }
       if (signal.aborted) break;
-      const run = await runOnce(prepared, options, seed, watch);
+      // Unless it is asked for, shrinking adds its seconds to the command only once.
+      const once = verdicts.includes(false) && { shrink: options.shrink ?? (false as const) };
+      const run = await runOnce(prepared, { ...options, ...once }, seed, watch);
       await printRun(run, options.json === true);
       const { valid, harnessProblems } = run.record.results;
       if (valid === false) {

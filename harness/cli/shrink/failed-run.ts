@@ -104,8 +104,12 @@ export async function followUp(
     );
     watch.signal.throwIfAborted();
     others.push(failedChecks(checks));
-    if (evaluator !== undefined && budgetMs !== false)
+    if (evaluator !== undefined && budgetMs !== false) {
+      // An experiment proves nothing if the result changes on its own.
+      if (!others[0].includes(failure.kind))
+        throw new Error('it did not fail again; try --verify-determinism');
       diagnosis = await diagnoseRun(first, { scenario, failure }, budgetMs, { testbed, evaluator, watch });
+    }
   } catch (error) {
     if (!watch.signal.aborted)
       watch.observer.phase(`not ${others.length === 0 ? 'repeated' : 'shrunk'}: ${messageOf(error)}`);

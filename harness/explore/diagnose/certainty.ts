@@ -7,8 +7,8 @@ import { UsageError } from '../../base/errors.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
-import { FUTURES } from './future.ts';
-import type { Witnessed } from './witness.ts';
+import { FUTURES } from '../evaluate/future.ts';
+import type { Witnessed } from '../evaluate/witness.ts';
 
 /** A failure is certain if no more futures escape it. */
 const ESCAPES_MAX = 1;

@@ -50,12 +50,14 @@ export async function diagnose(
 }
 
 async function examine(
-  { scenario, isProved }: Pick<Shrunk, 'scenario' | 'isProved'>,
+  { scenario, outcome, isProved }: Shrunk,
   evaluator: Evaluator,
   isOver: () => boolean,
 ): Promise<Diagnosis | undefined> {
-  const witnessed = (await evaluator.evaluate(scenario, { witness: true }).catch(unlessBug))?.witnessed;
-  if (witnessed === undefined) return undefined;
+  const { witnessed, checksum } =
+    (await evaluator.evaluate(scenario, { witness: true }).catch(unlessBug)) ?? {};
+  // The run differs if the program is not deterministic, or if its `status()` throws or acts.
+  if (witnessed === undefined || checksum !== outcome.checksum) return undefined;
   const needs = [...witnessed.faults, ...unscheduledOf(scenario).map(({ words }) => ({ words }))];
   const certain = await findCertain(scenario, witnessed, evaluator, isOver).catch(unlessBug);
   return { ...witnessed.small, ...(isProved === true && { needs }), ...defined({ certain }) };

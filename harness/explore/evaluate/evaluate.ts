@@ -27,9 +27,9 @@ import type { Counted } from '../coverage/program.ts';
 import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { TypesSent } from '../../runtimes/sim/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
-import { EventLog } from '../diagnose/events.ts';
-import { futureOf, type FuturePlan } from '../diagnose/future.ts';
-import type { Witnessed } from '../diagnose/witness.ts';
+import { EventLog } from './events.ts';
+import { futureOf, type FuturePlan } from './future.ts';
+import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
@@ -219,7 +219,7 @@ export function evaluatorHere(testbed: Testbed): Evaluator {
 }
 
 async function witness(scenario: Scenario, testbed: Testbed, turn: true | number): Promise<Outcome> {
-  const { witnessEvent, witnessRun } = await import('../diagnose/witness.ts');
+  const { witnessEvent, witnessRun } = await import('./witness.ts');
   const log = new EventLog();
   const run = await simulate(scenario, testbed, { observer: log, journal: log });
   const judgement = await judge(run, testbed, CHECK_MS);

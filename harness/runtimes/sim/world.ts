@@ -80,7 +80,7 @@ export interface SimJournal {
   settled?(): void;
 }
 
-/** Another future of a run; see harness/explore/diagnose/future.ts. */
+/** Another future of a run; see harness/explore/evaluate/future.ts. */
 export interface SimFuture {
   /** The number of events that happen as they did. */
   readonly kept: number;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { findCertain } from '../../../harness/explore/diagnose/certainty.ts';
 import { diagnose } from '../../../harness/explore/diagnose/diagnose.ts';
-import { FUTURES, futureOf } from '../../../harness/explore/diagnose/future.ts';
+import { FUTURES, futureOf } from '../../../harness/explore/evaluate/future.ts';
 import { poolEvaluator } from '../../../harness/explore/evaluate/pool.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { simulatedLeads } from '../../../harness/explore/shrink/leads.ts';
@@ -22,6 +22,8 @@ const TARGET = join(ROOT, 'test/fixtures/targets/voting-target.ts');
 const REPROS = join(ROOT, 'test/fixtures/stored/repros');
 /** Some whose certain event runs their mistake. `npm run mutants -- --causes` counts how many do. */
 const LEADING = /^(raft|load-balancer|saga)\./;
+/** These repros take seconds, so their variants are left to that command. */
+const SLOW = /paxos|mapreduce|dataflow|three-phase|sharded|abd|dfs/;
 const FAILURE = { kind: 'one-leader', summary: '' };
 const NEVER = () => false;
 /** Shrinking stops at once, and the proof has all the time that it needs. */
@@ -92,6 +94,13 @@ describe('diagnosis of a simulated failure', function () {
     assert.deepEqual([diagnosis.operations, diagnosis.needs, diagnosis.certain], [3, undefined, undefined]);
   });
 
+  it('should say nothing about a run that is different each time', async () => {
+    let runs = 0;
+    const evaluate = async (...asked) => ({ ...(await pool.evaluate(...asked)), checksum: String(runs++) });
+    const { diagnosis } = await diagnose(scenario, FAILURE, { width: 1, evaluate }, { testbed, budgetMs: 0 });
+    assert.equal(diagnosis, undefined);
+  });
+
   it('should find the event seconds before the wrong read, with its handler, its messages and the states', async () => {
     const { event, earlier, states, futures } = await findCertain(
       scenario,
@@ -152,7 +161,7 @@ describe('diagnosis of a simulated failure', function () {
     );
   });
 
-  for (const name of readdirSync(REPROS)) {
+  for (const name of readdirSync(REPROS).filter((file) => !SLOW.test(file))) {
     const leads = LEADING.test(name);
     it(`should prove the causes of ${name}${leads ? ', and lead to its mistake' : ''}`, async () => {
       const stored = readRepro(join(REPROS, name));

@@ -4,7 +4,7 @@ import { callsAt, pairCalls } from '../../history/operation.ts';
 import { withPlaces } from '../../run/checks/places.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { decisive, type Diagnosis, type FaultRecord } from '../../store/results.ts';
-import { simulate, type Judgement, type SimulatedRun } from '../evaluate/simulate.ts';
+import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import type { Testbed } from '../testbed.ts';
 import type { EventLog, Handled } from './events.ts';
 import type { WrongRead } from './future.ts';

@@ -59,7 +59,7 @@ export class CallCounter implements SimJournal {
     this.#session.disconnect();
   }
 
-  /** The handler of the event, and then its other functions, the rarest first. `alike` counts the events of its type. */
+  /** The event's handler, and then its other functions, the rarest first. `alike` counts the events of its type. */
   async codeOf({ turns, name = '' }: Handled, alike: number): Promise<CodePlace[]> {
     const ranIn = (turn: number): Called[] => this.#byTurn.get(turn) ?? [];
     const all = [...new Set(turns.flatMap(ranIn))];
