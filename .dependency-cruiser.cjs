@@ -20,7 +20,7 @@ const LAYERS = {
   harness: 'base history node cluster engine runtimes client generator outside store run explore suite api',
   'harness/cli': 'common pages shrink search',
   'harness/engine': 'docker',
-  'harness/explore': 'coverage evaluate',
+  'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
   'harness/outside': 'pods',
   'harness/run': 'faults',

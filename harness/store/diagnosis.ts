@@ -34,6 +34,8 @@ const nodeState = z.object({
 
 const sighting = z.object({
   event: nodeEvent,
+  /** How many events of its node precede it in the same nanosecond. */
+  tied: count,
   /** The few events that led to it, the oldest first. */
   earlier: z.array(nodeEvent),
   states: z.array(nodeState),

@@ -194,8 +194,8 @@ export async function shrinkInto(
     () => diagnose(scenario, failure, evaluator, options),
     (elapsedMs) => liveShrinking(state, elapsedMs),
   );
-  const event = shrunk.diagnosis?.certain?.event;
-  const certain = event && { certain: { node: event.node, time: event.time } };
+  const found = shrunk.diagnosis?.certain;
+  const certain = found && { certain: { node: found.event.node, time: found.event.time, tied: found.tied } };
   return {
     ...shrunk,
     file: writeRepro(directory, { ...reproOf(shrunk, failure), ...certain }),

@@ -103,6 +103,7 @@ export async function witnessEvent(
   const last = event.what === 'start' ? Math.max(...event.turns) : turn;
   return {
     event: await told(event),
+    tied: all.filter(({ node, time }) => node === event.node && time === event.time).indexOf(event),
     earlier: await Promise.all(earlier.map(told)),
     states: log.statesAfter(event, last, [...scenario.nodes, ...(scenario.spares ?? [])]),
   };

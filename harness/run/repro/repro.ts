@@ -38,8 +38,11 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly runtime?: string;
   /** How often it failed on fresh clusters of that runtime. */
   readonly fails?: Share;
-  /** The event at which the failure became certain: its node, and nanoseconds since the start of the test. */
-  readonly certain?: { readonly node: string; readonly time: number };
+  /**
+   * The event at which the failure became certain: its node, nanoseconds since the start of the test, and how many
+   * events of that node precede it in the same nanosecond.
+   */
+  readonly certain?: { readonly node: string; readonly time: number; readonly tied?: number };
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
@@ -55,7 +58,7 @@ const shape = z.looseObject({
     .object({ times: z.int().min(0), of: z.int().min(1) })
     .refine(({ times, of }) => times <= of, 'expected that times is not above of')
     .optional(),
-  certain: z.object({ node: z.string(), time: z.number() }).optional(),
+  certain: z.object({ node: z.string(), time: z.number(), tied: z.int().min(0).exactOptional() }).optional(),
   scenario: z.unknown(),
 });
 

@@ -142,4 +142,16 @@ describe('replay --debug', function () {
     assert.equal(first({ window: [0, turn.time + 1], nodes: ['n1'] }), turn);
     assert.equal(first({}), rehearsal.turns[0]);
   });
+
+  it('should tell the certain event from others of the same nanosecond', () => {
+    const turns = ['disk', 'message', 'message'].map((what, number) => ({
+      number,
+      node: 'n1',
+      time: 5,
+      what,
+    }));
+    const first = (tied) =>
+      usualChoices({ turns }, { node: 'n1', time: 5, tied }, undefined)[0].turns[0].number;
+    assert.deepEqual([first(0), first(1)], [1, 2]);
+  });
 });

@@ -86,8 +86,14 @@ export function usualChoices(
   const { turns } = rehearsal;
   const start = { turns, why: 'at the start, because no failure of this run names an operation or a time' };
   const from = turns.filter(({ node, time }) => node === certain?.node && time >= certain.time);
+  const tied = from
+    .filter(({ time, what }) => time === certain?.time && what !== 'disk')
+    .at(certain?.tied ?? 0);
   const choices = [
-    { turns: from, why: 'where the bug became certain' },
+    {
+      turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
+      why: 'where the bug became certain',
+    },
     ...(problem === undefined ? [] : showing(problem, rehearsal)),
     start,
   ];

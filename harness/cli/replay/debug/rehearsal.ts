@@ -3,7 +3,6 @@
  * which turns every later run will have, and which calls of functions exceed their deadlines.
  */
 import { isJsonObject } from '../../../base/json.ts';
-import { NANOS_PER_MS } from '../../../base/time.ts';
 import { plainClient, type ClientContext, type ClientFactory } from '../../../client/client.ts';
 import type { Reply } from '../../../cluster/cluster.ts';
 import { simulate, type SimulatedRun } from '../../../explore/evaluate/simulate.ts';
@@ -13,7 +12,6 @@ import type { FunctionOutcome, NodeId } from '../../../node/program.ts';
 import { findWorkload } from '../../../run/load-target.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../../runtimes/sim/guard/supervisor.ts';
-import { EPOCH_MS, EVENT, type SimJournal } from '../../../runtimes/sim/world.ts';
 
 /** Equal requests overtake each other, so each carries its number in this field until it reaches its node. */
 const MARK = 'splitbrain: request';
@@ -34,6 +32,7 @@ export interface Turn {
   time: number;
   /** Completes "n1 …". */
   readonly does: string;
+  readonly what: TurnCause['what'];
   readonly request: Request | undefined;
 }
 
@@ -52,7 +51,14 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
     isInteractive: false,
     turn({ id, world }, cause, run) {
       const request = unmark(cause, requests);
-      turns.push({ number: turns.length, node: id, time: world.now, does: causeWords(cause), request });
+      turns.push({
+        number: turns.length,
+        node: id,
+        time: world.now,
+        does: causeWords(cause),
+        what: cause.what,
+        request,
+      });
       return run();
     },
     call(deadlineMs, run) {
@@ -61,18 +67,9 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
       return outcome;
     },
   };
-  const replies: number[] = [];
-  const journal: SimJournal = {
-    event({ kind, time }) {
-      if (kind === EVENT.reply) replies.push(time);
-    },
-  };
   const marked = withClients(scenario, testbed, (factory) => marking(factory, requests));
-  const run = await supervised(recording, () => simulate(scenario, marked, { journal }));
-  // The test begins at the reply to a probe. `startedMs` alone is too coarse, because turns can be 1 ns apart.
-  const zero = replies.findLast((time) => EPOCH_MS + time / NANOS_PER_MS === run.startedMs);
-  if (zero === undefined) throw new Error('the test did not begin at a reply');
-  for (const turn of turns) turn.time -= zero;
+  const run = await supervised(recording, () => simulate(scenario, marked));
+  for (const turn of turns) turn.time -= run.startedNs;
   return { run, turns, timeouts };
 }
 
