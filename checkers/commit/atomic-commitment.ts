@@ -151,16 +151,13 @@ type Found = Violation & Pick<Problem, 'window'> & { readonly transaction: Trans
 function problemOf({ rule, blamed, transaction, ...words }: Found, grids: CommitmentGrids): Problem {
   const story = transaction.events
     .toSorted((a, b) => a.time - b.time)
-    .map(({ node, time, what }) => `${timeOfDay(time)} ${node} ${what}`);
+    .map(({ node, what }) => `${node} ${what}`);
   return {
     ...grids.draw(transaction.id, transaction.transitions, blamed),
     ...words,
-    explanation: `${rule} In the nodes' logs, by their own clocks: ${story.join('; ')}.`,
+    explanation: `${rule} In the nodes' logs, in the order of their clocks: ${story.join('; ')}.`,
   };
 }
-
-/** For example `04:51:07.123`, in UTC. */
-const timeOfDay = (time: number): string => new Date(time).toISOString().slice(11, -1);
 
 const and = (names: readonly string[]): string => names.join(' and ');
 

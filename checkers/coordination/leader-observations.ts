@@ -19,7 +19,7 @@ import { show } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { endOfLease, holdsOf, LOCK_FUNCTIONS, type Hold } from '../locks/holds.ts';
 import { holderLane } from '../locks/lock-figures.ts';
-import { reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
+import { lastTimeOf, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
@@ -157,7 +157,7 @@ function overlookedProblem(hold: Hold, call: Call, token: number | null): Sketch
       `Process ${hold.call.invoke.process} certainly led ${election} with token ${canonical(held)} while ` +
       `process ${invoke.process} looked for the leader. It saw ${seen}.`,
     operations: entriesOf([hold.call, call]),
-    window: [hold.from, hold.to],
+    window: [hold.from, lastTimeOf(call)],
     kind: 'leader overlooked',
     sentence:
       `Process ${invoke.process} saw ${seen} ` +

@@ -35,7 +35,7 @@ import {
   type Session,
   type SessionFacts,
 } from './session-facts.ts';
-import { reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
+import { lastTimeOf, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
@@ -80,7 +80,7 @@ function endsTooSoon(session: Session): Sketch[] {
         `Process ${process} was promised that session ${name} lives at least until ${ms(early.until)}. ` +
         `At ${ms(at)} it learned that the session had expired.`,
       operations: entriesOf([early.promise, over.call]),
-      window: [at, early.until],
+      window: [Math.min(early.promise.invoke.time, at), Math.max(lastTimeOf(early.promise), at)],
       kind: 'session expired early',
       sentence:
         `Session ${name} expired at least ${spanWords(early.until - at)} earlier ` +
@@ -152,7 +152,7 @@ function leftOver({ name }: Listed, session: Session, over: End, list: Listing):
     title: `${name} of session ${session.name} was listed after the end of the session`,
     explanation:
       `Session ${session.name} of process ${session.process} was ${how}. Afterwards process ${process} listed ` +
-      `${nameOf('directory', list.invoked)} and found ${name} of that session.`,
+      `${nameOf('directory', list.invoked)} and found "${name}" of that session.`,
     operations: entriesOf([over.call, list.call]),
     kind: 'node outlived its session',
     sentence:
@@ -224,7 +224,7 @@ function missingProblem(registration: Registration, list: Listing): Sketch {
       `least until ${ms(to(registration))}. Process ${list.invoked.process} listed ${directory} from ` +
       `${ms(list.invoked.time)} to ${ms(list.completed.time)} and did not find it.`,
     operations: entriesOf([...new Set([call, session.promisedTo, list.call])]),
-    window: [from(registration), to(registration)],
+    window: [from(registration), list.completed.time],
     kind: 'node of a live session missing',
     sentence: `${subjectOf(list.call)} missed "${name}", though its session ${session.name} was still alive.`,
     ...sketchCalls(
@@ -271,15 +271,15 @@ function shared({ registrations }: Directory): Sketch[] {
 
 function sharedProblem(first: Registration, second: Registration): Sketch {
   const directory = nameOf('directory', second.call.invoke);
-  const window = [from(second), Math.min(to(first), to(second))] as const;
-  const length = spanWords(window[1] - window[0]);
+  const both = [from(second), Math.min(to(first), to(second))] as const;
+  const length = spanWords(both[1] - both[0]);
   return {
     title: `${second.name} was registered by two sessions at once`,
     explanation:
       `In ${directory}, ${second.name} belonged to session ${first.session.name}, which lived at least until ` +
       `${ms(to(first))}. Before that, session ${second.session.name} registered it as well.`,
     operations: entriesOf([...new Set<Call>([first.call, first.session.promisedTo, second.call])]),
-    window,
+    window: [from(first), from(second)],
     kind: 'two owners of a name',
     sentence:
       `Sessions ${first.session.name} and ${second.session.name} ` +
@@ -289,7 +289,7 @@ function sharedProblem(first: Registration, second: Registration): Sketch {
       shape: 'lanes',
       title: `Who owned "${second.name}"`,
       lanes: [first, second].map(ownerLane),
-      overlap: { from: window[0], to: window[1], label: `both owned it for ${length}` },
+      overlap: { from: both[0], to: both[1], label: `both owned it for ${length}` },
     }),
   };
 }

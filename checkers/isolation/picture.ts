@@ -4,12 +4,14 @@
  */
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, type LanesFigure, type RingFigure } from '../../harness/history/figure.ts';
-import type { History } from '../../harness/history/operation.ts';
+import type { Call, History } from '../../harness/history/operation.ts';
+import { equal, type Json } from '../../harness/base/json.ts';
 import { capitalized } from '../../harness/base/words.ts';
-import { nodeOf } from '../../harness/history/words.ts';
+import { nodeOf, showAround, showKey } from '../../harness/history/words.ts';
 import { callAt } from '../common/blame.ts';
 import { isCycle, orderIn, plainName } from './anomalies.ts';
 import type { AnomalyExample } from './report.ts';
+import { forkOf } from './versions/read-findings.ts';
 
 const LANES_MAX = 6;
 
@@ -60,13 +62,18 @@ export function pictureOf(
   if (transactions.length === 0) return { kind, sentence };
   const calls = transactions.map(({ invoked }) => callAt(invoked, history));
   const isMutual = cycle.length > 0 || MUTUAL.includes(name);
+  const reads = name === 'incompatible-order' ? forkedReads(calls) : [];
   const lanes: LanesFigure = {
     shape: 'lanes',
     title: `When the ${calls.length > LANES_MAX ? `first ${LANES_MAX} ` : ''}transactions ran`,
     lanes: transactions.slice(0, LANES_MAX).map(({ name: own, text, outcome }, place) => ({
       name: own,
       marks: [
-        callMark(calls[place], isMutual || place === 0, outcome === 'fail' ? `${text} (aborted)` : text),
+        callMark(
+          calls[place],
+          isMutual || place === 0,
+          outcome === 'fail' ? `${text} (aborted)` : (reads.at(place) ?? text),
+        ),
       ],
     })),
   };
@@ -74,6 +81,27 @@ export function pictureOf(
   if (!isMutual) return { kind, sentence, figures, culprit: transactions[0].invoked };
   return { kind, sentence, figures, nodes: [...new Set(calls.flatMap((call) => nodeOf(call) ?? []))] };
 }
+
+/** The reads in which two transactions disagree, in words. Their other steps would bury the difference. */
+function forkedReads(calls: readonly Call[]): string[] {
+  const [first, second = []] = calls.map(({ completion }) =>
+    listOf(completion?.value)
+      .map(listOf)
+      .filter(([f]) => f === 'r'),
+  );
+  const { key: part } = calls[0].invoke;
+  for (const [, key, one] of first) {
+    const name = showKey(part === undefined ? key : [part, key]);
+    for (const [, , other] of second.filter((step) => equal(step[1], key))) {
+      const at = forkOf(listOf(one), listOf(other));
+      if (at >= 0) return [one, other].map((list) => `r ${name} → ${showAround(listOf(list), at)}`);
+    }
+  }
+  return [];
+}
+
+const listOf = (value: Json | undefined): readonly Json[] =>
+  Array.isArray(value) ? (value as readonly Json[]) : [];
 
 function kindOf(name: string): string {
   const common = COMMON_NAMES[name] ?? (isCycle(name) ? 'cycle' : undefined);

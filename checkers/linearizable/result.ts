@@ -266,7 +266,7 @@ function impossible({ core, reason, coreNote, diagnosis }: KeyResult): string[] 
   const verb = core.length === 1 ? 'is impossible' : 'are impossible together';
   const list = core.length > CORE_SHOWN ? '' : `: ${core.map(inWords).join('; ')}`;
   return [
-    `${subject} ${verb}, whatever the others did${list}.`,
+    `${subject} ${verb}, given when the others ran${list}.`,
     ...(coreNote === undefined ? [] : ['Some of them may be unnecessary.']),
     ...(reason === null ? [] : [`${capitalized(reason)}.`]),
   ];

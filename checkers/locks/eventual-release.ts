@@ -10,6 +10,7 @@
  * Attempts to read and attempts to write are examined separately: readers that keep getting the lock prove nothing
  * about writers.
  */
+import { withRoundedMs } from '../../harness/history/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
@@ -116,7 +117,7 @@ function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
   const outcome =
     last?.completion?.type === 'ok'
       ? 'and the last one was granted'
-      : `without success: ${JSON.stringify(last?.completion?.error ?? 'no answer')}`;
+      : `without success: ${withRoundedMs(JSON.stringify(last?.completion?.error ?? 'no answer'))}`;
   return {
     title: `No client got ${lock} for ${seconds(to - from)}`,
     explanation:

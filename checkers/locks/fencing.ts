@@ -112,7 +112,7 @@ function obeyProblem([newer, older]: readonly [Effect, Effect], drawWrites: Draw
   const isLost = older.base < newer.version && newer.version < older.version;
   const resource = nameOf('resource', older.call.invoke);
   const named = ({ id, token, version }: Effect): string =>
-    `update ${id} with token ${token ?? 'none'} (version ${version})`;
+    `the write of item ${id} with token ${token ?? 'none'} (version ${version})`;
   return {
     title: `A write with token ${older.token ?? 'none'} was accepted after token ${newer.token ?? 'none'}`,
     explanation:

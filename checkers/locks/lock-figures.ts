@@ -35,7 +35,8 @@ export function mergedLanes(lanes: readonly Lane[]): Lane[] {
 
 /** A write that was never acknowledged has no known time, so it is an event at the read that shows it. */
 export function writeMark({ id, token, call }: Effect, remark?: string): Mark {
-  const label = `${remark === undefined ? '' : `${remark}: `}write ${id}${token === null ? '' : `, token ${token}`}`;
+  const write = `write of item ${id}${token === null ? '' : `, token ${token}`}`;
+  const label = remark === undefined ? write : `${remark}: ${write}`;
   if (call.invoke.f === 'read') return { from: lastTimeOf(call), label: `${label} (found by a read)` };
   return { from: call.invoke.time, to: lastTimeOf(call), label };
 }

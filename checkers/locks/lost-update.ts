@@ -44,8 +44,8 @@ function overwritten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sket
       {
         title: `Update ${id} overwrote what it had not read`,
         explanation:
-          `At ${resource}, update ${id} made version ${version} from version ${base}. So it overwrote ` +
-          `${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
+          `At ${resource}, the update that added item ${id} made version ${version} from version ${base}. ` +
+          `It overwrote ${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
         operations: entriesOf([...shown.map((other) => other.call), call]),
         kind: 'lost update',
         sentence: `Update ${id} overwrote ${victims} unseen: it read version ${base}, and wrote version ${version}.`,
@@ -108,7 +108,9 @@ function missedProblem(effect: Effect, read: ReadOfResource, drawWrites: DrawWri
   const resource = nameOf('resource', call.invoke);
   return {
     title: `Update ${id} was acknowledged and is missing`,
-    explanation: `At ${resource}, update ${id} was acknowledged as version ${version}. A later read does not show it.`,
+    explanation:
+      `At ${resource}, the update that added item ${id} was acknowledged as version ${version}. ` +
+      'A later read does not show it.',
     operations: entriesOf([call, read.call]),
     kind: 'missing update',
     sentence: `${subjectOf(read.call)} missed update ${id}, which had finished ${earlierWords(call, read.call)}.`,

@@ -44,11 +44,10 @@ export class Balancer {
   follow(entry: LogEntry): void {
     const { event, time, ['id']: id, ['backend']: backend, ['members']: members, ['up']: up } = entry;
     this.#now = time;
-    const at = `${this.#name}'s log at ${new Date(time).toISOString()}`;
     if (event === 'balancer-started') this.#open.clear();
-    if (event === 'backends') this.#change(namesIn(members), namesIn(up), at);
+    if (event === 'backends') this.#change(namesIn(members), namesIn(up));
     if (typeof id !== 'string' || typeof backend !== 'string') return;
-    if (event === 'assigned') this.#assign(id, backend, at);
+    if (event === 'assigned') this.#assign(id, backend);
     if (event === 'ended') this.#open.delete(id);
   }
 
@@ -65,7 +64,7 @@ export class Balancer {
     return Math.ceil(((1 + this.#epsilon) * total) / this.up.length);
   }
 
-  #assign(id: string, backend: string, at: string): void {
+  #assign(id: string, backend: string): void {
     this.requests += 1;
     this.#open.set(id, { backend, since: this.#now });
     if (!this.up.includes(backend)) {
@@ -73,7 +72,7 @@ export class Balancer {
         kind: 'request to a backend that is not up',
         sentence: `Balancer ${this.#name} sent a request to ${backend}, which was not among its backends that are up.`,
         title: `${backend} got a request though it was not up`,
-        explanation: `By ${at}, requests could go to ${this.up.join(' ')}, and one went to ${backend}.`,
+        explanation: `By ${this.#name}'s log, requests could go to ${this.up.join(' ')}, and one went to ${backend}.`,
       });
       return;
     }
@@ -87,12 +86,13 @@ export class Balancer {
       mismatch: { expected: `at most ${plural(bound, 'request')}`, got: String(load) },
       title: `${backend} was overloaded: ${load} requests, and the bound is ${bound}`,
       explanation:
-        `By ${at}, ${backend} had ${load} of ${total} requests in progress at ${this.up.length} backends. The bound ` +
-        `is 1 + ${this.#epsilon} times the mean, rounded up: ${bound}.`,
+        `By ${this.#name}'s log, ${backend} had ${load} of ${total} requests in progress at ` +
+        `${plural(this.up.length, 'backend')}. ` +
+        `The bound is (1 + ${this.#epsilon}) times the mean, rounded up: ${bound}.`,
     });
   }
 
-  #change(members: readonly string[], up: readonly string[], at: string): void {
+  #change(members: readonly string[], up: readonly string[]): void {
     this.up = up;
     for (const backend of new Set([...this.#open.values()].map((request) => request.backend))) {
       if (members.includes(backend)) continue;
@@ -102,8 +102,8 @@ export class Balancer {
         sentence: `Balancer ${this.#name} removed ${backend} while ${plural(load, 'request')} waited for its answer.`,
         title: `${backend} left with ${plural(load, 'request')} in progress`,
         explanation:
-          `By ${at}, ${backend} was removed from the members with ${plural(load, 'request')} still open. A ` +
-          'backend must finish its requests before it leaves.',
+          `By ${this.#name}'s log, ${backend} was removed from the members with ${plural(load, 'request')} ` +
+          'still open. A backend must finish its requests before it leaves.',
       });
     }
   }
@@ -165,10 +165,10 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
       const requests = balancers.reduce((sum, balancer) => sum + balancer.requests, 0);
       const problems = balancers.flatMap((balancer) => balancer.problems);
       const violations = problems.length;
-      const outcome = violations === 0 ? 'no backend had too many' : `${violations} problems`;
+      const outcome = violations === 0 ? 'no backend had too many' : plural(violations, 'problem');
       return weighed({
         valid: violations === 0,
-        summary: `${requests} requests were sent to backends: ${outcome}.`,
+        summary: `${plural(requests, 'request')} went to backends: ${outcome}.`,
         problems: firstProblems(problems, PROBLEMS_MAX),
         examined: {
           judged: requests,

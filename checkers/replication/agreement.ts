@@ -43,12 +43,12 @@ function disagreementProblem(notes: readonly AppliedEntry[], all: readonly Appli
   const [{ index, service }] = notes;
   const before = Math.max(0, ...all.filter((note) => note.index < index).map((note) => note.index));
   const sides = [...Map.groupBy(notes, ({ digest }) => digest).values()]
-    .map((side) => side.map(({ node, time }) => `${node} at ${new Date(time).toISOString()}`).join(', '))
+    .map((side) => side.map(({ node }) => node).join(', '))
     .join(', and another by ');
   return {
     title: `Replicas${ofService(service)} disagree about the entries up to slot ${index}`,
     explanation:
-      `One digest of the entries up to ${index} was logged by ${sides} (times are by the node's own clock). ` +
+      `One digest of the entries up to ${index} was logged by ${sides}. ` +
       `So two different commands were chosen in some slot, after slot ${before} if earlier digests agree.`,
     kind: 'replicas disagree',
     ...explainDigests(notes, all),

@@ -191,7 +191,8 @@ function copiesTable(shown: Shown, nodes: readonly string[]): TableFigure {
   const rows = siblingsIn(shown)
     .sort((a, b) => Number(nodes.includes(b.node)) - Number(nodes.includes(a.node)))
     .map(({ node, siblings }) => {
-      const copy = siblings.length === 0 ? show(shown.copies[node]) : siblings.map(named).join(', ');
+      const whole = equal(shown.copies[node], []) ? 'nothing' : show(shown.copies[node]);
+      const copy = siblings.length === 0 ? whole : siblings.map(named).join(', ');
       return [node, nodes.includes(node) ? { wrong: copy } : copy];
     });
   return { shape: 'table', title: 'What each replica holds', columns: ['Replica', 'Copy'], rows };

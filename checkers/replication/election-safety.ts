@@ -93,7 +93,7 @@ function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = 
   const [{ term, service }] = leaders;
   const which = `term ${canonical(term)}${typeof service === 'string' ? ` of ${service}` : ''}`;
   const inOrder = leaders.toSorted((a, b) => a.time - b.time);
-  const told = inOrder.map(({ node, time }) => `${node} at ${new Date(time).toISOString()}`).join(', ');
+  const told = inOrder.map(({ node }) => node).join(', then ');
   const nodes = [...new Set(leaders.map(({ node }) => node))].sort();
   const title =
     nodes.length === 1
@@ -107,7 +107,7 @@ function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = 
   return {
     title,
     explanation:
-      `Leaders in ${which}: ${told} (times are by the node's own clock). Each election needs the ` +
+      `Leaders in ${which}: ${told}, by their own clocks. Each election needs the ` +
       'votes of a majority, and a node has one vote in a term. So some node voted twice, or forgot its term and vote.',
     kind: 'two elections in one term',
     sentence:

@@ -146,14 +146,15 @@ function explain({ value, offset, append, read }: Missed): Problem {
   };
 }
 
-/** What the file has in place of a record. Long records can look alike, so this names the first byte that differs. */
+/** What the file has in place of a record. Records that begin alike are shown from the first byte that differs. */
 function mismatchOf(record: string, offset: number, text: string): NonNullable<Problem['mismatch']> {
   let same = 0;
   while (same < record.length && record[same] === text[offset + same]) same++;
-  const at = offset + same;
+  const skipped = same < LETTERS_SHOWN ? 0 : same;
+  const at = offset + skipped;
   return {
-    expected: `${beginning(record.slice(same))} at byte ${at}`,
-    got: at < text.length ? beginning(text.slice(at)) : `a file of ${plural(text.length, 'byte')}`,
+    expected: `${skipped === 0 ? '' : 'it to go on with '}${beginning(record.slice(skipped))} at byte ${at}`,
+    got: offset + same < text.length ? beginning(text.slice(at)) : `a file of ${plural(text.length, 'byte')}`,
   };
 }
 

@@ -6,6 +6,7 @@
  * - A function that mostly errs while no fault is in force. That fails the run if the nodes report the errors as their
  *   own. Time-outs and the errors of a driver may be the client's mistake, so they leave the run without a verdict.
  */
+import { withRoundedMs } from '../../harness/history/words.ts';
 import { isJsonObject, canonical, type Json } from '../../harness/base/json.ts';
 import { type CheckContext, type Checker, type Problem, worst } from '../../harness/history/checker.ts';
 import { isClient, pairCalls, type History, type Operation } from '../../harness/history/operation.ts';
@@ -62,7 +63,7 @@ function kindsIn(completions: readonly (Operation | undefined)[]): string[][] {
 function kindWords(texts: readonly string[]): string {
   const [same] = largestFirst(texts, String);
   const others = texts.length - same.length;
-  return `"${same[0]}" (${same.length}${others === 0 ? '' : `, and ${others} with other numbers`})`;
+  return `"${withRoundedMs(same[0])}" (${same.length}${others === 0 ? '' : `, and ${others} with other numbers`})`;
 }
 
 function largestFirst(texts: readonly string[], keyOf: (text: string) => string): string[][] {

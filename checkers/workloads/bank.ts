@@ -12,7 +12,7 @@ import type { TableFigure } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
-import { callWords, show } from '../../harness/history/words.ts';
+import { show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { plural } from '../../harness/base/words.ts';
 import { answered, callsOf, readsExamined, returnOf, type Answered } from '../common/elements.ts';
@@ -126,7 +126,7 @@ function wrongTotal(
   const last =
     during.length === 0
       ? ''
-      : ` It may have seen half of one, such as ${callWords(during[during.length - 1])}.`;
+      : ` It may have seen half of one, such as the transfer at operation ${during[during.length - 1].invoke.index}.`;
   return {
     ...explain(`Total of ${got} instead of ${total}`, read),
     explanation: `${plural(during.length, 'transfer')} ran during the read at operation ${read.invoke.index}.${last}`,

@@ -19,6 +19,7 @@ import { finding, undecided, verdictOn } from '../../common/findings.ts';
 import { auditsIn, readLedgers, requestsIn, type Account, type Ledgers, type Request } from './evidence.ts';
 import { drawSaga, requestLane, stepLines } from './figures.ts';
 import { FLAWS } from './legality.ts';
+import { periodOf } from './period.ts';
 import { flawOfId, memoryOf } from './repeats.ts';
 import { wrongTickets } from './tickets.ts';
 
@@ -34,7 +35,7 @@ function judge(
   ledgers: Ledgers,
   audit: Call,
   history: History,
-  logs: CheckContext['logs'],
+  { logs, startedMs }: CheckContext,
 ): Verdict {
   const { accounts, missing, kept } = ledgers;
   const effects = Map.groupBy(ledgers.effects, ({ saga }) => saga);
@@ -56,8 +57,8 @@ function judge(
         operations: entriesOf([saga.call, audit]),
         kind: `saga ${kind}`,
         sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
-        // The request is no culprit, because a saga can go on after it. One that is half done has until the audit.
-        ...(flaw.kind === 'half done' && { window: [saga.call.invoke.time, lastTimeOf(audit)] as const }),
+        // The request is no culprit, because a saga can go on after it.
+        window: periodOf({ saga, flaw }, lines.get(saga.id) ?? [], audit, startedMs),
         ...drawSaga(saga, flaw, lines.get(saga.id)),
       }),
     ),
@@ -158,7 +159,7 @@ function unfinishedIn(error: Json = null): readonly string[] {
 /** `saga`: false if a saga is half done, or an effect is missing, repeated or in a wrong order. */
 export const saga: Checker = {
   name: 'saga',
-  check(history, { logs }) {
+  check(history, context) {
     const requests = requestsIn(history);
     const audits = auditsIn(history);
     const audit = audits.findLast(({ completion }) => completion?.type === 'ok');
@@ -168,7 +169,7 @@ export const saga: Checker = {
     const verdict =
       audit?.completion === undefined
         ? withoutLedgers(sagas, audits)
-        : judge(sagas, readLedgers(audit.completion, logs), audit, history, logs);
+        : judge(sagas, readLedgers(audit.completion, context.logs), audit, history, context);
     const later = Map.groupBy(requests.slice(judged.length), ({ call }) => call.invoke.f);
     return weighed({
       ...verdict,

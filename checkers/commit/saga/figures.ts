@@ -17,7 +17,7 @@ import { transactionsOf } from './plan.ts';
 const STEPS_MAX = 5;
 const EFFECTS_MAX = 4;
 
-interface Line {
+export interface Line {
   readonly node: string;
   readonly entry: LogEntry;
 }
@@ -51,7 +51,7 @@ function stepsShown({ plan, effects }: Saga, { wrong, absent }: Flaw): string[] 
 }
 
 /** A crash can undo an entry after it was logged, so the last matching line is the one in the ledger. */
-function lineOf({ step, kind, clock }: Effect, lines: readonly Line[]): Line | undefined {
+export function lineOf({ step, kind, clock }: Effect, lines: readonly Line[]): Line | undefined {
   return lines.findLast(
     ({ entry }) => entry['step'] === step && entry['kind'] === kind && entry['clock'] === clock,
   );

@@ -106,7 +106,7 @@ function clash(saga: Saga, others: readonly Saga[]): Flaw | undefined {
       kind: 'with a repeated effect',
       text: `Its id must name one saga, but ${clause}.`,
       clause,
-      wrong: [own],
+      wrong: [own, rival],
     };
   }
   return undefined;

@@ -52,7 +52,12 @@ function* unasked(request: string, evidence: Evidence): Generator<Flaw> {
     if (change.request !== request || (request === 'schedule' && requests.get(id)?.invoke.f === 'submit'))
       continue;
     if (asked.get(id)?.pop() === undefined && anonymous-- <= 0)
-      yield flaw('not asked for', id, `The records show more "${request}" requests than the queue accepted.`);
+      yield flaw(
+        'not asked for',
+        id,
+        `The records show more "${request}" requests than the queue accepted.`,
+        { at: [change.moment] },
+      );
   }
 }
 
@@ -92,6 +97,7 @@ function controlChecker(
         const explanation = `The queue ${did}, but ${wrong}.`;
         yield flaw(accepted ? 'wrongly accepted' : 'wrongly refused', id, explanation, {
           calls: [call],
+          at: [call],
           marks: [wrongAt(moment.time, did)],
         });
       }
@@ -160,7 +166,9 @@ function* occurrences({ requests, schedules, jobs, horizon, waits }: Evidence): 
     );
     for (const { id, submitted } of made.get(name) ?? []) {
       if (!due.delete(id) && submitted.index <= horizon.index)
-        yield flaw('invented', id, `The schedule ${quoted(name)} was removed or over at that time.`);
+        yield flaw('invented', id, `The schedule ${quoted(name)} was removed or over at that time.`, {
+          at: [submitted],
+        });
     }
     for (const [id, mayWait] of due)
       if (!mayWait) yield flaw('lost', id, `The schedule ${quoted(name)} was active, but made no such job.`);

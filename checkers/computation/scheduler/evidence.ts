@@ -4,6 +4,7 @@
  * agree with what clients were told; order.ts and timing.ts can then judge the records exactly. The records that
  * the queue has forgotten by then come from the nodes' logs.
  */
+import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import { formatCount } from '../../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../../harness/history/operation.ts';
@@ -24,6 +25,8 @@ import type {
 } from './records.ts';
 import { examinedBy, type Vocabulary } from '../../common/vocabulary.ts';
 import { labelledCalls } from '../../common/blame.ts';
+import { lastTimeOf } from '../../common/sketch.ts';
+import { nodeOf } from '../../../harness/history/words.ts';
 
 const EARLIER_SHOWN = 3;
 const DECIDED = ['cancel', 'retry', 'schedule', 'unschedule', 'resend', 'reuse'];
@@ -42,6 +45,7 @@ export interface Answered<Result> {
 export interface Evidence {
   /** The records are complete up to this moment. */
   readonly horizon: Moment;
+  readonly audit: Call;
   readonly jobs: readonly Job[];
   readonly byId: ReadonlyMap<string, Job>;
   readonly schedules: readonly Schedule[];
@@ -73,6 +77,8 @@ export interface Flaw extends Omit<Focus, 'job'> {
   readonly explanation: string;
   /** Operations to show with the flaw, besides those that submitted and took the job. */
   readonly calls?: readonly (Call | undefined)[];
+  /** The violation was complete after these commands and answers. The audit stands in for an unknown one. */
+  readonly at?: readonly (Moment | Call | null | undefined)[];
   /** Default: the id and the explanation. */
   readonly sentence?: string;
   readonly other?: Focus | undefined;
@@ -129,6 +135,7 @@ function evidenceOf(history: History, logs: CheckContext['logs']): Evidence | un
     some.filter(isAnswered).map((call) => ({ call, result: call.completion?.value as Result }));
   return {
     horizon,
+    audit,
     jobs,
     byId: new Map(jobs.map((job) => [job.id, job])),
     schedules: withForgotten(
@@ -187,7 +194,27 @@ export function decisionWords({ call, result: { request, accepted } }: Answered<
   return `${accepted ? 'accepted' : 'refused'} ${call.invoke.f === 'resend' ? 'a late copy of ' : ''}"${request}"`;
 }
 
-function problemOf(found: Flaw, evidence: Evidence, promise: string): Problem {
+/** The operations that tell the moment of their command. */
+export function datedCalls({ accepted, worked, decided }: Evidence): Answered<{ readonly moment: Moment }>[] {
+  return [...accepted, ...worked, ...decided];
+}
+
+/** A command's time in the history. The queue's clock may be wrong, so the operations around the command bound it. */
+function timeOf({ index, time }: Moment, evidence: Evidence, startedMs: number | undefined): number {
+  let [earliest, latest] = [0, lastTimeOf(evidence.audit)];
+  for (const { call, result } of datedCalls(evidence)) {
+    if (result.moment.index <= index) earliest = Math.max(earliest, call.invoke.time);
+    if (result.moment.index >= index) latest = Math.min(latest, lastTimeOf(call));
+  }
+  const told = startedMs === undefined ? latest : (time - startedMs) * NANOS_PER_MS;
+  return Math.max(earliest, Math.min(told, latest));
+}
+
+function problemOf(found: Flaw, evidence: Evidence, promise: string, startedMs: number | undefined): Problem {
+  const steps = found.at?.map((step) => step ?? evidence.audit) ?? [evidence.audit];
+  const end = Math.max(
+    ...steps.map((step) => ('invoke' in step ? lastTimeOf(step) : timeOf(step, evidence, startedMs))),
+  );
   const { kind, value: id, explanation, sentence = `${quoted(id)}: ${explanation}`, other } = found;
   const job = evidence.byId.get(id);
   const drawn = [job && { ...found, job }, other].filter((focus) => focus !== undefined);
@@ -195,14 +222,17 @@ function problemOf(found: Flaw, evidence: Evidence, promise: string): Problem {
     .flatMap(({ job: { attempts }, wrong = [] }) => attempts.filter(({ attempt }) => wrong.includes(attempt)))
     .flatMap(({ token }) => evidence.shifts.get(token) ?? [])
     .at(-1);
+  const node = culprit && nodeOf(culprit);
   return {
     title: `${quoted(id)}: ${kind}`,
     explanation: found.sentence === undefined ? promise : `${explanation} ${promise}`,
     operations: operationsOf(found, evidence),
     kind: `job ${kind}`,
     sentence,
-    // A job is lost only after the last call of its worker.
-    ...(culprit && kind !== 'lost' && { culprit: culprit.invoke.index }),
+    window: [Math.min(end, requestOf(id, evidence)?.invoke.time ?? end), end],
+    // A worker's call can outlast the violation, and a culprit would extend the period.
+    ...(culprit && kind !== 'lost' && lastTimeOf(culprit) <= end && { culprit: culprit.invoke.index }),
+    ...(node !== undefined && { nodes: [node] }),
     ...(job === undefined
       ? requestsFigure(found, evidence)
       : { figures: [jobLanes(drawn, evidence.shifts)] }),
@@ -228,7 +258,7 @@ export function queueChecker({ name, promise, subjects, count, appliesTo, flaws 
       const evidence = appliesTo && evidenceOf(history, {});
       return evidence === undefined || appliesTo?.(evidence) === true;
     },
-    check(history, { logs }) {
+    check(history, { logs, startedMs }) {
       const evidence = evidenceOf(history, logs);
       if (evidence === undefined)
         return undecided(
@@ -237,7 +267,7 @@ export function queueChecker({ name, promise, subjects, count, appliesTo, flaws 
         );
       const checked = count(evidence);
       const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, some]) =>
-        finding(kind, some, (each) => problemOf(each, evidence, promise)),
+        finding(kind, some, (each) => problemOf(each, evidence, promise, startedMs)),
       );
       const verdict = verdictOn(`${formatCount(checked)} ${subjects}`, findings, { checked });
       return examinedBy({ ...FUNCTIONS, what: subjects }, history, checked, verdict);

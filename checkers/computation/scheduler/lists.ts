@@ -28,7 +28,7 @@ function* compare<Part extends keyof Inspected, Kept extends Job | Schedule>(
     const [told, kept] = views(read.result[part], held, index);
     if (equal(told, kept)) continue;
     const explanation = `A client read ${canonical(told)}, but the records give ${canonical(kept)}.`;
-    yield flaw('wrongly listed', part, explanation, { calls: [read.call] });
+    yield flaw('wrongly listed', part, explanation, { calls: [read.call], at: [read.call] });
   }
 }
 

@@ -35,7 +35,12 @@ export const jobDependencies = queueChecker({
           const when = done === Infinity ? 'is not done' : `was done only at command ${done}`;
           const explanation = `The job started at command ${start}, but its dependency ${quoted(other)} ${when}.`;
           const sentence = `${quoted(id)} started although ${quoted(other)}, which it depends on, was not done.`;
-          yield flaw('started too soon', id, explanation, { ...both, sentence, wrong: [1] });
+          yield flaw('started too soon', id, explanation, {
+            ...both,
+            sentence,
+            wrong: [1],
+            at: [attempts[0].started],
+          });
         } else if (isStranded) {
           yield flaw(
             'stranded',
@@ -71,6 +76,7 @@ export const jobPriority = queueChecker({
           `but a worker got ${quoted(job.id)}, which ${rival}.`,
         marks: [wrongAt(moment.time, 'due, but passed over')],
         other: { job, wrong },
+        at: [moment],
       });
     }
   },

@@ -4,7 +4,8 @@
  * and only the worker of that attempt was told so.
  */
 import { canonical, equal, type JsonObject } from '../../../harness/base/json.ts';
-import { flaw, queueChecker, quoted, requestOf, type Evidence, type Flaw } from './evidence.ts';
+import { lowerBound } from '../../../harness/base/searching.ts';
+import { datedCalls, flaw, queueChecker, quoted, requestOf, type Evidence, type Flaw } from './evidence.ts';
 import { endOf, failuresOf, idsOf, livesOf } from './lives.ts';
 import { period } from './picture.ts';
 import type { Job, Shift, Submission } from './records.ts';
@@ -14,11 +15,12 @@ import { lastTimeOf } from '../../common/sketch.ts';
 function* unkept(evidence: Evidence): Generator<Flaw> {
   const { accepted, jobs, byId, horizon, waits } = evidence;
   const byRequest = Map.groupBy(jobs, ({ id }) => requestOf(id, evidence));
-  for (const { id } of byRequest.get(undefined) ?? [])
+  for (const { id, submitted } of byRequest.get(undefined) ?? [])
     yield flaw(
       'invented',
       id,
       'The queue has this job, but no client asked for it, or the request was refused.',
+      { at: [submitted] },
     );
   for (const { call, result } of accepted) {
     const { value } = call.invoke;
@@ -34,7 +36,9 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
       if (call.invoke.f === 'run' && state !== 'done')
         yield flaw('changed', id, `A client saw the job done, but the audit has it as ${state}.`);
       if (!ids.has(id) && submitted.index <= horizon.index)
-        yield flaw('invented', id, 'The schedule has no such occurrence up to the time of the audit.');
+        yield flaw('invented', id, 'The schedule has no such occurrence up to the time of the audit.', {
+          at: [submitted],
+        });
       for (const [field, kept] of Object.entries(spec)) {
         const { [field]: asked = kept } = fields;
         if (!equal(asked, kept))
@@ -49,11 +53,20 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
 }
 
 /** Finds jobs that the queue abandoned, according to their records. */
-function* dropped({ jobs, byId, horizon, forgottenAt }: Evidence): Generator<Flaw> {
+function* dropped(evidence: Evidence): Generator<Flaw> {
+  const { jobs, byId, horizon, forgottenAt } = evidence;
+  const moments = datedCalls(evidence)
+    .map(({ result }) => result.moment)
+    .sort((a, b) => a.index - b.index);
+  const times = Float64Array.from(moments, ({ time }) => time);
   for (const job of jobs) {
     const { id, spec, attempts, ended } = job;
-    if (byId.get(id) !== job)
-      yield flaw('duplicated', id, 'The audit has two jobs with this id.', { other: { job } });
+    const twin = byId.get(id) ?? job;
+    if (twin !== job)
+      yield flaw('duplicated', id, 'The audit has two jobs with this id.', {
+        other: { job },
+        at: [job.submitted, twin.submitted],
+      });
     if (endOf(job) === 'open' && (forgottenAt.get(job) ?? Infinity) <= horizon.index)
       yield flaw('lost', id, `The queue forgot the job while it was ${job.state}.`);
     const last = attempts.at(-1);
@@ -65,6 +78,8 @@ function* dropped({ jobs, byId, horizon, forgottenAt }: Evidence): Generator<Fla
         `${silence}, but the job did not return after its time-out of ${spec.visibilityMs} ms.`,
         {
           wrong: [last.attempt],
+          // The first command after the time-out had to return the job.
+          at: [moments.at(lowerBound(times, last.renewedAt + spec.visibilityMs))],
           marks: [period('time-out', last.renewedAt, last.renewedAt + spec.visibilityMs)],
         },
       );
@@ -82,10 +97,14 @@ function* wrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
     const usage = `${spent} of its ${spec.attemptsMax} attempts failed or expired`;
     if (died !== null && spent < spec.attemptsMax) {
       if (!failures.some(({ from, until }) => from <= died.index && died.index <= until))
-        yield flaw('lost', id, `The job died, but only ${usage}, and no dependency was dead or cancelled.`);
+        yield flaw('lost', id, `The job died, but only ${usage}, and no dependency was dead or cancelled.`, {
+          at: [died],
+        });
     }
     if (attempts.length > spec.attemptsMax || (died === null && spent === spec.attemptsMax))
-      yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`);
+      yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`, {
+        at: [attempts.at(spec.attemptsMax)?.started],
+      });
   }
 }
 
@@ -122,6 +141,8 @@ function* misinformed({ worked, byId }: Evidence): Generator<Flaw> {
         `The queue ${did}, but the audit shows that attempt as ${record.state}.`,
         {
           wrong: [attempt],
+          // An attempt that outlived the answer may have lost its end to a later fault.
+          at: [call, record.ended],
           marks: [{ from: lastTimeOf(call), label: did, look: 'wrong' }],
         },
       );
@@ -139,7 +160,7 @@ function* wrongEffect(
       'not committed once',
       id,
       `The job is ${state}, and ${commits.length} of its attempts committed.`,
-      { wrong: commits.map(({ attempt }) => attempt) },
+      { wrong: commits.map(({ attempt }) => attempt), at: [commits.at(1)?.ended] },
     );
     return;
   }

@@ -21,6 +21,7 @@ function* early(job: Job): Generator<Flaw> {
     if (earlyMs > 0)
       yield flaw('early', id, `Attempt ${attempt} started ${earlyMs} ms before ${due}.`, {
         wrong: [attempt],
+        at: [started],
         marks: [period('not due yet', started.time, started.time + earlyMs)],
       });
     if (state === 'expired' && ended !== null && ended.time < renewedAt + spec.visibilityMs) {
@@ -29,7 +30,7 @@ function* early(job: Job): Generator<Flaw> {
         'cut short',
         id,
         `Attempt ${attempt} expired after ${silentMs} of its ${spec.visibilityMs} ms.`,
-        { wrong: [attempt] },
+        { wrong: [attempt], at: [ended] },
       );
     }
   }
@@ -44,7 +45,7 @@ function* unextended({ worked, byId }: Evidence): Generator<Flaw> {
         'cut short',
         job.id,
         `Attempt ${job.attempt} was granted an extension, but its time-out did not move.`,
-        { wrong: [job.attempt], marks: [wrongAt(extended.time, 'extension granted')] },
+        { wrong: [job.attempt], at: [record.ended], marks: [wrongAt(extended.time, 'extension granted')] },
       );
   }
 }
@@ -56,6 +57,7 @@ function* late(evidence: Evidence): Generator<Flaw> {
     const explanation = `A worker got no job at command ${moment.index}, ${lateMs} ms after this job was due.`;
     yield flaw('late', waiting.job.id, explanation, {
       calls: [call],
+      at: [moment],
       sentence: `A worker got no job, although ${quoted(waiting.job.id)} had been due for ${lateMs} ms.`,
       marks: [wrongAt(moment.time, 'due, but a worker got no job')],
     });
@@ -97,8 +99,10 @@ export const queueClock = queueChecker({
     const explanation =
       `Between these operations, the queue's clock gained or lost at least ${movedMs} ms. ` +
       'Jobs can be early or late by as much.';
+    const calls = [atLeast.call, atMost.call];
     yield flaw('shifted', 'clock', explanation, {
-      calls: [atLeast.call, atMost.call],
+      calls,
+      at: calls,
       sentence: `The queue's clock gained or lost at least ${movedMs} ms between two operations.`,
     });
   },

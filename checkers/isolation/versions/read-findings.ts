@@ -1,6 +1,6 @@
 /** Reads that no order of the transactions explains, in words. Lists and registers have most of them in common. */
 import { equal, type Json } from '../../../harness/base/json.ts';
-import { show } from '../../../harness/history/words.ts';
+import { show, showAround } from '../../../harness/history/words.ts';
 import type { Transactions } from './transactions.ts';
 
 const NO_STEP = -1;
@@ -63,9 +63,8 @@ export class ReadFindings {
     longest: readonly Json[],
   ): void {
     this.#transactions.findings.add('incompatible-order', ['read-committed'], [reader, other], () => {
-      const [one, two] = [show(value), show(longest)];
-      // `show` may leave out the place at which long lists differ.
-      const at = value.findIndex((element, place) => !equal(element, longest[place] ?? null));
+      const at = forkOf(value, longest);
+      const [one, two] = [showAround(value, at), showAround(longest, at)];
       const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
       return `T1 read ${one} from ${this.#name(key)}, and T2 read ${two}: ${fork}`;
     });
@@ -121,6 +120,11 @@ export class ReadFindings {
   #name(key: number): string {
     return nameOfKey(this.#transactions.keys.at(key));
   }
+}
+
+/** The first place at which two lists have different elements, or -1 if one list begins with the other. */
+export function forkOf(one: readonly Json[], other: readonly Json[]): number {
+  return one.findIndex((element, place) => place < other.length && !equal(element, other[place]));
 }
 
 /** A key in a sentence. A number alone would look like a value. */

@@ -46,9 +46,7 @@ interface Evidence {
   readonly order: readonly number[] | undefined;
 }
 
-/**
- * The result of a rule. `witness` is the call that the culprit contradicts, and `source` wrote what the culprit saw.
- */
+/** A rule's result. `witness` is the call that the culprit contradicts, and `source` wrote what the culprit saw. */
 interface Finding extends Pick<Diagnosis, 'kind' | 'subject' | 'predicate' | 'mismatch'> {
   readonly witness?: number | undefined;
   readonly source?: number | undefined;
@@ -75,6 +73,7 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
     rules.missingElement() ??
     rules.earlierState() ??
     rules.replacedValue() ??
+    rules.disagreeingReads() ??
     rules.impossibleStep();
   const shown = [
     ...new Set([
@@ -250,6 +249,30 @@ class Rules {
   #valueAfter(call: number): Json | undefined {
     const { needs, leaves = needs } = this.#cell(call) ?? {};
     return leaves;
+  }
+
+  /** Matches if two reads saw different values, and no call can have changed one into the other. */
+  disagreeingReads(): Finding | undefined {
+    const { culprit, core } = this.#evidence;
+    const [one, other] = core.map((call) => (this.#isPure(call) ? this.#cell(call)?.needs : undefined));
+    if (core.length !== 2 || !core.includes(culprit) || one === undefined || other === undefined)
+      return undefined;
+    const interferes = (call: number): boolean => {
+      if (this.#isPure(call) || core.every((read) => this.#precedes(call, read))) return false;
+      const { leaves = one } = this.#cell(call) ?? {};
+      return (
+        !core.every((read) => this.#precedes(read, call)) && (equal(leaves, one) || equal(leaves, other))
+      );
+    };
+    if (equal(one, other) || this.#all().some(interferes)) return undefined;
+    const witness = core[1 - core.indexOf(culprit)];
+    return {
+      kind: 'impossible answer',
+      subject: this.text(culprit),
+      predicate: `contradicts ${this.text(witness)}: neither value was written during or between the two`,
+      witness,
+      source: this.writerOf(culprit),
+    };
   }
 
   impossibleStep(): Finding {

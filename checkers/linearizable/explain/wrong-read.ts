@@ -5,7 +5,7 @@
 import { canonical, type Json } from '../../../harness/base/json.ts';
 import type { Problem } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../../harness/history/operation.ts';
-import { callWords, show, subjectOf } from '../../../harness/history/words.ts';
+import { callWords, show, subjectOf, withRoundedMs } from '../../../harness/history/words.ts';
 import { labelledCalls } from '../../common/blame.ts';
 import { entriesOf } from '../../common/calls.ts';
 import { answered, callsOf, hasAnswer, returnOf, type Answered } from '../../common/elements.ts';
@@ -77,7 +77,7 @@ function failedWrite(read: Answered, calls: readonly Call[]): Partial<Problem> {
   if (write === undefined) return {};
   const { invoke, completion } = write;
   const seen = show(writtenBy(write));
-  const error = completion?.error === undefined ? '' : ` with ${show(completion.error)}`;
+  const error = completion?.error === undefined ? '' : ` with ${withRoundedMs(show(completion.error))}`;
   return {
     sentence: `${subjectOf(read)} saw ${seen}, though the ${invoke.f} of that value had failed.`,
     mismatch: { expected: `no trace of the failed ${invoke.f}`, got: show(value) },

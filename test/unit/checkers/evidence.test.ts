@@ -7,6 +7,7 @@ import { linearizable } from '../../../checkers/linearizable/index.ts';
 import { mutualExclusion } from '../../../checkers/locks/mutual-exclusion.ts';
 import { files } from '../../../checkers/models/files.ts';
 import { electionSafety } from '../../../checkers/replication/election-safety.ts';
+import { errorWords } from '../../../checkers/standard/errors.ts';
 import { counter } from '../../../checkers/workloads/counter.ts';
 import { mismatchWords } from '../../../harness/history/checker.ts';
 import { callsAt } from '../../../harness/history/operation.ts';
@@ -77,6 +78,50 @@ describe('evidence against a value', () => {
     ].map((list) => alone(2, 'txn', [['r', 'x', null]], [['r', 'x', list]]));
     const { sentence } = await problemIn(isolation(), history(...appends.flat(), ...reads.flat()));
     assert.match(sentence, /element 2 is 3 for T1, but 2 for T2/);
+  });
+
+  it('should keep that place in long lists', async () => {
+    const all = Array.from({ length: 30 }, (_, value) => value);
+    const appends = all.flatMap((value) => alone(1, 'txn', [['append', 'x', value]]));
+    const reads = [all.toSpliced(9, 1), all].flatMap((list) =>
+      alone(2, 'txn', [['r', 'x', null]], [['r', 'x', list]]),
+    );
+    const { sentence, figures } = await problemIn(isolation(), history(...appends, ...reads));
+    const lists = [
+      '[… 6 more …, 6,7,8,10,11,12,13, … 16 more …]',
+      '[… 6 more …, 6,7,8,9,10,11,12, … 17 more …]',
+    ];
+    assert.ok(
+      lists.every((list) => sentence.includes(list)),
+      sentence,
+    );
+    assert.deepEqual(drawn(figures[0]), [`T1 | !r x → ${lists[0]}`, `T2 | !r x → ${lists[1]}`]);
+  });
+
+  it('should say why two overlapping reads must agree', async () => {
+    const writes = (type) => [
+      [1, 'invoke', 'write', 1],
+      [2, 'invoke', 'write', 2],
+      [1, type, 'write', 1],
+      [2, 'ok', 'write', 2],
+    ];
+    const reads = [
+      [3, 'invoke', 'read'],
+      [4, 'invoke', 'read'],
+      [3, 'ok', 'read', 2],
+      [4, 'ok', 'read', 1],
+    ];
+    const { sentence } = await problemIn(linearizable('kv'), onKey(writes('ok'), reads));
+    assert.match(sentence, /^Read → 1 .* contradicts read → 2: neither value was written during/);
+    assert.equal(await problemIn(linearizable('kv'), onKey(writes('info'), reads)), undefined);
+  });
+
+  it('should round the duration in an error, and no other number', () => {
+    const errors = ['no answer within 0.49713299999712035 ms', 'waited 2999.71234 ms for 10.0.0.123'];
+    assert.equal(
+      errorWords(errors.map((error) => ({ error }))),
+      '"no answer within 0.5 ms" (1), "waited 3000 ms for 10.0.0.123" (1)',
+    );
   });
 });
 

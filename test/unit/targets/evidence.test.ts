@@ -97,4 +97,17 @@ describe("the evidence of the targets' own checkers", () => {
     const [{ period, drawn }] = await told(echo.checkers[0], ['echo', 'a', {}], malformed);
     assert.deepEqual([period, drawn], [[2, 3], ['echo "a" → malformed answer on n1 until 3']]);
   });
+
+  it('should count the malformed answers that it does not list', async () => {
+    const entries = Array.from({ length: 50 }, (_, index) => ({
+      index,
+      time: index,
+      process: Math.floor(index / 2),
+      f: 'echo',
+      value: 'a',
+      ...(index % 2 === 0 ? { type: 'invoke' } : { type: 'info', error: 'malformed answer: echo' }),
+    }));
+    const { problems } = await echo.checkers[0].check(entries, { logs: {}, timeoutMs: 1000 });
+    assert.deepEqual([problems.length, problems[0].unlisted], [20, 5]);
+  });
 });

@@ -100,7 +100,7 @@ describe('atomic-commitment', () => {
     const { problems } = check({ n2: [yes, { ...commit, why: 'n1 was silent' }], n3: [no] });
     assert.match(
       problems[0].explanation,
-      /00:00:00.000 n2 voted yes; 00:00:00.000 n3 voted no; 00:00:01.000 n2 decided to commit \(n1 was silent\)\.$/,
+      /n2 voted yes; n3 voted no; n2 decided to commit \(n1 was silent\)\.$/,
     );
   });
 

@@ -90,6 +90,28 @@ describe('checker of sagas', () => {
     assert.deepEqual({ culprit, window }, { culprit: undefined, window: [0, 3000] });
   });
 
+  // The request ends at 1 ms and the audit at 100 ms. The nth entry of the log has the time 10 n.
+  for (const [when, end, kept, logged, endMs] of [
+    ['the first repetition', 'info', 'a -a -a -a', 'a -a -a -a', 30],
+    ['the step that came too soon', 'info', 'a b e c', 'a b e c', 30],
+    ['the last step, if it was answered', 'fail', 'a b -b', 'a b -b', 30],
+    ['the audit, if it could go on', 'info', 'a b -b', 'a b -b', 100],
+    ['the refusal of a step that was done', 'info', 'a', 'a !a', 20],
+    ['the audit, if a ledger lost an effect', 'ok', 'a b c', 'a b c e', 100],
+  ] as const)
+    it(`should end the time of a saga at ${when}`, () => {
+      const entries = history(...request(end), ...audit(ledger(kept))).map((entry, at) => ({
+        ...entry,
+        time: [0, 1e6, 99e6, 100e6][at],
+      }));
+      const n1 = logged.split(' ').map((word, at) => {
+        const kind = { '-': 'undone', '!': 'refused' }[word[0]] ?? 'done';
+        return { event: 'step', saga: 's', step: word.at(-1), kind, clock: at + 1, time: 510 + 10 * at };
+      });
+      const { problems } = saga.check(entries, { logs: { n1 }, startedMs: 500, timeoutMs: 1000 });
+      assert.deepEqual(problems[0].window, [0, endMs * 1e6]);
+    });
+
   it('should reject an amount that differs from the ledger, or that was negative', () => {
     const withAmount = (left: number): Verdict =>
       check(...request('ok'), ...audit(ledger('a b c e', { a: left })));

@@ -29,8 +29,10 @@ async function record(): Promise<History> {
   }
 }
 
-const check = (name: string, history: History) =>
-  jobs.checkers.find((checker) => checker.name === name).check(history, { logs: {}, timeoutMs: 1000 });
+const check = (name: string, history: History, startedMs?: number) =>
+  jobs.checkers
+    .find((checker) => checker.name === name)
+    .check(history, { logs: {}, startedMs, timeoutMs: 1000 });
 
 /** Each forgery changes the audit's jobs, which it gets by id and as a list, or the history. */
 const FORGERIES = [
@@ -87,6 +89,29 @@ describe('checkers of task queues', () => {
       for (const { sentence } of problems) assert.doesNotMatch(sentence, /command \d|undefined/);
     });
   }
+
+  it('should end the time of an early attempt at its start, even if the clock of the queue is wrong', () => {
+    const history = structuredClone(recorded);
+    const [job] = history.at(-1).value.jobs;
+    job.spec.after = ['b'];
+    const [asked, answered] = history.filter(({ f }) => f === 'work').map(({ time }) => time);
+    const startMs = Math.ceil(asked / 1e6) + 1;
+    const problems = [0, 60_000, -60_000].map(
+      (skewMs) =>
+        check('job-dependencies', history, job.attempts[0].started.time - startMs + skewMs).problems[0],
+    );
+    assert.deepEqual(
+      problems.map(({ window }) => window[1]),
+      [startMs * 1e6, asked, answered],
+    );
+    assert.equal(problems[0].culprit, undefined);
+  });
+
+  it('should end the time of a missing job at the audit', () => {
+    const history = structuredClone(recorded);
+    history.at(-1).value.jobs.shift();
+    assert.deepEqual(check('jobs-kept', history).problems[0].window, [history[0].time, history.at(-1).time]);
+  });
 
   it('should draw the attempt that started too soon beside its dependency', () => {
     const history = structuredClone(recorded);

@@ -56,7 +56,7 @@ describe('figures of locks', () => {
     assert.deepEqual(drawn(problem), [
       'process 0: holds, token 1 @1-10',
       'process 1: !holds, token 2 @6-15',
-      'resource: write b, token 2 @7-8',
+      'resource: write of item b, token 2 @7-8',
     ]);
     assert.deepEqual(problem.figures[0].overlap, {
       from: 6 * MS,
@@ -80,7 +80,7 @@ describe('figures of locks', () => {
       assert.deepEqual(drawn(problemOf(checker, at(...handedOver, ...ok(7, 25, 0, 'update', a)))), [
         'process 0: holds, token 1 @1-15',
         'process 1: holds, token 2 @21-30',
-        'resource: lost: write b, token 2 @22-23; !write a, token 1 @7-25',
+        'resource: lost: write of item b, token 2 @22-23; !write of item a, token 1 @7-25',
       ]);
       assert.equal(problemOf(checker, at(...handedOver)), undefined);
     }
@@ -90,7 +90,7 @@ describe('figures of locks', () => {
     const read = ok(40, 41, 2, 'read', { value: ['b', 'a'], effects: [b, { ...a, base: 1 }] });
     assert.equal(
       drawn(problemOf(fencing, at(...handedOver, ...read))).at(-1),
-      'resource: write b, token 2 @22-23; !write a, token 1 (found by a read) @41',
+      'resource: write of item b, token 2 @22-23; !write of item a, token 1 (found by a read) @41',
     );
   });
 
@@ -131,7 +131,7 @@ describe('figures from logs', () => {
       n3: [vote(1, 'n1'), vote(4, 'n2')],
       n4: [vote(1, 'n1'), vote(2, 'n1')],
     });
-    assert.deepEqual(drawn(problem), [
+    assert.deepEqual(drawn({ figures: problem.figures.slice(1) }), [
       'n1: !leads term 3 @2-6',
       'n2: !leads term 3 @5-9',
       'n3: votes for n1 @1; votes for n2 @4',

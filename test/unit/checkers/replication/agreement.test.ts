@@ -49,10 +49,7 @@ describe('agreement', () => {
     const verdict = run(logs);
     assert.equal(verdict.valid, false);
     assert.deepEqual(titles(verdict), ['Replicas disagree about the entries up to slot 64']);
-    assert.match(
-      verdict.problems[0]?.explanation ?? '',
-      /n1 at .*, n3 at .*, and another by n2 at .*:01\.000Z.* after slot 1 /,
-    );
+    assert.match(verdict.problems[0]?.explanation ?? '', /n1, n3, and another by n2.* after slot 1 /);
   });
 
   it('should reject a node that applied other entries after a restart than before', () => {

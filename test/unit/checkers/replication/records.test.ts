@@ -52,9 +52,14 @@ describe('record-append', () => {
     assert.throws(() => valid(read(7)), /operation 1: expected a text/);
   });
 
-  it('should name the first byte that differs', () => {
-    const mismatch = (text) => judged(recordAppend, ...append('abc', 1), ...read(text)).problems[0].mismatch;
-    assert.deepEqual(mismatch('.aXc'), { expected: '"bc" at byte 2', got: '"Xc"' });
+  it('should show a record from its start, unless that hides the difference', () => {
+    const mismatch = (text, record = 'abc') =>
+      judged(recordAppend, ...append(record, 1), ...read(text)).problems[0].mismatch;
+    assert.deepEqual(mismatch('.aXc'), { expected: '"abc" at byte 1', got: '"aXc"' });
+    assert.deepEqual(mismatch('.12345678X', '123456789'), {
+      expected: 'it to go on with "9" at byte 9',
+      got: '"X"',
+    });
     assert.deepEqual(mismatch(''), { expected: '"abc" at byte 1', got: 'a file of 0 bytes' });
   });
 });

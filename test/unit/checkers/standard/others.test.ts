@@ -180,10 +180,7 @@ describe('election-safety', () => {
       problems.map(({ title }) => title),
       ['2 leaders in term 3: n1 and n2'],
     );
-    assert.match(
-      problems[0]?.explanation ?? '',
-      /n2 at 1970-01-01T00:00:00.020Z, n1 at 1970-01-01T00:00:00.030Z/,
-    );
+    assert.match(problems[0]?.explanation ?? '', /n2, then n1/);
   });
 
   it('should name a leader that was elected twice in one term', async () => {
