@@ -23,7 +23,9 @@ export interface Scene {
   readonly figures: readonly Figure[];
 }
 
-type Run = Pick<RunRecord, 'plan' | 'results' | 'history'>;
+type Run = Pick<RunRecord, 'plan' | 'history'> & {
+  readonly results: Pick<RunRecord['results'], 'startedMs'>;
+};
 
 const DRAWN_MAX = 5;
 

@@ -36,7 +36,7 @@ import {
   withErrorsExplained,
 } from './checks/check-run.ts';
 import { withPlaces } from './checks/places.ts';
-import { advised } from './checks/time-up.ts';
+import { advised } from '../history/time-up.ts';
 import { requireWhole } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { type DriveOutcome, type RunObserver, drive } from './drive.ts';

@@ -10,7 +10,7 @@ import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts
 import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT } from '../../base/errors.ts';
 import { printableLines } from '../../base/words.ts';
-import { MORE_TIME, tellsOfTime } from '../../run/checks/time-up.ts';
+import { MORE_TIME, tellsOfTime } from '../../history/time-up.ts';
 import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';

@@ -8,7 +8,7 @@ import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines, type Validity } from '../../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../../run/checks/check-run.ts';
 import { withPlaces } from '../../run/checks/places.ts';
-import { advised } from '../../run/checks/time-up.ts';
+import { advised } from '../../history/time-up.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { locateTarget } from '../../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../../run/load-target.ts';

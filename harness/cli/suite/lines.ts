@@ -3,7 +3,7 @@ import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
 import { type Outcome, openChecks } from '../../explore/evaluate/evaluate.ts';
 import { whyUnproven } from '../../explore/mended.ts';
-import { withMoreTime } from '../../run/checks/time-up.ts';
+import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';

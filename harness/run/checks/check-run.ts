@@ -17,7 +17,7 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, wellFormed } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
-import { withTimeUp } from './time-up.ts';
+import { withTimeUp } from '../../history/time-up.ts';
 
 export interface CheckRequest {
   /**

@@ -206,7 +206,7 @@ describe('evidence for a pass', () => {
       for (const options of [NO_FAULTS, {}]) {
         const { failed, told } = await tested({ reads: 'slip', share: 0.05 }, options);
         assert.equal(failed, 'log-patterns');
-        assert.match(told, /at \S+ailing-target\.ts:\d+\. .*TypeError: Cannot read.*\n +at ailingRead/);
+        assert.match(told, /TypeError: Cannot read.*\n +at ailingRead \(\S+ailing-target\.ts:\d+/);
       }
     });
 

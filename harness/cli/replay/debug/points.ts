@@ -5,7 +5,6 @@ import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../../base/tim
 import type { Problem } from '../../../history/checker.ts';
 import { callsAt, type Call } from '../../../history/operation.ts';
 import type { Repro } from '../../../run/repro/repro.ts';
-import type { RunResults } from '../../../store/results.ts';
 import type { Rehearsal, Turn } from './rehearsal.ts';
 
 /** The times of log entries are rounded by less than this. */
@@ -103,7 +102,7 @@ export function usualChoices(
 /** The problem's impossible operation, and then the last turn up to its time. */
 function showing(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { plan, history, startedMs } = rehearsal.run;
-  const run = { plan, history, results: { startedMs } as RunResults };
+  const run = { plan, history, results: { startedMs } };
   const { culprit, period, nodes, figures } = sceneOf(problem, run);
   const marks = figures
     .slice(0, 1)

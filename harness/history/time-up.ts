@@ -2,7 +2,7 @@
  * Tells the user how to give a check more time. Checkers say only that their time was up, because each command has its
  * own option for it.
  */
-import type { Verdict } from '../../history/checker.ts';
+import type { Verdict } from './checker.ts';
 
 const TIME_UP = /\bthe time was up\b|\bno verdict within \d/i;
 

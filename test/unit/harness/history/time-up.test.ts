@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { advised, withMoreTime, withTimeUp } from '../../../../../harness/run/checks/time-up.ts';
+import { advised, withMoreTime, withTimeUp } from '../../../../harness/history/time-up.ts';
 
 describe('a check whose time was up', () => {
   const undecided = { valid: 'unknown', summary: 'I gave up', problems: [] };
