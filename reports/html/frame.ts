@@ -1,6 +1,6 @@
 /** The frame of every page: the style sheet, the top line, and a policy that allows only its own style and script. */
 import { hashOf, markup, trusted, type Child } from './markup.ts';
-import { styleSheet } from './style.ts';
+import { styleSheet } from './styles/style.ts';
 
 interface PageParts {
   readonly title: string;

@@ -12,7 +12,7 @@ import { decisionsSection } from './decisions-section.ts';
 import { firstScreen } from './first-screen.ts';
 import { framedPage } from './frame.ts';
 import { logsSection, timelineSection } from './live-sections.ts';
-import { LIVE_STYLE } from './live-style.ts';
+import { LIVE_STYLE } from './styles/live-style.ts';
 import { markup, trusted, type Markup } from './markup.ts';
 import { PAYLOAD_ID } from './page/data.ts';
 import { encodePayload, logLines } from './payload.ts';
@@ -27,7 +27,7 @@ import {
   testedSection,
 } from './sections.ts';
 import { smallRunSection } from './small-run.ts';
-import { STORY_STYLE } from './story-style.ts';
+import { STORY_STYLE } from './styles/story-style.ts';
 import { traceSection } from './trace-section.ts';
 import { tracePart } from './trace-part.ts';
 import { withSystemKeys } from '../system-keys.ts';

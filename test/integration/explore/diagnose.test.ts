@@ -14,7 +14,7 @@ import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.t
 import { unscheduledOf } from '../../../harness/explore/shrink/troubles.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { symptomsOf } from '../../../harness/store/results.ts';
-import { runsMistake, untruths } from '../../support/causes.ts';
+import { runsMistake, untruths } from '../../tools/mutants/untruths.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 

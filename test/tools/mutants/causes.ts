@@ -10,7 +10,7 @@ import { readResults } from '../../../harness/store/shapes.ts';
 import { needsWords } from '../../../reports/cause.ts';
 import { certainWords } from '../../../reports/certain.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
-import { runsMistake, untruths } from '../../support/causes.ts';
+import { runsMistake, untruths } from './untruths.ts';
 import { splitbrain } from './command.ts';
 import { FULL } from './effort.ts';
 import type { Measuring } from './measure.ts';

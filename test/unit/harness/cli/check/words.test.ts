@@ -87,7 +87,7 @@ describe('one result', () => {
     assert.match(text, /missed write 2, .* Expected 2, got 1\.$/m);
     assert.match(
       text,
-      /The history is not linearizable\. .* in the state 2\. These \d operations are impossible/,
+      /The history is not linearizable\. .* in the state 2\. 2 of the 3 operations shown are impossible/,
     );
     assert.match(text, /\n {2}Impossible by themselves:\n.*process.*\n {2}✗ {2}0 {8}write 2/);
     assert.match(

@@ -39,7 +39,7 @@ describe('the words of splitbrain shrink', () => {
     );
     assert.match(words, /linearizable: No order explains it\./);
     assert.match(words, /made-up: workload register/);
-    assert.match(words, /npx splitbrain replay '\/runs\/a b\/repro\.json' --trace$/);
+    assert.match(words, /npx splitbrain replay '\/runs\/a b\/repro\.json' --trace\n.* --debug$/);
     assert.doesNotMatch(words, /To go on/);
   });
 

@@ -173,7 +173,7 @@ describe('shrink', () => {
 
   it('should keep the final operations, and take no step that only makes them more', async () => {
     const evaluator = failingWith(({ operations = [], settings }) => ({
-      operations: operations.length + (settings.loss > 0 ? 1 : 9),
+      operations: operations.length + ('constant' in settings.latencyMs ? 9 : 1),
     }));
     const { scenario, outcome } = await shrink(madeUp('1'), FAILURE, evaluator, OPTIONS);
     assert.deepEqual([scenario.final, outcome.operations, scenario.settings.delays], [true, 3, []]);

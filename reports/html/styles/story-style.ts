@@ -1,5 +1,5 @@
 /** The style of the first screen and of figures. Each kind of mark has a sign or an outline besides its colour. */
-import { GRID_LINES_MAX } from './lanes.ts';
+import { GRID_LINES_MAX } from '../lanes.ts';
 
 const GRID_LINES = Array.from({ length: GRID_LINES_MAX }, (_, place) => {
   const line = place + 2;
