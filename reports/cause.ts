@@ -91,10 +91,11 @@ function neededSentence(
 ): string {
   const { family, nodes, start, confirmed } = fault;
   const noun = STOPS.get(effectOf(fault).state ?? '');
+  const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
   const when =
     between === undefined
       ? ''
-      : `, between its ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
+      : `, between ${whose} ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
   if (noun !== undefined && confirmed)
     return `It needs the ${noun} of ${listWords(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
   const what =

@@ -114,8 +114,15 @@ export async function followUp(
     if (!watch.signal.aborted)
       watch.observer.phase(`not ${others.length === 0 ? 'repeated' : 'shrunk'}: ${messageOf(error)}`);
   }
-  const amended = others.length === 0 ? first : amendRun(withDiagnosis(first, diagnosis), others);
-  return (await Promise.all([evaluator?.close(), amended]))[1];
+  const closed = evaluator?.close();
+  try {
+    return others.length === 0 ? first : await amendRun(withDiagnosis(first, diagnosis), others);
+  } catch (error) {
+    watch.observer.phase(`the reports were not written again: ${messageOf(error)}`);
+    return first;
+  } finally {
+    await closed;
+  }
 }
 
 /** Without a budget, it ends at a limit, whatever the runs cost. */

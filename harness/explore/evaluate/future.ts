@@ -1,6 +1,6 @@
 /**
- * Another future of a simulated run. The first events are kept. After them, half of all links, disks, timers and
- * client ports are in trouble, a different half in each future: messages and requests are lost, and the others are
+ * Another future of a simulated run. The first events are kept. After them, each link, disk, client port and
+ * node's timers are in trouble in half of the futures: messages and requests are lost, and the others are
  * late. Ordinary delays would not do, because a shrunk run often fails under all of them from its start.
  *
  * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. The

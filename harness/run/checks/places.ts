@@ -86,7 +86,7 @@ export async function ownFrames(stack: string, code: TargetCode): Promise<StackF
   return own.length > 0 ? own : stock;
 }
 
-/** The target's modules and the files that they import, but for installed packages and splitbrain. */
+/** The target's modules and the files that they import, except installed packages and splitbrain. */
 async function scriptsOf({ target, targetModule }: TargetCode): Promise<ReadonlySet<string>> {
   const programs = [target, ...Object.values(target.variants ?? {})].map(({ nodeModule }) => nodeModule);
   const modules = [targetModule, ...programs]

@@ -33,7 +33,7 @@ describe('a failure from another checkout', () => {
     const { repro, results, page } = await failing('ci', `${TEST} --shrink 300ms`);
     assert.deepEqual(results.replays, { runs: 1, same: 1 });
     assert.match(repro.shrunk.faults[0], /^kill: n1/);
-    assert.match(page, /Shrinking (showed|left)/);
+    assert.match(page, /Shrunk to \d+ operations? on/);
     const again = await failing('desk', `${repro.command} --times 3`, repro.text);
     assert.deepEqual([again.repro, again.results.replays], [repro, { runs: 3, same: 3 }]);
   });

@@ -5,6 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ExplorationReport } from '../../../reports/index.ts';
+import { readResults } from '../../../harness/store/shapes.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommandLines } from '../../support/e2e/command-lines.ts';
@@ -48,9 +49,15 @@ describe('splitbrain explore', function () {
     assert.match(stdout, /^FAIL\s+raft, variant no-dedup/);
     assert.match(stdout, /Found\s+linearizable in run \d+, seed \d+/);
     assert.match(stdout, /Shrunk\s+to [\d,]+ operations?/);
-    assert.match(stdout, /^Faults\s+\S/m);
+    assert.match(stdout, /^Debug\s+npx splitbrain replay \S+ --debug/m);
     const [, repro = ''] = /npx splitbrain replay (\S+repro\.json)/.exec(stdout) ?? [];
     const { failure, scenario } = readRepro(repro);
+    // Whether a fault is left depends on how far shrinking gets.
+    const { faults } = readResults(join(repro, '..')).diagnosis;
+    assert.equal(
+      /^Faults\s+\S/m.test(stdout),
+      faults.some(({ family }) => family !== 'progress'),
+    );
     assert.equal(failure.kind, 'linearizable');
     assert.equal(scenario.variant, 'no-dedup');
     for (const file of ['test.json', 'history.jsonl', 'results.json', 'report.html', 'repro.test.mts'])

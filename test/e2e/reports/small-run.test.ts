@@ -42,12 +42,12 @@ describe('the small run of a failure', function () {
     assert.match(stderr, /^::error .*::Two leaders/m);
   });
 
-  it('should be sought without being asked for', async () => {
+  it('should be sought without being asked for, and cost no verdict if it is interrupted', async () => {
     const started = (child) =>
       child.stderr.on('data', (text) => String(text).includes('shrinking it') && child.kill('SIGINT'));
-    const { code, stderr } = await test([], { env: { SPLITBRAIN_NO_SHRINK: undefined }, started });
+    const { stdout, stderr } = await test([], { env: { SPLITBRAIN_NO_SHRINK: undefined }, started });
     assert.match(stderr, /shrinking it for \d\.\d s at most/);
-    assert.equal(code, 1);
+    assert.match(stdout, /^FAIL /);
   });
 
   it('should be on the first screen, and show the states as text', async () => {

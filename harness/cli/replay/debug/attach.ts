@@ -9,7 +9,7 @@ import { supervised, type Supervisor } from '../../../runtimes/sim/guard/supervi
 import type { Stop } from './first-line.ts';
 import { asRehearsed, type Rehearsal } from './rehearsal.ts';
 
-/** Whoever reaches the inspector can run any code, so it listens only here. */
+/** A client of the inspector can run any code, so it listens only here. */
 const HOST = '127.0.0.1';
 /** Chrome and VS Code look here by themselves. */
 const USUAL_PORT = '9229';
