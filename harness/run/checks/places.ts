@@ -109,6 +109,8 @@ async function scriptsOf({ target, targetModule }: TargetCode): Promise<Readonly
     entryPoints: modules,
     bundle: true,
     write: false,
+    // The default is the directory in which the process loaded esbuild, which may be gone.
+    absWorkingDir: STOCK,
     outdir: STOCK,
     platform: 'node',
     format: 'esm',

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -44,6 +45,20 @@ describe('withPlaces', () => {
       explanation: `Error: x${own}`,
       place: { file, line: 5, column: 2, function: 'put', source },
     });
+  });
+
+  it('should find the imports after the process has left its first directory and deleted it', () => {
+    const cwd = mkdtempSync(join(home, 'first-'));
+    const program = `
+      const [places, esbuild, stack, run] = JSON.parse(process.argv[1]);
+      await (await import(esbuild)).transform('');
+      const first = process.cwd();
+      process.chdir('..');
+      fs.rmdirSync(first);
+      console.log(String((await (await import(places)).ownFrames(stack, run)).length));`;
+    const modules = [resolve('harness/run/checks/places.ts'), import.meta.resolve('esbuild')];
+    const given = JSON.stringify([...modules, `${home}/a (b)/c.ts:1`, run]);
+    assert.equal(execFileSync(process.execPath, ['-e', program, given], { cwd, encoding: 'utf8' }), '1\n');
   });
 
   it('should name stock code relative to the project', async () => {
