@@ -44,6 +44,8 @@ const sighting = z.object({
 export const certainShape = sighting.extend({
   /** How many futures were drawn, and how many of them failed if drawn just before the event and just after it. */
   futures: z.object({ drawn: count, before: count, after: count }),
+  /** Present if the run also breaks this invariant, and the futures were judged by that. */
+  invariant: z.string().exactOptional(),
 });
 
 export const needShape = z.union([

@@ -4,29 +4,47 @@
  * failure, and after the second nearly none does.
  */
 import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
-import { FUTURES } from '../evaluate/future.ts';
+import { FUTURES, type FuturePlan } from '../evaluate/future.ts';
 import type { Witnessed } from '../evaluate/witness.ts';
 
 /** A failure is certain if no more futures escape it. */
 const ESCAPES_MAX = 1;
 
+/** A search: what makes a future fail, and how long its trouble lasts. */
+interface Aim extends Pick<FuturePlan, 'isEndless'> {
+  readonly checker: string;
+}
+
+/** The searches, in the order in which they are tried. */
+function aimsOf({ small: { checker, problem }, invariant }: Witnessed): Aim[] {
+  return [
+    // A run has failed once it breaks an invariant. Its clients may need much more bad luck to notice that.
+    ...(invariant === undefined ? [] : [{ checker: ASSERTIONS, isEndless: true }]),
+    // An error or a failed assertion shows without the final operations.
+    ...(problem.place === undefined ? [{ checker, isEndless: false }] : []),
+    // If the failure is certain from the start, the final operations bring it about, so they must meet trouble too.
+    { checker, isEndless: true },
+  ];
+}
+
 /** Undefined if no event makes the difference, or if the time is over. Rejects like the evaluator. */
 export async function findCertain(
   scenario: Scenario,
-  { small, turns, booting, wrongRead }: Witnessed,
+  witnessed: Witnessed,
   evaluator: Evaluator,
   isOver: () => boolean,
 ): Promise<Certain | undefined> {
-  // If the failure is certain from the start, the final operations bring it about, so they must meet trouble too.
-  // An error or a failed assertion shows without them.
-  for (const isEndless of small.problem.place === undefined ? [false, true] : [true]) {
+  const { turns, booting, wrongRead, invariant } = witnessed;
+  for (const { checker, isEndless } of aimsOf(witnessed)) {
     const trials = new Trials(evaluator.width, async (place, number) => {
       const future = { kept: turns[place], number, isEndless, wrongRead };
       const outcome = await evaluator.evaluate(scenario, { future }).catch(unlessBroken);
-      return outcome?.symptoms?.kinds.some((kind) => kind.startsWith(`${small.checker}: `)) === true;
+      return outcome?.symptoms?.kinds.some((kind) => kind.startsWith(`${checker}: `)) === true;
     });
     const first = Math.max(0, booting - 1);
     let [open, certain] = [first - 1, turns.length];
@@ -42,7 +60,8 @@ export async function findCertain(
       trials.failures(open),
       trials.failures(certain),
     ]);
-    return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
+    const futures = { drawn: FUTURES, before, after };
+    return sighting && { ...sighting, futures, ...(checker === ASSERTIONS && defined({ invariant })) };
   }
   return undefined;
 }

@@ -1,6 +1,8 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
+import { kindOf } from '../../history/problem-kind.ts';
 import { withPlaces } from '../../run/checks/places.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { decisive, type Diagnosis, type FaultRecord } from '../../store/results.ts';
@@ -19,6 +21,8 @@ export interface Witnessed {
   /** The number of those that precede the test. */
   readonly booting: number;
   readonly wrongRead?: WrongRead;
+  /** The first invariant that broke, if the problem is of another check. */
+  readonly invariant?: string;
 }
 
 /** A longer run keeps only the operations that its problem names. */
@@ -47,6 +51,7 @@ export async function witnessRun(
   const calls = all.length <= CALLS_MAX ? all : callsAt(named, history);
   const entries = calls.flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]));
   const read = callsAt(culprit, history).find(({ invoke }) => READS.includes(invoke.f))?.invoke;
+  const broken = judgement.checks.find(({ checker, valid }) => checker === ASSERTIONS && valid === false);
   return {
     small: {
       operations: all.length,
@@ -65,6 +70,7 @@ export async function witnessRun(
     turns: [...log.byTurn.keys()],
     booting: [...log.byTurn.values()].filter(({ time }) => time <= startedNs).length,
     ...(read && { wrongRead: { f: read.f, time: startedNs + read.time } }),
+    ...(broken && broken !== check && { invariant: kindOf(broken.problems[0]) }),
   };
 }
 
