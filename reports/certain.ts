@@ -18,14 +18,17 @@ export function eventWords({ node, what, name = '', from = '' }: NodeEvent): str
   return `${node} ${done[what]}`;
 }
 
-export function certainWords({ event }: Certain): string {
+export function certainWords({ event, invariant }: Certain): string {
   const handler = event.code.at(0);
   const when = event.time < 0 ? 'before the clients began' : `at ${seconds(event.time)}`;
-  return `It became certain ${when}, when ${eventWords(event)}${handler ? ` (${placeWords(handler)})` : ''}.`;
+  const what = invariant === undefined ? 'It' : 'A broken invariant';
+  return `${what} became certain ${when}, when ${eventWords(event)}${handler ? ` (${placeWords(handler)})` : ''}.`;
 }
 
-export function futuresWords({ futures: { drawn, before, after } }: Certain): string {
-  return `With the rest drawn anew, ${before} of ${drawn} runs fail before this event, and ${after} after it.`;
+export function futuresWords({ futures: { drawn, before, after }, invariant }: Certain): string {
+  const which = invariant === undefined ? '' : `The invariant is "${invariant}". `;
+  const fail = `${before} of ${drawn} runs fail before this event, and ${after} after it`;
+  return `${which}With the rest drawn anew, ${fail}.`;
 }
 
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */

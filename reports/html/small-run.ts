@@ -44,6 +44,7 @@ function moment(certain: Certain): Markup {
     ];
   });
   return markup`<p><strong>${certainWords(certain)}</strong> ${futuresWords(certain)}</p>
+    <p class="hint">Chance ends at this event. The mistake may also lie in one that led to it, or in the next.</p>
     ${codeFrame(event.code.at(0))}
     ${table('The events that led to it', ['Time', 'Event', 'Message', 'Handler'], rows)}
     ${states(certain)}`;

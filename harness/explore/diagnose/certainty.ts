@@ -9,7 +9,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
-import { FUTURES, type FuturePlan } from '../evaluate/future.ts';
+import { FUTURES, WORST, type FuturePlan } from '../evaluate/future.ts';
 import type { Witnessed } from '../evaluate/witness.ts';
 
 /** A failure is certain if no more futures escape it. */
@@ -51,7 +51,7 @@ export async function findCertain(
     while (certain - open > 1) {
       if (isOver()) return undefined;
       const middle = (open + certain) >> 1;
-      if (await trials.isCertain(middle)) certain = middle;
+      if (await (isEndless ? trials.fails(middle, WORST) : trials.isCertain(middle))) certain = middle;
       else open = middle;
     }
     if (certain === first || certain === turns.length) continue;
@@ -60,6 +60,7 @@ export async function findCertain(
       trials.failures(open),
       trials.failures(certain),
     ]);
+    if (FUTURES - after > ESCAPES_MAX) continue;
     const futures = { drawn: FUTURES, before, after };
     return sighting && { ...sighting, futures, ...(checker === ASSERTIONS && defined({ invariant })) };
   }
@@ -92,7 +93,7 @@ class Trials {
     const escaped: number[] = [];
     const lane = async (): Promise<void> => {
       for (let number; escaped.length <= ESCAPES_MAX && (number = left.shift()) !== undefined;)
-        if (!(await this.#fails(place, number))) escaped.push(number);
+        if (!(await this.fails(place, number))) escaped.push(number);
     };
     await Promise.all(Array.from({ length: this.#width }, lane));
     this.#order = [...new Set([...escaped, ...this.#order])];
@@ -100,11 +101,10 @@ class Trials {
   }
 
   async failures(place: number): Promise<number> {
-    return (await Promise.all(this.#order.map((number) => this.#fails(place, number)))).filter(Boolean)
-      .length;
+    return (await Promise.all(this.#order.map((number) => this.fails(place, number)))).filter(Boolean).length;
   }
 
-  #fails(place: number, number: number): Promise<boolean> {
+  fails(place: number, number: number): Promise<boolean> {
     const fails = this.#known.get(`${place} ${number}`) ?? this.#trial(place, number);
     this.#known.set(`${place} ${number}`, fails);
     return fails;

@@ -1,7 +1,7 @@
 /**
  * Another future of a simulated run. The first events are kept. After them, each link, disk, client port and
- * node's timers are in trouble in half of the futures: messages and requests are lost, and the others are
- * late. Ordinary delays would not do, because a shrunk run often fails under all of them from its start.
+ * node's timers are in trouble in half of the futures: disks are late, and the other events never come. Ordinary delays
+ * would not do, because a shrunk run often fails under all of them from its start.
  *
  * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. The
  * read may still come late: if that mends it, nothing was damaged before the read.
@@ -15,6 +15,8 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** The number of futures of a moment. */
 export const FUTURES = 8;
+/** The future in which endless trouble meets everything. It fails only if the damage is done already. */
+export const WORST = 0;
 
 export interface FuturePlan {
   /** The number of events that happen as they did. */
@@ -33,12 +35,11 @@ export interface WrongRead {
 }
 
 const NEVER_NS = 1e14;
-/** The longest delay of a timer or a disk. */
+/** The longest delay of a disk. */
 const LATE_MS = 3000;
 /** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
 const READ = { ms: 600, share: 0.2 };
-const LOST: readonly number[] = [EVENT.message, EVENT.request];
-const LATE: readonly number[] = [EVENT.timer, EVENT.disk];
+const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer];
 
 export function futureOf(
   { kept, number, isEndless, wrongRead }: FuturePlan,
@@ -57,10 +58,10 @@ export function futureOf(
     calmDown: () => (isCalm = true),
     delay(event) {
       const { kind, subject, time, content } = event;
-      if ((!LOST.includes(kind) && !LATE.includes(kind)) || isProbe(event)) return 0;
+      if ((!LOST.includes(kind) && kind !== EVENT.disk) || isProbe(event)) return 0;
       const lot = lotOf(`${kind} ${subject.name}`);
+      if (isEndless) return lot >= 0.5 || number === WORST ? NEVER_NS : 0;
       if (lot < 0.5) return 0;
-      if (isEndless) return NEVER_NS;
       if (!isCalm && time < (wrongRead?.time ?? Infinity))
         return LOST.includes(kind) ? NEVER_NS : Math.round(lot * LATE_MS * NANOS_PER_MS);
       const isRead = kind === EVENT.request && isJsonObject(content) && content['path'] === wrongRead?.f;

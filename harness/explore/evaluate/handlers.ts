@@ -55,6 +55,8 @@ export class CallCounter implements SimJournal {
   }
 
   stop(): void {
+    // A run ends within its last event, which may be a chosen one.
+    this.settled();
     this.#take();
     this.#session.disconnect();
   }

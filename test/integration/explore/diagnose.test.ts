@@ -14,6 +14,7 @@ import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.t
 import { unscheduledOf } from '../../../harness/explore/shrink/troubles.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { symptomsOf } from '../../../harness/store/results.ts';
+import { certainWords, futuresWords } from '../../../reports/certain.ts';
 import { runsMistake, untruths } from '../../tools/mutants/untruths.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
@@ -21,7 +22,7 @@ import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 const TARGET = join(ROOT, 'test/fixtures/targets/voting-target.ts');
 const REPROS = join(ROOT, 'test/fixtures/stored/repros');
 /** Some whose certain event runs their mistake. `npm run mutants -- --causes` counts how many do. */
-const LEADING = /^(raft|load-balancer|saga)\./;
+const LEADING = /^(load-balancer|saga|two-phase-commit)\./;
 /** These repros take seconds, so their variants are left to that command. */
 const SLOW = /paxos|mapreduce|dataflow|three-phase|sharded|abd|dfs/;
 const FAILURE = { kind: 'one-leader', summary: '' };
@@ -41,6 +42,10 @@ describe('diagnosis of a simulated failure', function () {
   let [testbed, pool, scenario] = [];
   const witness = async (small, evaluator = pool) =>
     (await evaluator.evaluate(small, { witness: true })).witnessed;
+  const evaluatorOf = ({ modules }) => ({
+    width: 1,
+    evaluate: (one, extras) => pool.evaluate(one, { ...extras, modules }),
+  });
 
   before(async () => {
     testbed = await testbedOf(TARGET);
@@ -123,6 +128,34 @@ describe('diagnosis of a simulated failure', function () {
     ]);
   });
 
+  const certainOf = async (name) => {
+    const small = readRepro(join(REPROS, `${name}.json`)).scenario;
+    const evaluator = evaluatorOf(await testbedOf(small.target));
+    return findCertain(small, await witness(small, evaluator), evaluator, NEVER);
+  };
+
+  it('should lead to the mistake by an invariant that the run breaks before a client notices', async () => {
+    const certain = await certainOf('paxos.volatile-promise');
+    assert.ok(runsMistake(certain.event));
+    assert.match(certainWords(certain), /^A broken invariant became certain at/);
+    assert.match(futuresWords(certain), /^The invariant is ".*disk.*"\. With/);
+  });
+
+  it('should show what a node has forgotten, if its restart breaks an invariant', async () => {
+    const { event, states } = await certainOf('raft.volatile-vote');
+    assert.deepEqual([event.what, states[0].before.term, states[0].status.term], ['start', '1', '0']);
+  });
+
+  it('should judge futures by the check itself if no event decides about the invariant', async () => {
+    const certain = await findCertain(
+      scenario,
+      { ...(await witness(scenario)), invariant: 'x' },
+      pool,
+      NEVER,
+    );
+    assert.match(certainWords(certain), /^It became certain at 2.1.* n2 handled vote/);
+  });
+
   it('should keep a run up to the moment, and give it different futures', async () => {
     const eventsOf = async (options) => {
       const events = [];
@@ -166,8 +199,7 @@ describe('diagnosis of a simulated failure', function () {
     it(`should prove the causes of ${name}${leads ? ', and lead to its mistake' : ''}`, async () => {
       const stored = readRepro(join(REPROS, name));
       const own = await testbedOf(stored.scenario.target);
-      const { modules } = own;
-      const evaluator = { width: 1, evaluate: (one, extras) => pool.evaluate(one, { ...extras, modules }) };
+      const evaluator = evaluatorOf(own);
       const { failure } = await evaluator.evaluate(stored.scenario);
       const shrunk = await shrink(stored.scenario, failure, evaluator, { testbed: own, ...ONLY_PROOF });
       const witnessed = await witness(shrunk.scenario, evaluator);
