@@ -143,7 +143,7 @@ describe('diagnosis of a simulated failure', function () {
 
   it('should show what a node has forgotten, if its restart breaks an invariant', async () => {
     const { event, states } = await certainOf('raft.volatile-vote');
-    assert.deepEqual([event.what, states[0].before.term, states[0].status.term], ['start', '1', '0']);
+    assert.deepEqual([event.what, states[0].before.epoch, states[0].status.epoch], ['start', '1', '0']);
   });
 
   it('should judge futures by the check itself if no event decides about the invariant', async () => {
