@@ -24,15 +24,12 @@ export function drawPort(): number {
   return randomInt(LOWEST, BOUND);
 }
 
-/**
- * A port outside `taken` on which no program of this machine listens now. It is not reserved: the caller must handle a
- * conflict.
- */
-export async function choosePort(taken: ReadonlySet<number> = new Set()): Promise<number> {
+/** A port on which no program of this machine listens now. It is not reserved: the caller must handle a conflict. */
+export async function choosePort(): Promise<number> {
   const bound = Math.min(BOUND, ephemeralLowest());
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const port = randomInt(LOWEST, bound);
-    if (!taken.has(port) && (await isPortFree(port))) return port;
+    if (await isPortFree(port)) return port;
   }
   throw noFreePort(LOWEST, bound);
 }
@@ -43,7 +40,7 @@ export interface ReservedPort {
 }
 
 /**
- * Reserves a free port against all harnesses on this machine, for a program that cannot retry with another port.
+ * Reserves a free port against all harnesses on this machine, so that a program can start and restart on it.
  * Reserved ports are even. The lock is a listener on the next odd port, so it ends with this process.
  */
 export async function reservePort(): Promise<ReservedPort> {

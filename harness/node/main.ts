@@ -34,16 +34,22 @@ export async function runNode(program: NodeProgram): Promise<void> {
   // The reader of the log is gone, so there is no way to report the error.
   process.stdout.on('error', () => undefined);
   let log = logOf('unknown', realClock);
+  let givenPorts: readonly unknown[] = [];
   const crash = (error: unknown): never => {
-    const taken = error instanceof Error && 'code' in error && error.code === 'EADDRINUSE';
-    const stack = error instanceof Error ? inspect(error) : '';
-    log.error(taken ? 'port-taken' : 'crashed', { message: messageOf(error), stack });
-    process.exit(taken ? EXIT_PORT_TAKEN : EXIT_CRASHED);
+    const message = messageOf(error);
+    if (givenPorts.includes(takenPort(error))) {
+      // An error in the log would fail the run. The program has made no mistake, and the runtime tries again.
+      log.warn('port-taken', { message });
+      process.exit(EXIT_PORT_TAKEN);
+    }
+    log.error('crashed', { message, stack: error instanceof Error ? inspect(error) : '' });
+    process.exit(EXIT_CRASHED);
   };
   process.on('uncaughtException', crash);
   process.on('unhandledRejection', crash);
   try {
     const config = readNodeConfig(process.env);
+    givenPorts = [config.peerPort, config.clientPort];
     const faults = new NodeFaults(config, (place, ambush) => {
       if (ambush === undefined) log.info('died-at-fail-point', { point: place });
       else log.info(DIED_AT_MOMENT, { ambush, moment: place });
@@ -63,6 +69,12 @@ export async function runNode(program: NodeProgram): Promise<void> {
   } catch (error) {
     crash(error);
   }
+}
+
+function takenPort(error: unknown): unknown {
+  return error instanceof Error && 'code' in error && error.code === 'EADDRINUSE' && 'port' in error
+    ? error.port
+    : undefined;
 }
 
 /** Makes the assertions of this thread write to the log. */

@@ -26,7 +26,7 @@ import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeDirectory } from '../../engine/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
-import { choosePort } from '../../cluster/ports.ts';
+import { reservePort, type ReservedPort } from '../../cluster/ports.ts';
 
 /** Timeout for a node to answer after its start. */
 const START_MS_MAX = 10_000;
@@ -37,9 +37,6 @@ const ANSWER_MS_MAX = 500;
 const POLL_MS = 20;
 /** Number of times that other ports are tried at the first start. */
 const PORT_ATTEMPTS_MAX = 5;
-
-/** Ports given to any node of this harness process, so that concurrent clusters do not choose the same ones. */
-const promised = new Set<number>();
 
 export interface ProcessNodeOptions {
   readonly id: NodeId;
@@ -57,6 +54,8 @@ export class ProcessNode {
   #script: string;
   #peers: Readonly<Record<NodeId, string>> = {};
   #ports = { peer: 0, client: 0 };
+  /** Keeps other runs away from the ports, also while the node is down. */
+  readonly #reserved: ReservedPort[] = [];
   #process: NodeProcess | undefined;
   #incarnation = 0;
   #stopped = false;
@@ -112,7 +111,7 @@ export class ProcessNode {
     await this.#choosePorts();
   }
 
-  /** Starts the node for the first time, on other ports if the chosen ones were taken meanwhile. */
+  /** Starts the node for the first time, on other ports if another program has taken the chosen ones. */
   async start(): Promise<void> {
     for (let attempt = 1; attempt <= PORT_ATTEMPTS_MAX; attempt++) {
       if (attempt > 1) await this.#choosePorts();
@@ -206,7 +205,14 @@ export class ProcessNode {
 
   async #choosePorts(): Promise<void> {
     this.#release();
-    this.#ports = { peer: await promisePort(), client: await promisePort() };
+    this.#ports = { peer: await this.#reserve(), client: await this.#reserve() };
+    if (this.#stopped) this.#release();
+  }
+
+  async #reserve(): Promise<number> {
+    const reserved = await reservePort();
+    this.#reserved.push(reserved);
+    return reserved.port;
   }
 
   /** Starts a new incarnation and waits until the node answers. */
@@ -307,13 +313,6 @@ export class ProcessNode {
   }
 
   #release(): void {
-    promised.delete(this.#ports.peer);
-    promised.delete(this.#ports.client);
+    for (const reserved of this.#reserved.splice(0)) reserved.release();
   }
-}
-
-async function promisePort(): Promise<number> {
-  const port = await choosePort(promised);
-  promised.add(port);
-  return port;
 }

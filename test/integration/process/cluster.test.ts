@@ -12,6 +12,7 @@ import {
   type Link,
   type Reply,
 } from '../../../harness/cluster/cluster.ts';
+import { isPortFree } from '../../../harness/cluster/ports.ts';
 import { probeHealth, probeLinks, silentLinks } from '../../../harness/cluster/probe.ts';
 import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
 import { HarnessError } from '../../../harness/base/errors.ts';
@@ -278,5 +279,28 @@ describe('process cluster', () => {
     await once(stranger, 'close');
     await cluster.restart('n2');
     assert.equal(await probeHealth(cluster, 'n2', WORKS_MS), true);
+    const lines = readFileSync(join(directories[0], 'nodes/n2/node.log'), 'utf8').split('\n');
+    const levels = lines
+      .filter((line) => line.includes('EADDRINUSE'))
+      .map((line) => /"level":"(\w+)"/.exec(line)?.[1]);
+    assert.deepEqual([...new Set(levels)], ['warn'], 'an error would blame the program');
+  });
+
+  it('should blame a program that listens on a taken port of its own choice', async () => {
+    const listen = Number(new URL(cluster.endpoint('n1')).port);
+    const nodeModule = moduleBeside(import.meta.url, '../../fixtures/nodes/listening-node');
+    const failing = processRuntime.create({ ...planOf({ listen }, ['n1']), nodeModule });
+    await assert.rejects(
+      failing.start().finally(() => failing.stop()),
+      { name: 'UsageError', message: /EADDRINUSE/ },
+    );
+  });
+
+  it('should keep the port of a killed node reserved against other runs', async () => {
+    await cluster.kill('n2');
+    const port = Number(new URL(cluster.endpoint('n2')).port);
+    const free = { port: await isPortFree(port), lock: await isPortFree(port + 1) };
+    await cluster.restart('n2');
+    assert.deepEqual(free, { port: true, lock: false });
   });
 });

@@ -37,7 +37,7 @@ async function oneByOne(from: PeerNetwork, to: PeerNetwork): Promise<void> {
 
 async function measureLink(name: string, proxied: boolean): Promise<Measurement[]> {
   const host = '127.0.0.1';
-  const ports = { a: await choosePort(new Set()), b: await choosePort(new Set()) };
+  const ports = { a: await choosePort(), b: await choosePort() };
   const proxy = new LinkProxy(() => ({ host, port: ports.b }), createRandom('bench'));
   const proxyAddress = `${host}:${await proxy.listen()}`;
   const b = await startNetwork({ id: 'b', peers: { a: `${host}:${ports.a}` }, host, peerPort: ports.b }, log);

@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer } from 'node:net';
 import { callNode, createCallAgent } from '../../../../harness/cluster/call.ts';
-import { choosePort } from '../../../../harness/cluster/ports.ts';
+import { portsOfTests } from '../../../support/ports.ts';
 
 describe('callNode', () => {
+  const freePort = portsOfTests();
   const servers: (Server | TcpServer)[] = [];
 
   async function listening(server: Server | TcpServer): Promise<string> {
@@ -70,7 +71,7 @@ describe('callNode', () => {
   });
 
   it('should count a connection that was never established as refused', async () => {
-    const reply = await callNode(`http://127.0.0.1:${await choosePort(new Set())}`, 'read', {}, 1000);
+    const reply = await callNode(`http://127.0.0.1:${await freePort()}`, 'read', {}, 1000);
     assert.ok(reply.kind === 'refused' && reply.unreachable === true);
     assert.match(reply.error, /ECONNREFUSED/);
   });

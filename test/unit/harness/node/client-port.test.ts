@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { choosePort } from '../../../../harness/cluster/ports.ts';
+import { portsOfTests } from '../../../support/ports.ts';
 import { openClientPort, type ClientPort } from '../../../../harness/node/client-port.ts';
 import { realClock } from '../../../../harness/node/clock.ts';
 import { openDisk, type OpenDisk } from '../../../../harness/node/disk.ts';
@@ -24,6 +24,7 @@ const CONNECTIONS = {
 };
 
 describe('client port', () => {
+  const freePort = portsOfTests();
   let clients: ClientPort;
   let address: string;
   let directory: string;
@@ -52,7 +53,7 @@ describe('client port', () => {
     ask(path, { method: 'POST', body });
 
   beforeEach(async () => {
-    const port = await choosePort(new Set());
+    const port = await freePort();
     const log = createLog('n1', { wall: () => 0, monotonic: () => 0 }, () => undefined);
     directory = mkdtempSync(join(tmpdir(), 'splitbrain-port-'));
     const faults = new NodeFaults({ seed: '1' }, () => undefined);

@@ -1,7 +1,7 @@
 /** The effect of a link proxy on the messages of two real peer networks, on loopback. */
 import assert from 'node:assert/strict';
 import { LinkProxy } from '../../../../../harness/cluster/links/link-proxy.ts';
-import { choosePort } from '../../../../../harness/cluster/ports.ts';
+import { portsOfTests } from '../../../../support/ports.ts';
 import { createLog } from '../../../../../harness/node/log.ts';
 import { startNetwork, type PeerNetwork } from '../../../../../harness/node/network/network.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
@@ -12,13 +12,14 @@ const MESSAGES = 400;
 const log = createLog('test', { wall: () => 0, monotonic: () => 0 }, () => undefined);
 
 describe('messages through a link proxy', () => {
+  const freePort = portsOfTests();
   let proxy: LinkProxy;
   let a: PeerNetwork;
   let b: PeerNetwork;
   let received: number[];
 
   beforeEach(async () => {
-    const ports = { a: await choosePort(new Set()), b: await choosePort(new Set()) };
+    const ports = { a: await freePort(), b: await freePort() };
     proxy = new LinkProxy(() => ({ host: HOST, port: ports.b }), createRandom('messages'));
     const viaProxy = `${HOST}:${await proxy.listen()}`;
     b = await startNetwork(

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { choosePort } from '../../../../../harness/cluster/ports.ts';
+import { portsOfTests } from '../../../../support/ports.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { encodeFrame, FRAME, FrameDecoder } from '../../../../../harness/node/network/frames.ts';
 import { createLog } from '../../../../../harness/node/log.ts';
@@ -16,6 +16,7 @@ import { QUEUE_MAX } from '../../../../../harness/node/network/peer-link.ts';
 import { sleep } from '../../../../../harness/base/time.ts';
 
 describe('peer network', () => {
+  const freePort = portsOfTests();
   const open: PeerNetwork[] = [];
   let events: string[] = [];
   let ports = { a: 0, b: 0 };
@@ -50,8 +51,7 @@ describe('peer network', () => {
 
   beforeEach(async () => {
     events = [];
-    const a = await choosePort(new Set());
-    ports = { a, b: await choosePort(new Set([a])) };
+    ports = { a: await freePort(), b: await freePort() };
   });
 
   afterEach(async () => {
