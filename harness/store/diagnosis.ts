@@ -14,7 +14,8 @@ const nodeEvent = z.object({
   /** Nanoseconds since the start of the test. */
   time: z.number(),
   node: z.string(),
-  what: z.enum(['message', 'request', 'timer', 'start']),
+  /** An `answer` comes from the node, and a client handles it. */
+  what: z.enum(['message', 'request', 'timer', 'start', 'answer']),
   /** The type of the message, or the name of the request. */
   name: z.string().exactOptional(),
   from: z.string().exactOptional(),

@@ -202,7 +202,14 @@ export async function shrinkInto(
     (elapsedMs) => liveShrinking(state, elapsedMs),
   );
   const found = shrunk.diagnosis?.certain;
-  const certain = found && { certain: { node: found.event.node, time: found.event.time, tied: found.tied } };
+  const certain = found && {
+    certain: {
+      node: found.event.node,
+      time: found.event.time,
+      tied: found.tied,
+      ...(found.event.what === 'answer' && { isAnswer: true }),
+    },
+  };
   return {
     ...shrunk,
     file: writeRepro(directory, { ...reproOf(shrunk, failure), ...certain }),

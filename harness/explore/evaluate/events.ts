@@ -1,12 +1,13 @@
 /**
  * Follows a simulated run, and keeps what its nodes handled: each message, request, timer and start, with its sender
  * and the node's status afterwards. A handler that waits for the disk takes several turns, which count as one event.
+ * An answer that reaches its client is an event too.
  */
 import { isJsonObject, type Json } from '../../base/json.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
-import { EVENT, type SimJournal } from '../../runtimes/sim/world.ts';
+import { EVENT, TURN, type SimJournal } from '../../runtimes/sim/world.ts';
 import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
 
 /** Times are virtual, since the start of the simulation. */
@@ -31,20 +32,28 @@ export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
 export class EventLog implements SimObserver, SimJournal {
   /** In the order of the turns. */
   readonly byTurn = new Map<number, Handled>();
+  /** Every number that a node has told a client. */
+  readonly told = new Set<number>();
   readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause'>>();
   readonly #lastInput = new Map<string, Handled>();
-  readonly #booting = new Set<string>();
+  /** The answers under way, by the turn that sent them. */
+  readonly #answers = new Map<number, { readonly path: string; readonly answer: Json }[]>();
   readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
   readonly #said: { readonly time: number; readonly node: string; readonly words: string }[] = [];
   readonly #stops: { readonly time: number; readonly node: string }[] = [];
   #turn = 0;
   #parent = 0;
 
-  event({ time, kind, subject, parent }: SimEvent): void {
+  event({ time, kind, subject, parent, content }: SimEvent): void {
     this.#turn++;
     this.#parent = parent;
-    if (kind === EVENT.boot && this.#booting.delete(subject.name))
-      this.#begin({ time, node: subject.name, what: 'start' });
+    const node = subject.name;
+    if (kind === EVENT.boot && content === TURN) this.#begin({ time, node, what: 'start' });
+    if (kind !== EVENT.reply || !isJsonObject(content)) return;
+    const sent = this.#answers.get(parent)?.find(({ answer }) => answer === content['body']);
+    if (sent === undefined) return;
+    const about = { name: sent.path, content: textOf(sent.answer), cause: this.byTurn.get(parent) };
+    this.#goOn({ time, node, what: 'answer', ...about, turns: [] });
   }
 
   note(entry: SimEntry): void {
@@ -80,8 +89,10 @@ export class EventLog implements SimObserver, SimJournal {
           });
         break;
       case 'reply':
-        if (entry.kind === 'answer' && !isProbe({ content: entry }))
-          this.#said.push({ time, node: entry.node, words: `answer to ${entry.path}` });
+        if (entry.kind !== 'answer' || isProbe({ content: entry })) break;
+        this.#said.push({ time, node: entry.node, words: `answer to ${entry.path}` });
+        this.#answers.set(this.#turn, [...(this.#answers.get(this.#turn) ?? []), entry]);
+        for (const number of numbersIn(entry.answer)) this.told.add(number);
         break;
       case 'timer':
         this.#begin({ time, node: entry.node, what: 'timer' });
@@ -90,7 +101,6 @@ export class EventLog implements SimObserver, SimJournal {
         if (entry.action !== 'damage') this.#goOn(this.byTurn.get(this.#parent));
         break;
       case 'life':
-        if (entry.change === 'boot') this.#booting.add(entry.node);
         if (entry.change === 'down' || entry.change === 'pause') this.#stops.push(entry);
         if (entry.change === 'down') this.#statuses.push({ turn: this.#turn, node: entry.node });
         break;
@@ -136,6 +146,11 @@ export class EventLog implements SimObserver, SimJournal {
     event.turns.push(this.#turn);
     this.byTurn.set(this.#turn, event);
   }
+}
+
+export function numbersIn(value: unknown): number[] {
+  if (typeof value === 'number') return [value];
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(numbersIn) : [];
 }
 
 function textOf(value: Json): string {

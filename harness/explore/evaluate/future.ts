@@ -10,7 +10,8 @@ import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { isProbe } from './events.ts';
-import { EVENT, type SimFuture } from '../../runtimes/sim/world.ts';
+import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
+import { EVENT, TURN, type SimFuture } from '../../runtimes/sim/world.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** The number of futures of a moment. */
@@ -25,6 +26,8 @@ export interface FuturePlan {
   readonly number: number;
   /** Whether the trouble lasts through the final operations. */
   readonly isEndless: boolean;
+  /** Whether nodes may fail to start, or clients may stall before an answer. Starts hang for the whole run. */
+  readonly alsoLost?: 'start' | 'answer' | undefined;
   readonly wrongRead?: WrongRead | undefined;
 }
 
@@ -39,10 +42,10 @@ const NEVER_NS = 1e14;
 const LATE_MS = 3000;
 /** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
 const READ = { ms: 600, share: 0.2 };
-const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer];
+const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
 
 export function futureOf(
-  { kept, number, isEndless, wrongRead }: FuturePlan,
+  { kept, number, isEndless, alsoLost, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {
   const lots = new Map<string, number>();
@@ -58,9 +61,11 @@ export function futureOf(
     calmDown: () => (isCalm = true),
     delay(event) {
       const { kind, subject, time, content } = event;
-      if ((!LOST.includes(kind) && kind !== EVENT.disk) || isProbe(event)) return 0;
+      if (!canMeetTrouble(event, alsoLost)) return 0;
       const lot = lotOf(`${kind} ${subject.name}`);
-      if (isEndless) return lot >= 0.5 || number === WORST ? NEVER_NS : 0;
+      // Replies include timeouts, for which the harness waits too. So they come, but after the operation is given up.
+      const never = kind === EVENT.reply ? 2 * operationTimeoutMs * NANOS_PER_MS : NEVER_NS;
+      if (isEndless || kind === EVENT.boot) return lot >= 0.5 || number === WORST ? never : 0;
       if (lot < 0.5) return 0;
       if (!isCalm && time < (wrongRead?.time ?? Infinity))
         return LOST.includes(kind) ? NEVER_NS : Math.round(lot * LATE_MS * NANOS_PER_MS);
@@ -68,4 +73,13 @@ export function futureOf(
       return isRead ? Math.round(lot * Math.min(READ.ms, READ.share * operationTimeoutMs) * NANOS_PER_MS) : 0;
     },
   };
+}
+
+function canMeetTrouble(event: SimEvent, alsoLost: FuturePlan['alsoLost']): boolean {
+  const { kind, content } = event;
+  if (kind === EVENT.reply) return alsoLost === 'answer';
+  if (kind === EVENT.boot) return alsoLost === 'start' && content === TURN;
+  // A paused or slow node has got its events already, but it has yet to handle them.
+  if (kind === EVENT.thaw) return content === TURN;
+  return kind !== EVENT.wait && !isProbe(event);
 }

@@ -62,7 +62,10 @@ export class CallCounter implements SimJournal {
   }
 
   /** The event's handler, and then its other functions, the rarest first. `alike` counts the events of its type. */
-  async codeOf({ turns, name = '' }: Handled, alike: number): Promise<CodePlace[]> {
+  async codeOf(
+    { turns, what, name = what === 'start' ? what : '' }: Handled,
+    alike: number,
+  ): Promise<CodePlace[]> {
     const ranIn = (turn: number): Called[] => this.#byTurn.get(turn) ?? [];
     const all = [...new Set(turns.flatMap(ranIn))];
     const ranked = all

@@ -1,25 +1,37 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
-import { callsAt, pairCalls } from '../../history/operation.ts';
+import { callsAt, pairCalls, type Call } from '../../history/operation.ts';
 import { kindOf } from '../../history/problem-kind.ts';
 import { withPlaces } from '../../run/checks/places.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { decisive, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import type { Testbed } from '../testbed.ts';
-import type { EventLog, Handled } from './events.ts';
+import { numbersIn, type EventLog, type Handled } from './events.ts';
 import type { WrongRead } from './future.ts';
 import { CallCounter } from './handlers.ts';
+
+export interface Turn extends Pick<NodeEvent, 'what' | 'time'> {
+  readonly number: number;
+}
+
+/** Times are since the start of the test, as those of turns. */
+export interface Culprit {
+  readonly start: number;
+  readonly end: number;
+  /** Whether its result has a number that the client has worked out itself, such as the end of a lease. */
+  readonly isComputed: boolean;
+}
 
 export interface Witnessed {
   readonly small: Omit<Diagnosis, 'needs' | 'certain'>;
   /** Each of the run's faults, as a report would tell it if it were needed. */
   readonly faults: readonly Need[];
-  /** The events of the simulated world in which a node program ran. */
-  readonly turns: readonly number[];
-  /** The number of those that precede the test. */
-  readonly booting: number;
+  /** The events of the simulated world in which a node program ran, or a client got an answer. */
+  readonly turns: readonly Turn[];
+  /** The impossible operation, if the problem has one. */
+  readonly culprit?: Culprit;
   readonly wrongRead?: WrongRead;
   /** The first invariant that broke, if the problem is of another check. */
   readonly invariant?: string;
@@ -29,7 +41,7 @@ export interface Witnessed {
 const CALLS_MAX = 30;
 const EARLIER_MAX = 3;
 /** Reading the counters takes milliseconds, and a handler may wait for the disk any number of times. */
-const TURNS_MAX = 6;
+const TURNS_MAX = 40;
 const READS = ['read', 'get'];
 
 /** Undefined if no check names a problem. */
@@ -50,7 +62,8 @@ export async function witnessRun(
   const named = [...(problem.operations ?? []), ...culprit];
   const calls = all.length <= CALLS_MAX ? all : callsAt(named, history);
   const entries = calls.flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]));
-  const read = callsAt(culprit, history).find(({ invoke }) => READS.includes(invoke.f))?.invoke;
+  const wrong = callsAt(culprit, history).at(0);
+  const read = wrong && READS.includes(wrong.invoke.f) ? wrong.invoke : undefined;
   const broken = judgement.checks.find(({ checker, valid }) => checker === ASSERTIONS && valid === false);
   return {
     small: {
@@ -67,11 +80,17 @@ export async function witnessRun(
       fault: place,
       ...defined({ between: between(fault, run, log) }),
     })),
-    turns: [...log.byTurn.keys()],
-    booting: [...log.byTurn.values()].filter(({ time }) => time <= startedNs).length,
+    turns: [...log.byTurn].map(([number, { what, time }]) => ({ number, what, time: time - startedNs })),
+    ...(wrong && { culprit: culpritOf(wrong, log) }),
     ...(read && { wrongRead: { f: read.f, time: startedNs + read.time } }),
     ...(broken && broken !== check && { invariant: kindOf(broken.problems[0]) }),
   };
+}
+
+function culpritOf({ invoke, completion = invoke }: Call, { told }: EventLog): Culprit {
+  const given = new Set(numbersIn(invoke.value));
+  const isComputed = numbersIn(completion.value).some((number) => !told.has(number) && !given.has(number));
+  return { start: invoke.time, end: completion.time, isComputed };
 }
 
 function between(
@@ -96,7 +115,10 @@ export async function witnessEvent(
   const earlier: Handled[] = [];
   for (let one = event.cause; one !== undefined && earlier.length < EARLIER_MAX; one = one.cause)
     earlier.unshift(one);
-  const counter = new CallCounter([event, ...earlier].flatMap(({ turns }) => turns.slice(0, TURNS_MAX)));
+  const counter = new CallCounter([
+    turn,
+    ...[event, ...earlier].flatMap(({ turns }) => turns.slice(0, TURNS_MAX)),
+  ]);
   const again = await simulate(scenario, testbed, { journal: counter }).finally(() => counter.stop());
   if (again.checksum !== checksum) return undefined;
   const all = [...new Set(log.byTurn.values())];
@@ -109,7 +131,12 @@ export async function witnessEvent(
   const last = event.what === 'start' ? Math.max(...event.turns) : turn;
   return {
     event: await told(event),
-    tied: all.filter(({ node, time }) => node === event.node && time === event.time).indexOf(event),
+    tied: all
+      .filter(
+        ({ node, time, what }) =>
+          node === event.node && time === event.time && (what === 'answer') === (event.what === 'answer'),
+      )
+      .indexOf(event),
     earlier: await Promise.all(earlier.map(told)),
     states: log.statesAfter(event, last, [...scenario.nodes, ...(scenario.spares ?? [])]),
   };

@@ -40,9 +40,15 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly fails?: Share;
   /**
    * The event at which the failure became certain: its node, nanoseconds since the start of the test, and how many
-   * events of that node precede it in the same nanosecond.
+   * events of that node precede it in the same nanosecond. With `isAnswer`, the events are the node's answers as they
+   * reach their clients.
    */
-  readonly certain?: { readonly node: string; readonly time: number; readonly tied?: number };
+  readonly certain?: {
+    readonly node: string;
+    readonly time: number;
+    readonly tied?: number;
+    readonly isAnswer?: boolean;
+  };
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
@@ -58,7 +64,14 @@ const shape = z.looseObject({
     .object({ times: z.int().min(0), of: z.int().min(1) })
     .refine(({ times, of }) => times <= of, 'expected that times is not above of')
     .optional(),
-  certain: z.object({ node: z.string(), time: z.number(), tied: z.int().min(0).exactOptional() }).optional(),
+  certain: z
+    .object({
+      node: z.string(),
+      time: z.number(),
+      tied: z.int().min(0).exactOptional(),
+      isAnswer: z.boolean().exactOptional(),
+    })
+    .optional(),
   scenario: z.unknown(),
 });
 

@@ -10,7 +10,7 @@ import type { Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { SimEvent, Subject } from './event-queue.ts';
 import type { MomentRandom } from './moment-random.ts';
-import { EVENT, type World } from './world.ts';
+import { EVENT, TURN, type World } from './world.ts';
 
 /** The source of an event: one of the program's timers, or input from outside. */
 export type Cause = 'timer' | 'io';
@@ -100,7 +100,7 @@ export class EventLoop {
       const thaw = (): void => {
         if (this.#forgotten === forgotten) this.take(next.cause, next.code);
       };
-      this.#plan.world.after(late / NANOS_PER_MS, EVENT.thaw, thaw, this.#plan.subject);
+      this.#plan.world.after(late / NANOS_PER_MS, EVENT.thaw, thaw, this.#plan.subject, TURN);
     }
   }
 
@@ -115,7 +115,7 @@ export class EventLoop {
       this.#plan.run(held.code);
       this.#begin();
     };
-    this.#work = { held, end: world.after(this.#busyMs, EVENT.thaw, done, subject) };
+    this.#work = { held, end: world.after(this.#busyMs, EVENT.thaw, done, subject, TURN) };
   }
 
   /** Cancels the event in progress, and puts it back at the front of its queue. */

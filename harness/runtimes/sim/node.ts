@@ -25,7 +25,7 @@ import { isSameStatus, type SimEntry } from './observer.ts';
 import { drawMs, type Distribution, type SimSettings } from './options.ts';
 import { EventLoop, type Cause } from './event-loop.ts';
 import { Visits } from './visits.ts';
-import { EVENT, type Settle, type World } from './world.ts';
+import { EVENT, TURN, type Settle, type World } from './world.ts';
 
 /** Timeout for a program to start. */
 const START_MS_MAX = 10_000;
@@ -189,9 +189,8 @@ export class SimNode implements Receiver, Culprit {
       this.#startFailed = (reason) => {
         after(0, () => failed(reason));
       };
-      after(drawMs(settings.bootMs, this.#random.here()), () =>
-        this.#run(incarnation, () => incarnation.start(program, functions), up),
-      );
+      const start = (): void => this.#run(incarnation, () => incarnation.start(program, functions), up);
+      world.after(drawMs(settings.bootMs, this.#random.here()), EVENT.boot, start, this.subject, TURN);
     });
   }
 

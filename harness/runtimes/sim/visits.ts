@@ -5,6 +5,7 @@
 import type { JsonObject } from '../../base/json.ts';
 import type { Reply } from '../../cluster/cluster.ts';
 import type { Subject } from './event-queue.ts';
+import { supervisor } from './guard/supervisor.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { drawMs, type Distribution } from './options.ts';
 import { EVENT, type World } from './world.ts';
@@ -61,7 +62,13 @@ export class Visits {
     }
     visit.isAnswered = true;
     this.#send(reply, () => {
-      if (this.#open.delete(visit) || this.#spared.delete(visit)) visit.done(reply);
+      if (!this.#open.delete(visit) && !this.#spared.delete(visit)) return;
+      if (supervisor === undefined || reply.kind !== 'answer' || visit.path.startsWith('_/'))
+        visit.done(reply);
+      else
+        supervisor.turn({ id: subject.name, world }, { what: 'answer', path: visit.path }, () =>
+          visit.done(reply),
+        );
     });
     return true;
   }

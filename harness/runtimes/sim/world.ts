@@ -35,6 +35,9 @@ export const EVENT = {
   thaw: 8,
 } as const;
 
+/** The content of those `boot` and `thaw` events that run a program. The harness waits for the others. */
+export const TURN = 'turn';
+
 /** The wall clock at virtual time 0, the same in every run: 2026-01-01T00:00:00Z. */
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
 

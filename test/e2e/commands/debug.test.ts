@@ -1,5 +1,6 @@
 /** `splitbrain replay --debug`, with a debugger that attaches through the inspector's protocol. */
 import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../../../harness/base/time.ts';
 import { choiceAt, parsePoint, usualChoices } from '../../../harness/cli/replay/debug/points.ts';
@@ -63,6 +64,20 @@ describe('replay --debug', function () {
     assert.match(stderr, /debugging the small run[^]*where the bug became certain/);
     assert.match(stdout, SAME);
     assert.equal(code, 1);
+  });
+
+  it('should stop in the client, if the bug became certain there', async () => {
+    const file = join(store.path, 'client', 'repro.json');
+    cpSync(join(ROOT, 'test/fixtures/stored/repros/coordination.name-order.json'), file);
+    await runCommandLines([['shrink', file]]);
+    const { url, ended } = await startDebugging([file, '--debug']);
+    const attached = await Attached.to(url);
+    const paused = await attached.paused();
+    attached.detach();
+    const { stdout, stderr } = await ended;
+    assert.match(paused.file, /targets\/coordination\/session\.ts$/);
+    assert.match(stderr, /became certain\n.* has answered "children", and its client goes on/);
+    assert.match(stdout, SAME);
   });
 
   it('should stop at an operation of the whole run, and give no verdict if the console changes it', async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { findCertain } from '../../../harness/explore/diagnose/certainty.ts';
 import { diagnose } from '../../../harness/explore/diagnose/diagnose.ts';
-import { FUTURES, futureOf } from '../../../harness/explore/evaluate/future.ts';
+import { FUTURES, WORST, futureOf } from '../../../harness/explore/evaluate/future.ts';
 import { poolEvaluator } from '../../../harness/explore/evaluate/pool.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { simulatedLeads } from '../../../harness/explore/shrink/leads.ts';
@@ -22,7 +22,7 @@ import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 const TARGET = join(ROOT, 'test/fixtures/targets/voting-target.ts');
 const REPROS = join(ROOT, 'test/fixtures/stored/repros');
 /** Some whose certain event runs their mistake. `npm run mutants -- --causes` counts how many do. */
-const LEADING = /^(load-balancer|saga|two-phase-commit)\./;
+const LEADING = /^(coordination|hash-ring|load-balancer|redlock|saga|two-phase-commit)\./;
 /** These repros take seconds, so their variants are left to that command. */
 const SLOW = /paxos|mapreduce|dataflow|three-phase|sharded|abd|dfs/;
 const FAILURE = { kind: 'one-leader', summary: '' };
@@ -128,11 +128,86 @@ describe('diagnosis of a simulated failure', function () {
     ]);
   });
 
-  const certainOf = async (name) => {
-    const small = readRepro(join(REPROS, `${name}.json`)).scenario;
+  const certainIn = async (small) => {
     const evaluator = evaluatorOf(await testbedOf(small.target));
     return findCertain(small, await witness(small, evaluator), evaluator, NEVER);
   };
+  const certainOf = (name) => certainIn(readRepro(join(REPROS, `${name}.json`)).scenario);
+  const runOf = async (target, variant, rest) => ({
+    ...scenarioOf(await testbedOf(target), { target, seed: 1, timeLimitMs: 300 }),
+    variant,
+    faults: [],
+    operations: [],
+    ...rest,
+  });
+
+  it('should find the message that a paused node handles when it goes on', async () => {
+    const { event } = await certainIn({
+      ...scenario,
+      faults: [
+        scenario.faults[1],
+        fault(2, 'pause', 'n3', 2090),
+        { ...fault(3, 'pause', 'n2', 2150), end: 3000 },
+      ],
+    });
+    assert.deepEqual([event.node, event.name, Math.floor(event.time / 1e9)], ['n2', 'vote', 3]);
+  });
+
+  it('should end the worst future, although the nemesis waits for a node to run out of memory', async () => {
+    const eaten = { ...scenario, faults: [fault(0, 'memory', 'n3', 1000)] };
+    const { faults, simulatedMs } = await pool.evaluate(eaten, {
+      future: { kept: 60, number: WORST, isEndless: true },
+    });
+    assert.match(faults.join(), /memory/);
+    assert.ok(simulatedMs < 100_000);
+  });
+
+  it('should lead into a client that has computed the wrong result', async () => {
+    const certain = await certainOf('coordination.name-order');
+    assert.match(
+      certainWords(certain),
+      /when a client handled n\d's answer to children \(targets.coordination/,
+    );
+    assert.equal(certain.earlier.at(-1).node, certain.event.node);
+  });
+
+  it('should blame the restart, and not the client, if a node has forgotten a lock', async () => {
+    const { event } = await certainIn(
+      await runOf('lease-lock', 'volatile-table', {
+        faults: [fault(0, 'kill', 'n1', 100)],
+        operations: [{ at: 0, thread: 1, f: 'acquire', key: 0, value: null }],
+      }),
+    );
+    assert.deepEqual([event.what, event.code[0].function, runsMistake(event)], ['start', 'start', true]);
+  });
+
+  it('should find a mistake in the first start', async () => {
+    const certain = await certainIn(await runOf('hash-ring', 'no-wrap', { nodes: ['n1'] }));
+    assert.match(certainWords(certain), /^It became certain before the clients began, when n1 started/);
+    assert.ok(runsMistake(certain.event));
+  });
+
+  it('should follow a wrong read to the message that fixes its result', async () => {
+    const { event } = await certainOf('abd-register.no-write-back');
+    assert.deepEqual([event.what, runsMistake(event)], ['message', true]);
+  });
+
+  it('should not blame the next turn, if something else has decided', async () => {
+    const witnessed = await witness(scenario);
+    const turns = witnessed.turns.filter(({ what }) => what === 'timer');
+    assert.equal(await findCertain(scenario, { ...witnessed, turns }, pool, NEVER), undefined);
+  });
+
+  it('should name no event after which more than one future escapes', async () => {
+    const witnessed = await witness(scenario);
+    const escaping = (count) => ({
+      width: 1,
+      evaluate: async (one, extras) =>
+        extras.future?.number >= FUTURES - count ? {} : pool.evaluate(one, extras),
+    });
+    assert.equal((await findCertain(scenario, witnessed, escaping(1), NEVER)).futures.after, FUTURES - 1);
+    assert.equal(await findCertain(scenario, witnessed, escaping(2), NEVER), undefined);
+  });
 
   it('should lead to the mistake by an invariant that the run breaks before a client notices', async () => {
     const certain = await certainOf('paxos.volatile-promise');

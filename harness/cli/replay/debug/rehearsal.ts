@@ -25,7 +25,7 @@ interface Request {
 
 /** An event that a node's program handles, with all continuations that follow from it. */
 export interface Turn {
-  /** Position among the turns of all nodes. */
+  /** Position among the turns of all nodes and clients. */
   readonly number: number;
   readonly node: NodeId;
   /** Nanoseconds since the start of the test. */
@@ -38,7 +38,10 @@ export interface Turn {
 
 export interface Rehearsal {
   readonly run: SimulatedRun;
+  /** The turns of nodes. */
   readonly turns: readonly Turn[];
+  /** The turns of clients, each under the node whose answer it handles. */
+  readonly answers: readonly Turn[];
   /** For each call of a function, its outcome if it timed out. */
   readonly timeouts: readonly (FunctionOutcome | undefined)[];
 }
@@ -46,13 +49,14 @@ export interface Rehearsal {
 export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Rehearsal> {
   const requests: Request[] = [];
   const turns: Turn[] = [];
+  const answers: Turn[] = [];
   const timeouts: (FunctionOutcome | undefined)[] = [];
   const recording: Supervisor = {
     isInteractive: false,
     turn({ id, world }, cause, run) {
       const request = unmark(cause, requests);
-      turns.push({
-        number: turns.length,
+      (cause.what === 'answer' ? answers : turns).push({
+        number: turns.length + answers.length,
         node: id,
         time: world.now,
         does: causeWords(cause),
@@ -69,8 +73,8 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
   };
   const marked = withClients(scenario, testbed, (factory) => marking(factory, requests));
   const run = await supervised(recording, () => simulate(scenario, marked));
-  for (const turn of turns) turn.time -= run.startedNs;
-  return { run, turns, timeouts };
+  for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
+  return { run, turns, answers, timeouts };
 }
 
 /** Calls the functions of a later run without deadlines. A call that timed out in the rehearsal does so at once. */
@@ -89,6 +93,8 @@ function causeWords(cause: TurnCause): string {
       return 'goes on after a disk operation';
     case 'message':
       return `handles a message from ${cause.from} (${typeOf(cause.message)})`;
+    case 'answer':
+      return `has answered "${cause.path}", and its client goes on`;
     case 'request':
       return `handles the request "${cause.path}"`;
   }

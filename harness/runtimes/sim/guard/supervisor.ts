@@ -9,6 +9,8 @@ import type { FunctionOutcome, NodeId } from '../../../node/program.ts';
 export type TurnCause =
   | { readonly what: 'start' | 'timer' | 'disk' }
   | { readonly what: 'message'; readonly from: NodeId; readonly message: Json }
+  /** The turn is of the client that gets this node's answer. */
+  | { readonly what: 'answer'; readonly path: string }
   | { readonly what: 'request'; readonly path: string; readonly body: JsonObject };
 
 interface SupervisedNode {
