@@ -19,7 +19,8 @@ const ESCAPES_MAX = 1;
 export interface Aim extends Omit<FuturePlan, 'kept' | 'number'> {
   /** The candidates. */
   readonly turns: readonly Turn[];
-  readonly checker: string | undefined;
+  readonly checker: string;
+  /** If present, futures are judged by this invariant, and not by the checker. */
   readonly invariant?: string;
 }
 
@@ -36,11 +37,12 @@ export async function bisect(
     const future = { ...trouble, kept, number };
     const outcome = await evaluator.evaluate(scenario, { future }).catch(unlessBroken);
     const { kinds = [] } = outcome?.symptoms ?? {};
-    if (checker !== undefined && kinds.some((kind) => kind.startsWith(`${checker}: `))) return 'check';
-    return invariant !== undefined && kinds.includes(`${ASSERTIONS}: ${invariant}`) && 'invariant';
+    return invariant === undefined
+      ? kinds.some((kind) => kind.startsWith(`${checker}: `))
+      : kinds.includes(`${ASSERTIONS}: ${invariant}`);
   });
-  const isCertain = async (kept: number): Promise<boolean> =>
-    trouble.isEndless ? (await trials.fails(kept, WORST)) !== false : trials.isCertain(kept);
+  const isCertain = (kept: number): Promise<boolean> =>
+    trouble.isEndless ? trials.fails(kept, WORST) : trials.isCertain(kept);
   let [open, certain] = [-1, turns.length];
   while (certain - open > 1) {
     if (isOver()) return undefined;
@@ -56,9 +58,8 @@ export async function bisect(
     trials.failures(turn.number - 1),
     trials.failures(turn.number),
   ]);
-  if (FUTURES - after.length > ESCAPES_MAX) return undefined;
-  const futures = { drawn: FUTURES, before: before.length, after: after.length };
-  return sighting && { ...sighting, futures, ...(after.includes('invariant') && defined({ invariant })) };
+  if (FUTURES - after > ESCAPES_MAX) return undefined;
+  return sighting && { ...sighting, futures: { drawn: FUTURES, before, after }, ...defined({ invariant }) };
 }
 
 /** A node whose start hangs serves nothing, which the harness takes for a mistake in the target. Such a run escapes. */
@@ -66,17 +67,14 @@ function unlessBroken(error: unknown): undefined {
   if (!(error instanceof UsageError)) throw error;
 }
 
-/** What fails in a future: the run's own check, only its invariant, or neither. */
-type Fate = 'check' | 'invariant' | false;
-
-/** The fate of the future with this number, if it begins after so many events. */
-type Trial = (kept: number, number: number) => Promise<Fate>;
+/** Whether the future with this number fails, if it begins after so many events. */
+type Trial = (kept: number, number: number) => Promise<boolean>;
 
 /** Draws each future once, and no more of them than an answer needs. */
 class Trials {
   readonly #width: number;
   readonly #trial: Trial;
-  readonly #known = new Map<string, Promise<Fate>>();
+  readonly #known = new Map<string, Promise<boolean>>();
   /** A future that has escaped comes first, because it is likely to escape again. */
   #order = [...Array(FUTURES).keys()];
 
@@ -97,11 +95,11 @@ class Trials {
     return escaped.length <= ESCAPES_MAX;
   }
 
-  async failures(kept: number): Promise<Fate[]> {
-    return (await Promise.all(this.#order.map((number) => this.fails(kept, number)))).filter(Boolean);
+  async failures(kept: number): Promise<number> {
+    return (await Promise.all(this.#order.map((number) => this.fails(kept, number)))).filter(Boolean).length;
   }
 
-  fails(kept: number, number: number): Promise<Fate> {
+  fails(kept: number, number: number): Promise<boolean> {
     const fails = this.#known.get(`${kept} ${number}`) ?? this.#trial(kept, number);
     this.#known.set(`${kept} ${number}`, fails);
     return fails;

@@ -2,7 +2,6 @@
  * Explains a simulated failure by experiment: shrinks it, tries it without each fault that is left, and finds the event
  * at which it became certain. A step that the budget has no time for is left out, and nothing is guessed in its place.
  */
-import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
@@ -10,7 +9,7 @@ import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
 import { shrink, type Shrunk, type ShrinkOptions } from '../shrink/shrink.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
-import { findCertain } from './certainty.ts';
+import { findCertain, unlessBug } from './certainty.ts';
 
 /** The time that shrinking leaves for the later steps: a share of the budget, but more of a short one. */
 const RESERVE = { share: 0.2, leastMs: 2000, mostShare: 0.45 };
@@ -61,9 +60,4 @@ async function examine(
   const needs = [...witnessed.faults, ...unscheduledOf(scenario).map(({ words }) => ({ words }))];
   const certain = await findCertain(scenario, witnessed, evaluator, isOver).catch(unlessBug);
   return { ...witnessed.small, ...(isProved === true && { needs }), ...defined({ certain }) };
-}
-
-/** A pool that is closed at a deadline rejects with a HarnessError. The steps before keep their results then. */
-function unlessBug(error: unknown): undefined {
-  if (!(error instanceof HarnessError)) throw error;
 }

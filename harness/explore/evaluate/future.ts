@@ -28,6 +28,8 @@ export interface FuturePlan {
   readonly isEndless: boolean;
   /** Whether nodes may fail to start, or clients may stall before an answer. Starts hang for the whole run. */
   readonly alsoLost?: 'start' | 'answer' | undefined;
+  /** Less trouble: only the requests of clients meet it, or events come a little late and none is lost. */
+  readonly only?: 'requests' | 'delays';
   readonly wrongRead?: WrongRead | undefined;
 }
 
@@ -40,12 +42,14 @@ export interface WrongRead {
 const NEVER_NS = 1e14;
 /** The longest delay of a disk. */
 const LATE_MS = 3000;
+/** The longest delay that a healthy system should bear on every step. */
+const DELAY_MS = 20;
 /** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
 const READ = { ms: 600, share: 0.2 };
 const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
 
 export function futureOf(
-  { kept, number, isEndless, alsoLost, wrongRead }: FuturePlan,
+  { kept, number, isEndless, alsoLost, only, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {
   const lots = new Map<string, number>();
@@ -61,8 +65,9 @@ export function futureOf(
     calmDown: () => (isCalm = true),
     delay(event) {
       const { kind, subject, time, content } = event;
-      if (!canMeetTrouble(event, alsoLost)) return 0;
+      if (!canMeetTrouble(event, alsoLost) || (only === 'requests' && kind !== EVENT.request)) return 0;
       const lot = lotOf(`${kind} ${subject.name}`);
+      if (only === 'delays') return Math.round(lot * DELAY_MS * NANOS_PER_MS);
       // Replies include timeouts, for which the harness waits too. So they come, but after the operation is given up.
       const never = kind === EVENT.reply ? 2 * operationTimeoutMs * NANOS_PER_MS : NEVER_NS;
       if (isEndless || kind === EVENT.boot) return lot >= 0.5 || number === WORST ? never : 0;

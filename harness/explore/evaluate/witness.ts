@@ -42,6 +42,8 @@ const CALLS_MAX = 30;
 const EARLIER_MAX = 3;
 /** Reading the counters takes milliseconds, and a handler may wait for the disk any number of times. */
 const TURNS_MAX = 40;
+/** Clients put these numbers in place of a missing value. */
+const DEFAULTS = [-1, 0];
 const READS = ['read', 'get'];
 
 /** Undefined if no check names a problem. */
@@ -88,7 +90,7 @@ export async function witnessRun(
 }
 
 function culpritOf({ invoke, completion = invoke }: Call, { told }: EventLog): Culprit {
-  const given = new Set(numbersIn(invoke.value));
+  const given = new Set([...DEFAULTS, ...numbersIn(invoke.value)]);
   const isComputed = numbersIn(completion.value).some((number) => !told.has(number) && !given.has(number));
   return { start: invoke.time, end: completion.time, isComputed };
 }

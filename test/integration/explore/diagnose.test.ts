@@ -1,6 +1,6 @@
 /** The causes of simulated failures, and the events at which they became certain. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { findCertain } from '../../../harness/explore/diagnose/certainty.ts';
@@ -21,6 +21,7 @@ import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/targets/voting-target.ts');
 const REPROS = join(ROOT, 'test/fixtures/stored/repros');
+const SMALL = JSON.parse(readFileSync(join(REPROS, '../small-runs.json'), 'utf8'));
 /** Some whose certain event runs their mistake. `npm run mutants -- --causes` counts how many do. */
 const LEADING = /^(coordination|hash-ring|load-balancer|redlock|saga|two-phase-commit)\./;
 /** These repros take seconds, so their variants are left to that command. */
@@ -191,6 +192,23 @@ describe('diagnosis of a simulated failure', function () {
     const { event } = await certainOf('abd-register.no-write-back');
     assert.deepEqual([event.what, runsMistake(event)], ['message', true]);
   });
+
+  for (const [variant, does, words] of [
+    [
+      'silence-is-yes',
+      'prefer a failed check to an invariant that breaks later',
+      /^It .* n1 handled a timer/,
+    ],
+    ['late-watch', 'not blame a client for its default values', /handled the request watch/],
+    ['wall-clock-expiry', "not blame a client for a node's clock", /handled the request acquire/],
+    [
+      'write-behind',
+      'find the last needed request if the nodes work on after it',
+      /handled the request write/,
+    ],
+    ['kept-vote', 'find the election that ends all progress', /handled vote-reply/],
+  ])
+    it(`should ${does}`, async () => assert.match(certainWords(await certainIn(SMALL[variant])), words));
 
   it('should not blame the next turn, if something else has decided', async () => {
     const witnessed = await witness(scenario);

@@ -35,6 +35,7 @@ type Result = keyof typeof RESULTS;
 export async function measureCauses(
   rows: readonly Row[],
   measuring: Omit<Measuring, 'out'>,
+  search: number,
 ): Promise<number> {
   const { say, signal } = measuring;
   const variants = rows.filter(({ runtime, broken }) => runtime === 'sim' && broken !== undefined);
@@ -45,7 +46,7 @@ export async function measureCauses(
     say(`[${index + 1} of ${variants.length}] ${name}`);
     const out = mkdtempSync(join(tmpdir(), 'causes-'));
     try {
-      for (const result of await resultsOf(row, { ...measuring, out }))
+      for (const result of await resultsOf(row, search, { ...measuring, out }))
         names.set(result, [...(names.get(result) ?? []), name]);
     } finally {
       rmSync(out, { recursive: true, force: true });
@@ -60,9 +61,9 @@ export async function measureCauses(
   return names.has('missed') || !names.has('proved') ? EXIT.harness : EXIT.valid;
 }
 
-async function resultsOf(row: Row, { out, signal, say }: Measuring): Promise<Result[]> {
-  // The futures were designed on the failures of the first search, so that one is left out.
-  for (const { args } of triesOf(row, FULL, () => []).slice(1, 4)) {
+async function resultsOf(row: Row, search: number, { out, signal, say }: Measuring): Promise<Result[]> {
+  // If that search finds nothing, the next two may.
+  for (const { args } of triesOf(row, FULL, () => []).slice(search - 1, search + 2)) {
     const command = [...args.filter((word) => word !== '--no-shrink'), ...SHRINKING, '--out', out, '--json'];
     const found = (JSON.parse((await splitbrain(command, signal)).stdout) as ExplorationReport).found.at(0);
     const diagnosis = found && (await diagnosisIn(found.directory, signal));

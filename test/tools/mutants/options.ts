@@ -2,6 +2,7 @@
  * The command line of `npm run mutants`.
  */
 import { Command, Option } from 'commander';
+import { FULL } from './effort.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Choice } from './row.ts';
 
@@ -44,6 +45,7 @@ export interface MutantsOptions extends Choice {
   readonly missing?: boolean;
   readonly quick?: boolean;
   readonly causes?: boolean;
+  readonly search?: string;
   readonly tables?: boolean;
   readonly out: string;
   /** Names of planted mistakes or their targets; empty for all. Absent if variants are measured. */
@@ -66,6 +68,11 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .option('--runtime <names>', 'sim, docker (default: both)', names)
     .option('--missing', 'skip rows that were measured before')
     .option('--quick', 'one try for each row; write nothing')
+    .addOption(
+      new Option('--search <n>', 'with --causes: use the seeds of this search (default: 2)').choices(
+        Array.from({ length: FULL.searches }, (_, index) => String(index + 1)),
+      ),
+    )
     .option('--tables', 'write the tables and measure nothing')
     .addOption(
       new Option('--causes', 'test the causes that the reports name').conflicts([

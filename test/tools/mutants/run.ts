@@ -42,7 +42,10 @@ async function mutants(options: MutantsOptions): Promise<number> {
   const targets = await Promise.all(Object.values(registry).map(loadTarget));
   const known = chooseRows(targets, {}).map(nameOf);
   const chosen = chooseRows(targets, options);
-  if (options.causes === true) return interruptibly(say, (signal) => measureCauses(chosen, { signal, say }));
+  if (options.causes === true)
+    return interruptibly(say, (signal) =>
+      measureCauses(chosen, { signal, say }, Number(options.search ?? 2)),
+    );
   if (options.tables === true) {
     writeTables(targets, readResults());
     return EXIT.valid;
