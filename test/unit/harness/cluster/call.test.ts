@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer } from 'node:net';
 import { callNode, createCallAgent } from '../../../../harness/cluster/call.ts';
-import { portsOfTests } from '../../../support/ports.ts';
+import { portsOfTests } from '../test-ports.ts';
 
 describe('callNode', () => {
   const freePort = portsOfTests();

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { portsOfTests } from '../../../support/ports.ts';
+import { portsOfTests } from '../test-ports.ts';
 import { openClientPort, type ClientPort } from '../../../../harness/node/client-port.ts';
 import { realClock } from '../../../../harness/node/clock.ts';
 import { openDisk, type OpenDisk } from '../../../../harness/node/disk.ts';

@@ -1,7 +1,7 @@
 /** The effect of a link proxy on the messages of two real peer networks, on loopback. */
 import assert from 'node:assert/strict';
 import { LinkProxy } from '../../../../../harness/cluster/links/link-proxy.ts';
-import { portsOfTests } from '../../../../support/ports.ts';
+import { portsOfTests } from '../../test-ports.ts';
 import { createLog } from '../../../../../harness/node/log.ts';
 import { startNetwork, type PeerNetwork } from '../../../../../harness/node/network/network.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { portsOfTests } from '../../../../support/ports.ts';
+import { portsOfTests } from '../../test-ports.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { encodeFrame, FRAME, FrameDecoder } from '../../../../../harness/node/network/frames.ts';
 import { createLog } from '../../../../../harness/node/log.ts';

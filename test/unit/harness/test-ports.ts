@@ -1,4 +1,4 @@
-import { reservePort, type ReservedPort } from '../../harness/cluster/ports.ts';
+import { reservePort, type ReservedPort } from '../../../harness/cluster/ports.ts';
 
 /** Call it in a `describe`. It gives ports that no parallel test can get until the current test has ended. */
 export function portsOfTests(): () => Promise<number> {
