@@ -67,7 +67,7 @@ function unlessBroken(error: unknown): undefined {
   if (!(error instanceof UsageError)) throw error;
 }
 
-/** Whether the future with this number fails, if it begins after so many events. */
+/** Repeats the first `kept` events of the run, goes on with future `number`, and tells whether that run fails. */
 type Trial = (kept: number, number: number) => Promise<boolean>;
 
 /** Draws each future once, and no more of them than an answer needs. */
