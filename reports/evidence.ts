@@ -6,10 +6,13 @@ import { judgedWords, leftOutWords } from '../harness/history/examined.ts';
 import type { ClaimResult, RunResults } from '../harness/store/results.ts';
 import { formatDuration, NANOS_PER_MS } from '../harness/base/time.ts';
 import { formatCount } from '../harness/base/words.ts';
-import { claimWords, isDecisive } from './words.ts';
+import { claimWords, cut, isDecisive } from './words.ts';
+import { isJsonObject } from '../harness/base/json.ts';
+import { withRoundedMs } from '../harness/history/words.ts';
 
 /** These checks only count outcomes, which the summary shows anyway. */
 const COUNTING = ['stats', 'errors'];
+const ERRORS = { named: 3, length: 60 };
 
 /** `4,149 reads by linearizable; 12 terms by election-safety`. Empty if no check says what it examined. */
 export function examinedWords(results: RunResults): string {
@@ -22,6 +25,19 @@ export function examinedWords(results: RunResults): string {
       return [`${judgedWords(examined)} by ${checker}${rest}`];
     })
     .join('; ');
+}
+
+/** `"404 Not Found" (1,686), "timeout" (12)`: the most frequent errors of the clients. Empty if there were none. */
+export function frequentErrors({ checks }: RunResults): string {
+  const groups = checks.find(({ checker }) => checker === 'errors')?.details?.['errors'];
+  const named = (Array.isArray(groups) ? groups : [])
+    .filter(isJsonObject)
+    .flatMap(({ example, count }) =>
+      typeof example === 'string'
+        ? `"${cut(withRoundedMs(example), ERRORS.length)}" (${formatCount(Number(count))})`
+        : [],
+    );
+  return named.slice(0, ERRORS.named).join(', ');
 }
 
 /** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for runs of older versions. */

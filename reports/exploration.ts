@@ -50,6 +50,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly assertions?: readonly AssertionCount[];
   /** The required `sometimes` that were never true, if there are any. */
   readonly unmet?: readonly AssertionCount[];
+  /** What a pass needs and the runs have not shown, with the remedy. */
+  readonly missing?: string;
   readonly coverage?: CoverageReport;
   /** Present if the runs were made on real clusters. */
   readonly real?: {
@@ -245,9 +247,8 @@ function unknownWords(report: ExplorationReport): string {
   const logs = report.real === undefined ? ". Repeat one alone to get its nodes' logs" : '';
   if (2 * harnessFailures > runs) return `The harness failed${runs === 1 ? '' : ` in most runs${logs}`}.`;
   const notJudged = thin + unknown;
-  const { missing = [] } = report.real ?? {};
-  if (missing.length > 0 && 2 * notJudged <= runs)
-    return `Too little was tested. Raise --budget or --seeds: no valid run had ${missing.join(', or ')}.`;
+  if (report.missing !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
+    return `Too little was tested: ${report.missing}.`;
   if (report.unmet !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
     return (
       'Search longer, or with the workload and faults that reach these required states: ' +
@@ -270,7 +271,7 @@ function unknownWords(report: ExplorationReport): string {
 function nextLines(report: ExplorationReport, room: number): string[] {
   const { valid, repeat, goOn, kept } = report;
   return [
-    ...labelled('Unknown', valid === 'unknown' ? wrap(unknownWords(report), room, LINES_MAX.summary) : []),
+    ...labelled('Unknown', valid === 'unknown' ? wrap(unknownWords(report), room, LINES_MAX.reasons) : []),
     ...labelled('Kept', kept === undefined ? [] : [kept]),
     ...(goOn === undefined
       ? labelled('Repeat', repeat === undefined ? [] : wrapCommand(repeat, room))

@@ -11,7 +11,7 @@ import type { RunRecord } from '../harness/store/reporter.ts';
 import { brokenWords, type Diagnosis, type FaultRecord, type RunResults } from '../harness/store/results.ts';
 import { needsWords, shrunkWords, suspectWords, suspectsOf } from './cause.ts';
 import { certainWords } from './certain.ts';
-import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
+import { examinedWords, frequentErrors, openClaimWords, servedWords } from './evidence.ts';
 import { sceneOf, type Scene } from './scene.ts';
 import { isDecisive, placedProblem, problemsOf } from './words.ts';
 
@@ -178,7 +178,11 @@ export function reasonsToBelieve({ results }: RunRecord, story: Story | undefine
 }
 
 function evidenceOf(results: RunResults): Reason[] {
-  const told = { Judged: examinedWords(results), Served: servedWords(results) };
+  const told = {
+    Judged: examinedWords(results),
+    Served: servedWords(results),
+    Errors: frequentErrors(results),
+  };
   return Object.entries(told).flatMap(([label, words]) =>
     words === '' ? [] : [{ holds: results.valid, words: `${label}: ${words}.` }],
   );

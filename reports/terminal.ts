@@ -13,7 +13,7 @@ import { isJsonObject } from '../harness/base/json.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { fromHere, quoted } from '../harness/base/shell.ts';
 import { changeWords } from './certain.ts';
-import { examinedWords, openClaimWords, servedWords } from './evidence.ts';
+import { examinedWords, frequentErrors, openClaimWords, servedWords } from './evidence.ts';
 import {
   brokenClaim,
   certainOf,
@@ -75,6 +75,7 @@ const COMMAND_LINES_MAX = 7;
 /** The order in which parts are shortened when the screen is full. */
 const SHORTENED_FIRST = [
   'Operations',
+  'Errors',
   'Claims',
   'Faults',
   'Judged',
@@ -161,6 +162,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     text('Judged', results.valid === true ? examinedWords(results) : '', 3, 1),
     text('Served', hasFailed ? '' : servedWords(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
+    text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
     text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),

@@ -32,10 +32,19 @@ export function explainFirst<Item>(
   return items.length > most ? problems.with(0, { ...problems[0], unlisted: items.length - most }) : problems;
 }
 
-/** The first problems of a list with any kinds. The first of each kind has the number of those that are cut off. */
+/**
+ * The first problems of a list, and the first of every further kind, so that a frequent kind hides no other. The first
+ * of each kind has the number of those that are cut off.
+ */
 export function firstProblems<Found extends Titled>(all: readonly Found[], most = EXPLAINED_MAX): Found[] {
+  const listed = all.slice(0, most);
+  const kinds = new Set(listed.map(kindOf));
   const rest = Map.groupBy(all.slice(most), kindOf);
-  return all.slice(0, most).map((problem) => {
+  for (const [kind, alike] of rest) {
+    if (!kinds.has(kind) && listed.length < 2 * most) listed.push(...alike.splice(0, 1));
+    if (alike.length === 0) rest.delete(kind);
+  }
+  return listed.map((problem) => {
     const equal = rest.get(kindOf(problem));
     rest.delete(kindOf(problem));
     return equal === undefined ? problem : { ...problem, unlisted: countOf([problem, ...equal]) - 1 };

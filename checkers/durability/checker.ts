@@ -8,7 +8,7 @@
  * - resurrected ones: a value is back that had been replaced or deleted,
  * - duplicated ones: a read shows a value twice,
  * - unexpected ones: a read shows a value that no client had written, or whose write had failed,
- * - unread ones: no read began after their write and the last fault. The summary counts them, and they prove nothing.
+ * - unread ones: no read began after their write and the last fault. They may be lost, so a run with any cannot pass.
  *
  * It needs no order of all operations. So it also judges systems that are not linearizable. A history of
  * transactions has its keys inside its values, and transactions.ts judges it.
@@ -21,7 +21,7 @@ import { callWords, show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { addKeyMoves, type Damage, type Locator } from '../placement/key-moves.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
-import { plural } from '../../harness/base/words.ts';
+import { formatCount, plural } from '../../harness/base/words.ts';
 import { Elements, elementsIn, returnOf, unexpected } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { workloadChecker, type WorkloadChecker } from '../common/known-functions.ts';
@@ -30,6 +30,8 @@ import { lossesInRegister, valueOf } from './register.ts';
 import { lossesAmongSiblings } from './siblings.ts';
 import { judgeFinalReads } from './transactions.ts';
 import { examinedWrites, explain, isRead, Value, type Loss, type LossFound, type Read } from './values.ts';
+import { ASSERTIONS } from '../../harness/history/assertions.ts';
+import { commonestError } from '../standard/errors.ts';
 
 export interface DurabilityOptions {
   /**
@@ -105,9 +107,25 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-/** Index of the last entry of the nemesis. */
+/** Index of the last entry of the nemesis. A broken invariant is recorded as one too, but it is not a fault. */
 function lastFault(history: History): number {
-  return history.findLast((entry) => !isClient(entry))?.index ?? -1;
+  return history.findLast((entry) => !isClient(entry) && entry.f !== ASSERTIONS)?.index ?? -1;
+}
+
+/** Adds why acknowledged writes were not read back, if there are any. */
+function explainUnread(verdict: Verdict, history: History): Verdict {
+  const { examined, details } = verdict;
+  const count = Number(details?.['unread'] ?? 0);
+  if (examined === undefined || count === 0) return verdict;
+  const quietFrom = lastFault(history);
+  const error = commonestError(history.filter(({ index }) => index > quietFrom));
+  const remedy =
+    error === undefined
+      ? "Let the workload's finalGenerator read every key."
+      : `The final reads failed with ${error}. If that means a missing key, let the client return null.`;
+  const all = plural(count + examined.judged, 'acknowledged write');
+  const unread = `${formatCount(count)} of ${all} could not be read back. ${remedy}`;
+  return { ...verdict, examined: { ...examined, unread } };
 }
 
 function checkKeys(
@@ -165,10 +183,13 @@ export function durability(options: DurabilityOptions = {}): WorkloadChecker & N
   const ignoring = (harmless: readonly string[]): WorkloadChecker => ({
     name,
     ignoring: (...more) => ignoring([...harmless, ...more]),
-    check: (history, context) =>
-      history.some(({ f }) => f === 'txn') && !harmless.includes('txn')
-        ? checkTransactions(history, context, harmless)
-        : checkKeys(history, context, options, harmless),
+    check(history, context) {
+      const verdict =
+        history.some(({ f }) => f === 'txn') && !harmless.includes('txn')
+          ? checkTransactions(history, context, harmless)
+          : checkKeys(history, context, options, harmless);
+      return explainUnread(verdict, history);
+    },
   });
   // This operation changes nothing, and is for the checker `convergence`.
   return ignoring(['copies']);

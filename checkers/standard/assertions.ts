@@ -60,17 +60,17 @@ function ofHistory({ time, value: { broken, node, statuses = {}, unconfirmed } }
   return { ...problem, window, nodes: Object.keys(statuses) };
 }
 
-/** The first `always` that failed in a client. */
+/** The first failure of each `always` in a client. */
 function ofClients(history: History): Problem[] {
+  const problems = new Map<string, Problem>();
   for (const entry of history) {
     const name = brokenInClient(entry);
     if (name === undefined) continue;
     const sentence = `A client broke its invariant "${name}".`;
-    return [
-      { ...problemOf(name, sentence, `Its condition was false during ${entry.f}.`), culprit: entry.index },
-    ];
+    const problem = problemOf(name, sentence, `Its condition was false during ${entry.f}.`);
+    if (!problems.has(kindOf(problem))) problems.set(kindOf(problem), { ...problem, culprit: entry.index });
   }
-  return [];
+  return [...problems.values()];
 }
 
 /** A search and a repro show the summary without a code frame, so it names the line itself. */
@@ -95,7 +95,7 @@ export const assertions: Checker = {
     const seen = brokenIn(history).filter(({ value }) => !failed.some(({ node }) => node === value.node));
     const doubted = seen.filter(({ value }) => value.unconfirmed === true);
     const broken = [
-      // The harness looks no further after the first violation, so an invariant over all nodes broke first.
+      // The harness usually stops looking at the first violation, so an invariant over all nodes broke first.
       ...seen.filter((mark) => !doubted.includes(mark)).map(ofHistory),
       ...failed.map(({ node, entry }) => ofLog(node, entry, startedMs)),
       ...ofClients(history),

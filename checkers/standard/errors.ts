@@ -12,6 +12,7 @@ import { type CheckContext, type Checker, type Problem, worst } from '../../harn
 import { isClient, pairCalls, type History, type Operation } from '../../harness/history/operation.ts';
 import { faultSpans } from '../../harness/history/recovery.ts';
 import { isError, isServerError } from '../../harness/history/stalls.ts';
+import { messageTemplate } from '../../harness/history/failure-name.ts';
 
 /** The beginning of the error that the harness records if a client threw. */
 const CLIENT_BUG = 'client threw:';
@@ -155,6 +156,7 @@ function unexplained(f: string, outcomes: readonly Operation[], logs: CheckConte
     ...(typeof stack === 'string' && { stack }),
     title: `${f} mostly errs without a fault`,
     kind: 'errors without a fault',
+    origin: `${f}: ${messageTemplate(kindsIn(erred)[0][0])}`,
     sentence: `${erred.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was in force.`,
     explanation: `The errors were ${errorWords(erred)}. No fault explains them. ${remedy}`,
     operations: [first.index, last.index],

@@ -6,6 +6,7 @@ import { plural } from '../../harness/base/words.ts';
 import { isAssertion } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
+import { messageTemplate } from '../../harness/history/failure-name.ts';
 
 /** An entry that should never be logged. All given fields must match. */
 export interface LogPattern {
@@ -24,7 +25,9 @@ const DEFAULT_PATTERNS: readonly LogPattern[] = [
   { what: 'an error', level: 'error' },
 ];
 
-/** The most matches of one pattern on one node that the report shows. The rest are counted. */
+/** The most different messages of one pattern on one node that become problems. */
+const MESSAGES_MAX = 50;
+/** The most matches with one message on one node that the report shows. The rest are counted. */
 const SHOWN = 3;
 /** Characters of a message that fit into a sentence. */
 const MESSAGE_MAX = 80;
@@ -56,11 +59,17 @@ function mentionsAssertion(value: Json): boolean {
   return false;
 }
 
+function firstLine({ message, error, text, stack }: Partial<LogEntry>): string {
+  const nested = isJsonObject(error) ? error['message'] : undefined;
+  return (
+    [message, error, nested, text, stack].find((field) => typeof field === 'string')?.split('\n', 1)[0] ?? ''
+  );
+}
+
 /** The event and the beginning of its message. */
-function gist({ event, message, error, text, stack }: Partial<LogEntry>): string {
-  const [line] = [message, error, text, stack].find((field) => typeof field === 'string')?.split('\n', 1) ?? [
-    '',
-  ];
+function gist(entry: LogEntry): string {
+  const { event } = entry;
+  const line = firstLine(entry);
   if (line === '') return `"${event}"`;
   return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})`;
 }
@@ -109,29 +118,34 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
     const pattern = patterns.find((candidate) => matches(candidate, entry));
     return pattern === undefined ? [] : [{ line: position + 1, pattern, entry }];
   });
-  return patterns.flatMap((pattern): Problem[] => {
+  // One problem for each message, so that a known error does not hide a later one.
+  const origin = ({ entry }: Match): string => messageTemplate(firstLine(entry));
+  const groups = patterns.flatMap((pattern) => {
     const own = found.filter((match) => match.pattern === pattern);
-    if (own.length === 0) return [];
+    const alike = [...Map.groupBy(own, (match) => `${match.entry.event} ${origin(match)}`).values()];
+    return alike.slice(0, MESSAGES_MAX);
+  });
+  return groups.map((own): Problem => {
+    const [{ pattern }] = own;
     const shown = distinct(own).map(entryWords);
     const more = own.length > shown.length ? `, and ${own.length - shown.length} more` : '';
     const stack = stackIn(own[0].entry);
-    return [
-      {
-        title: `${node} logged ${pattern.what}`,
-        explanation: `In the log of ${node}, ${shown.join('; ')}${more}.`,
-        kind: `${pattern.what} in a log: ${own[0].entry.event}`,
-        sentence: `${node} logged ${pattern.what}: ${gist(own[0].entry)}.`,
-        ...(stack !== undefined && { stack }),
-        nodes: [node],
-        figures: [
-          {
-            shape: 'lanes',
-            title: `The log of ${node}`,
-            lanes: [{ name: node, node, marks: own.slice(0, SHOWN).map(markOf) }],
-          },
-        ],
-      },
-    ];
+    return {
+      title: `${node} logged ${pattern.what}`,
+      explanation: `In the log of ${node}, ${shown.join('; ')}${more}.`,
+      kind: `${pattern.what} in a log: ${own[0].entry.event}`,
+      origin: origin(own[0]),
+      sentence: `${node} logged ${pattern.what}: ${gist(own[0].entry)}.`,
+      ...(stack !== undefined && { stack }),
+      nodes: [node],
+      figures: [
+        {
+          shape: 'lanes',
+          title: `The log of ${node}`,
+          lanes: [{ name: node, node, marks: own.slice(0, SHOWN).map(markOf) }],
+        },
+      ],
+    };
   });
 }
 

@@ -158,7 +158,9 @@ async function one(options: TestOptions, watch: Watch): Promise<FinishedRun | un
   await requireRuntime(prepared.runtime);
   await reapLeftovers(prepared.runtime, (line) => watch.observer.phase(line));
   const [seed] = seedsOf(undefined, 1);
-  const run = await runOnce(prepared, options, seed, watch);
+  // The user has not named these faults, so one of them is enough.
+  const { requires: _named, ...plan } = prepared.plan;
+  const run = await runOnce({ ...prepared, plan }, options, seed, watch);
   const { directory, record } = run;
   say(terminalSummary(record, summaryOptions(directory)));
   return watch.signal.aborted ? undefined : run;

@@ -8,14 +8,14 @@ import type { ExplorationReport } from '../../reports/index.ts';
 import { defined } from '../base/json.ts';
 import { messageOf } from '../base/errors.ts';
 import { type Assertion, Tally, unmet } from '../explore/coverage/tally.ts';
-import type { Exploration, Found } from '../explore/explore.ts';
+import type { Exploration, ExploreRequest, Found } from '../explore/explore.ts';
 import { areEnoughJudged } from '../explore/unjudged.ts';
 import type { Validity } from '../history/checker.ts';
 import type { SearchContext } from './search/failures.ts';
 import type { ExploreOptions } from './search/plan.ts';
 import type { RealRuns } from './search/real.ts';
 import { USUAL_SEARCH } from './common/plan.ts';
-import type { SearchJournal } from './suite/search-journal.ts';
+import { Checklist, describeMissing } from '../run/checks/requirements.ts';
 import { terminalObserver, terminalWidth, useColour } from './common/terminal.ts';
 import { claimsOption } from './common/options.ts';
 import { exitCodeOf } from './common/exit-code.ts';
@@ -46,11 +46,12 @@ alone (--seeds 583..583). A search without a verdict tells which runs had none, 
 
 An outside system, or a node program with --runtime, is searched on real clusters, one run at a time. Every run keeps
 its directory, and shrinking gets the rest of --budget (30s at least). A pass there needs a valid run with a confirmed
-fault for each workload, and for each family that --nemesis names.
+fault for each workload.
 
 Exit codes: 0 no failure, 1 a failure, 2 no failure but no verdict either: more than half of the runs had none, or all
-            runs of a workload or a family of faults, or a required sometimes was never true, or the search was
-            interrupted, 254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
+            runs of a workload or a family of faults, or a fault that --nemesis names never occurred, or acknowledged
+            writes were not read back, or a required sometimes was never true, or the search was interrupted,
+            254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
 
 /** A real cluster that does not start takes a minute to say so. */
 const REAL_HOPELESS = 2;
@@ -177,14 +178,27 @@ async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promi
     options.shard === undefined
       ? undefined
       : (await import('./suite/search-journal.ts')).searchJournal(prepared, options, await written);
-  const exploration = await search(context, tally, journal);
+  const checklist = new Checklist(prepared.requirements);
+  const exploration = await search(context, (scenario, outcome, ms) => {
+    tally.see(outcome);
+    checklist.add(outcome.shown, scenario.seed);
+    journal?.ended(scenario, outcome, ms);
+  });
+  // Shards cover the requirements together, so `merge` checks them.
+  const missing = (journal?.shards ?? 1) === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const reach = await reachOf(context, tally, await written);
   const verdict = verdictOf(exploration);
-  const real = realRuns?.reach;
-  const isOpen = reach.unmet !== undefined || (real !== undefined && real.missing.length > 0);
+  const real = realRuns && {
+    ...realRuns.reach,
+    missing: missing.map(({ requirement }) => `the ${requirement}`),
+  };
+  const isOpen = reach.unmet !== undefined || missing.length > 0;
   const report = {
     ...reportOf(exploration, verdict === true && isOpen ? 'unknown' : verdict, prepared, options),
     ...(real && { real }),
+    ...(missing.length > 0 && {
+      missing: describeMissing(missing, 'raise --budget or --seeds, or change --nemesis'),
+    }),
     ...reach,
     found: await keepFailures(exploration, context),
     ...(await keepUnjudged(exploration, context)),
@@ -221,8 +235,7 @@ async function reachOf(
 /** Searches, with a live line of progress. */
 async function search(
   { prepared, options, evaluator, watch: { observer, signal } }: SearchContext,
-  tally: Tally,
-  journal: SearchJournal | undefined,
+  ended: NonNullable<ExploreRequest['ended']>,
 ): Promise<Exploration> {
   const { explorationLine } = await import('../../reports/index.ts');
   const { Explorer } = await import('../explore/explore.ts');
@@ -241,10 +254,7 @@ async function search(
     keepGoing: options.keepGoing === true,
     signal,
     counted: coverage?.program.counted,
-    ended(scenario, outcome, ms) {
-      tally.see(outcome);
-      journal?.ended(scenario, outcome, ms);
-    },
+    ended,
   });
   observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`);
   observer.watch((columns) => {

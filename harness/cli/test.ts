@@ -20,6 +20,7 @@ import {
 } from './common/plan.ts';
 import type { Watch } from './common/cluster-steps.ts';
 import { summaryOptions, terminalObserver } from './common/terminal.ts';
+import { adaptToSuite } from './common/suite-run.ts';
 
 const EXAMPLES = `
 Examples:
@@ -103,7 +104,7 @@ export function testCommand(): Command {
     .option('--json', 'print a JSON object a line for each run')
     .addHelpText('after', EXAMPLES)
     .action(async (target: string, options: TestOptions) => {
-      process.exitCode = await runPrepared(await prepare(target, options), options);
+      process.exitCode = await runPrepared(adaptToSuite(await prepare(target, options)), options);
     });
 }
 

@@ -3,7 +3,7 @@
  * comes, the family aims it at the cluster in its present state. A fault is then injected, confirmed by a probe, and
  * healed without disturbing any other.
  */
-import type { Json } from '../base/json.ts';
+import { type Json, isJsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import type { Abilities, Ability, Way } from './cluster.ts';
@@ -80,6 +80,11 @@ export function splitKind(text: string): { readonly kind: string; readonly aim?:
   return aim === undefined ? { kind } : { kind, aim };
 }
 
+/** The node spec of a fault whose family can be aimed. Such a family keeps it as `aim` among its parameters. */
+export function plannedAim({ parameters }: FaultPlan): string | undefined {
+  return isJsonObject(parameters) && typeof parameters['aim'] === 'string' ? parameters['aim'] : undefined;
+}
+
 /** The abilities that a kind requires of the runtime. */
 export function needsOf(
   { needs, explicit }: Pick<FaultFamily, 'needs' | 'explicit'>,
@@ -140,7 +145,7 @@ export interface FaultFamily {
     /** Required if the `needs` of the family differ by kind. */
     readonly needs?: readonly Ability[];
   };
-  /** Present if a kind can be followed by the nodes to aim at, as in `loss@leader`. */
+  /** Present if a kind can be followed by the nodes to aim at, as in `loss@leader`. See `plannedAim`. */
   readonly aimed?: Aiming;
   /** Abilities that the runtime must have, for all kinds or for each. */
   readonly needs: readonly Ability[] | Readonly<Partial<Record<string, readonly Ability[]>>>;

@@ -13,9 +13,9 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { needsOf } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
-import type { Diagnosis, TestPlan } from '../store/results.ts';
+import type { Diagnosis, RunResults, TestPlan } from '../store/results.ts';
 import { locateTarget } from '../run/checkout.ts';
-import { asksForFaults } from '../run/checks/verdicts.ts';
+import { asksForFaults } from '../run/checks/requirements.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { loadRun } from '../store/load.ts';
 import { decisive, type Failure } from './evaluate/evaluate.ts';
@@ -23,6 +23,7 @@ import type { Testbed } from './testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
 import { scenarioOf, type Scenario } from '../run/repro/scenario.ts';
+import { defined } from '../base/json.ts';
 
 /** The parts of an earlier run that a repetition needs. */
 export interface Earlier {
@@ -36,12 +37,14 @@ export interface Earlier {
   readonly failure?: Failure;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro;
+  /** The results of the run in the directory. */
+  readonly results?: RunResults;
   /** What shrinking has found out about the run in the directory. */
   readonly diagnosis?: Diagnosis | undefined;
   /** The `test` or `explore` command that made the run, if it was simulated. */
   readonly command?: string;
   /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
-  readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>;
+  readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
   /** The history file of a simulated run: a repetition must give the same text. */
   readonly history?: string;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
@@ -66,7 +69,7 @@ export async function readEarlier(path: string): Promise<Earlier> {
   if (statSync(real).isDirectory()) return ofRun(real);
   if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
   const repro = readRepro(real);
-  const { shrunk: _shrunk, fails: _fails, certain: _certain, ...same } = repro;
+  const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...same } = repro;
   // On real nodes a fault can miss, and a run without one does not show that the bug is mended.
   const nemesis = [...new Set(repro.scenario.faults.map(({ plan }) => plan.family))].join(',');
   const isStruck = nemesis !== '' && (repro.runtime ?? simRuntime.name) !== simRuntime.name;
@@ -87,6 +90,7 @@ async function ofRun(directory: string): Promise<Earlier> {
     scenario: { ...scenarioOf(plan, file, run.history), target: locateTarget(plan, directory) },
     versions: plan.versions,
     runtime: plan.runtime,
+    results,
     ...(failure === undefined ? {} : { failure }),
     ...(asksForFaults(plan) ? { asked: askedBy(plan) } : {}),
     ...(simulated ? { history: historyIn(directory) } : {}),
@@ -98,8 +102,8 @@ async function ofRun(directory: string): Promise<Earlier> {
   };
 }
 
-function askedBy({ nemesis, intervalMs, scheduleFile }: TestPlan): NonNullable<Earlier['asked']> {
-  return { nemesis, intervalMs, ...(scheduleFile === undefined ? {} : { scheduleFile }) };
+function askedBy({ nemesis, intervalMs, scheduleFile, requires }: TestPlan): NonNullable<Earlier['asked']> {
+  return { nemesis, intervalMs, ...defined({ scheduleFile, requires }) };
 }
 
 function elsewhere(runtime: string): string {

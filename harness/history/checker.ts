@@ -30,6 +30,10 @@ export interface Problem {
   readonly sentence?: string;
   /** Equal for equal problems, which reports group: `stale read`. Default: the title without numbers and values. */
   readonly kind?: string;
+  /** A message or a place without values, if unrelated bugs can have this kind. Known failures must match it too. */
+  readonly origin?: string;
+  /** Set by a run: the node that returned the wrong value had served the right one, and crashed in between. */
+  readonly afterCrash?: true;
   /** How many more problems of this kind the checker found and did not list. Reports add these numbers up. */
   readonly unlisted?: number;
   /** The object that is concerned. Default: the key that all of `operations` have. */
@@ -68,6 +72,11 @@ export interface Examined {
   readonly leftOut?: readonly LeftOut[];
   /** What the user can do if nothing was judged, or if left-out operations matter. One or two sentences. */
   readonly remedy?: string;
+  /**
+   * Says which acknowledged writes no final read has tested, with the remedy. A run with final operations then cannot
+   * pass, and neither can its search or suite entry.
+   */
+  readonly unread?: string;
 }
 
 /** The result of a check. */

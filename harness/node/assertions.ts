@@ -23,7 +23,7 @@ export type RarePaths = {
 const CHANCES = [0.03, 0.15, 0.5];
 
 /** The most names of `always` that a node logs. A name with a changing value in it must not fill the log. */
-const NAMES_MAX = { held: 1000, failed: 10 };
+const NAMES_MAX = { held: 1000, failed: 100, failedAlike: 10 };
 /** The most characters of details. A log line that is too long may be split or cut. */
 const DETAILS_MAX = 2000;
 
@@ -103,6 +103,10 @@ export class NodeAssertions {
 
   #fail(name: string, details: unknown): void {
     if (this.#failed.has(name) || this.#failed.size >= NAMES_MAX.failed) return;
+    // The values in one name must not use up the room for other names.
+    const template = (text: string): string => text.replaceAll(/\d+|".*"/g, '');
+    const alike = [...this.#failed].filter((other) => template(other) === template(name));
+    if (alike.length >= NAMES_MAX.failedAlike) return;
     // In a bundle, the harness has no folder by which to tell its frames from the program's.
     const stack = stackHere();
     const at = placeName(stack.find(({ file }) => file !== stack[0].file && file !== ''));

@@ -158,6 +158,8 @@ class Drive {
   readonly #results: Results;
   /** Every key that was used, by its canonical form. */
   readonly #keys = new Map<string, Json>();
+  /** The keys on which no final operation has succeeded yet, and when one last did. */
+  #finalReads: { readonly unread: Set<string>; lastNs: number } | undefined;
   /** Whether the cluster was whole, with settled members, when the faults were last healed. */
   #isWhole = true;
   #succeeded = 0;
@@ -258,6 +260,7 @@ class Drive {
         this.#watched = names;
         note?.({ watched: names });
       },
+      goesOn: this.#request.plan.known !== undefined,
       broken: (value) => this.#assertionFailed(value),
       mistake: (mistake) => this.#refuse(mistake),
       signal: this.#stopped,
@@ -419,7 +422,15 @@ class Drive {
     const timeoutMs = plan.finalTimeoutMs ?? usualMs;
     const usualLimitMs = workload.finalLimitMs ?? Math.max(FINAL_LIMIT_MS, FINAL_TRIES * (timeoutMs ?? 0));
     const limitMs = Math.max(usualLimitMs, FINAL_TRIES * (plan.finalTimeoutMs ?? 0));
-    await this.#interpret(timeLimit(limitMs, clients(final)), timeoutMs);
+    // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
+    const endNs = this.#time.now() + Math.round(limitMs * NANOS_PER_MS);
+    const graceNs = Math.round((timeoutMs ?? plan.operationTimeoutMs) * NANOS_PER_MS);
+    const progress = { unread: new Set(this.#keys.keys()), lastNs: -Infinity };
+    this.#finalReads = progress;
+    await this.#interpret(
+      new TimeLimit(clients(final), () => Math.max(endNs, progress.lastNs + graceNs)),
+      timeoutMs,
+    );
   }
 
   async #interpret(generator: Generator, timeoutMs?: number): Promise<void> {
@@ -451,6 +462,8 @@ class Drive {
     }
     if (operation.type === 'ok') this.#succeeded++;
     else this.#failed++;
+    if (operation.type === 'ok' && this.#finalReads?.unread.delete(canonical(operation.key ?? null)) === true)
+      this.#finalReads.lastNs = operation.time;
     this.#triggers.completed();
     return operation;
   }

@@ -26,7 +26,9 @@ export interface InvariantWatch {
   readonly target: Pick<Target, 'name' | 'invariants' | 'system'>;
   /** Called once, when the first statuses are tested. */
   readonly watched: (names: readonly string[]) => void;
-  /** Called once, for the first invariant that breaks. */
+  /** Whether to keep watching the other invariants after one has broken. */
+  readonly goesOn?: boolean;
+  /** Called for the first invariant that breaks. With `goesOn`, once for each. */
   readonly broken: (value: Broken) => void;
   /** Called instead if an invariant throws or gives no boolean. */
   readonly mistake: (error: UsageError) => void;
@@ -47,6 +49,7 @@ export function watchInvariants(watch: InvariantWatch): () => Promise<void> | un
 class Watcher {
   readonly #watch: InvariantWatch;
   readonly #invariants: readonly (readonly [string, Invariant])[];
+  readonly #told = new Set<string>();
   #hasLooked = false;
   #isOver: boolean;
 
@@ -71,7 +74,7 @@ class Watcher {
     for (let tries = 1; !this.#isOver; tries++) {
       const doubted = await this.#look();
       if (doubted === undefined) return;
-      if (tries === LAST_TRIES) this.#tell({ ...doubted, unconfirmed: true });
+      if (tries >= LAST_TRIES) this.#tell({ ...doubted, unconfirmed: true });
     }
   }
 
@@ -111,14 +114,15 @@ class Watcher {
     if (this.#isOver) return undefined;
     // A cluster of a user's own may answer an unknown route with an empty object.
     for (const node in failures)
-      if (Object.hasOwn(failures[node], 'name')) return { broken: failures[node].name, node };
+      if (Object.hasOwn(failures[node], 'name') && !this.#told.has(failures[node].name))
+        return { broken: failures[node].name, node };
     if (!this.#hasLooked) {
       if (Object.keys(statuses).length === 0) return undefined;
       this.#hasLooked = true;
       this.#watch.watched(this.#invariants.map(([name]) => name));
     }
     for (const [name, invariant] of this.#invariants)
-      if (!this.#holds(name, invariant, statuses))
+      if (!this.#told.has(name) && !this.#holds(name, invariant, statuses))
         return { broken: name, statuses: received(statuses as Json) as JsonObject };
     return undefined;
   }
@@ -140,7 +144,8 @@ class Watcher {
 
   #tell(broken: Broken | undefined): void {
     if (broken === undefined || this.#isOver) return;
-    this.#isOver = true;
+    this.#isOver = this.#watch.goesOn !== true;
+    this.#told.add(broken.broken);
     this.#watch.broken(broken);
   }
 }

@@ -136,7 +136,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   log.phase(`checking ${history.length} entries of history`);
   for (const note of recorded.notes) log.phase(note);
   const explained = withErrorsExplained(logs, faults, recorded.problems);
-  const found = await check(request, { history, logs: explained, startedMs, watched, gaps });
+  const found = await check(request, { history, logs: explained, faults, startedMs, watched, gaps });
   const checks = await withPlaces(advised(found, plan.command), request);
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
@@ -198,7 +198,7 @@ async function follow(
   { plan, target, targetModule, workload, runtime, observer }: TestRequest,
   history: History,
 ): Promise<Follower | undefined> {
-  if (plan.failFast !== true) return undefined;
+  if (plan.failFast !== true || plan.known !== undefined) return undefined;
   const checkers = deciding(target, workload, plan);
   const say = (note: string): void => observer.phase(note);
   if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, say);
@@ -265,14 +265,15 @@ async function startOrStop(cluster: Cluster, signal: AbortSignal): Promise<void>
 /** Every check's result. An interrupted run is not checked. */
 async function check(
   { plan, targetModule, workload, standardModule, signal }: TestRequest,
-  recorded: Pick<CheckRequest, 'history' | 'logs' | 'startedMs' | 'watched' | 'gaps'>,
+  recorded: Pick<CheckRequest, 'history' | 'logs' | 'faults' | 'startedMs' | 'watched' | 'gaps'>,
 ): Promise<readonly CheckResult[]> {
   if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
     return [unfinished(ALL_CHECKERS, why, 0)];
   }
   const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
-  return checkRun({ targetModule, workload: workload.name, standardModule, ...recorded, timeoutMs }, signal);
+  const request = { targetModule, workload: workload.name, standardModule, known: plan.known, timeoutMs };
+  return checkRun({ ...request, ...recorded }, signal);
 }
 
 /** Removes the nodes' disks. They help to debug a failure, but only take up space after a pass. */

@@ -60,6 +60,8 @@ const problem = z
     window: z.tuple([z.number(), z.number()]),
     sentence: z.string(),
     kind: z.string(),
+    origin: z.string(),
+    afterCrash: z.literal(true),
     unlisted: z.int().min(0),
     key: z.json(),
     culprit: index,
@@ -96,4 +98,5 @@ export const examinedShape = z.object({
   what: z.string().optional(),
   leftOut: z.array(z.object({ f: z.string(), count: z.number(), matters: z.boolean() })).optional(),
   remedy: z.string().optional(),
+  unread: z.string().optional(),
 } satisfies FieldShapes<Examined>);

@@ -14,6 +14,7 @@ import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { Problem, Validity, Verdict } from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
+import { failureName, messageTemplate } from '../history/failure-name.ts';
 
 export interface TestPlan {
   /** Unique; names the run's directory, containers and labels. */
@@ -33,6 +34,10 @@ export interface TestPlan {
   readonly nemesis: string;
   /** The file with the faults (`--schedule`). */
   readonly scheduleFile?: string;
+  /** The faults that the user named, and that a pass needs: `fault kill:leader`. Absent: one fault is enough. */
+  readonly requires?: readonly string[];
+  /** Present if a suite may excuse some failures: the names of the known ones. The run then stops at no violation. */
+  readonly known?: readonly string[];
   /** Mean milliseconds between two faults of one family; 0 when the faults were given one by one. */
   readonly intervalMs: number;
   readonly nodes: readonly string[];
@@ -123,7 +128,7 @@ export function decides(
   return candidates.find(({ length }) => length > 0)?.some(({ claimed }) => claimed === 'yes') ?? true;
 }
 
-/** Two failures of the same kind are taken for the same bug. */
+/** The check that failed a run. `Symptoms` tells its problems apart. */
 export interface Failure {
   /** Name of the checker that found the failure, or `run-away` for a node that never yields. */
   readonly kind: string;
@@ -143,6 +148,8 @@ export function decisive(
 export interface Symptoms {
   /** Checker and kind of problem: `linearizable: stale read`. */
   readonly kinds: readonly string[];
+  /** The same with their messages or places, as history/failure-name.ts writes them. */
+  readonly names: readonly string[];
   readonly sentence: string;
 }
 
@@ -156,7 +163,18 @@ export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'clai
     ),
   );
   const problem = failed[0].problems.at(0);
-  return { kinds: [...new Set(kinds)], sentence: problem ? sentenceOf(problem) : failed[0].summary };
+  return {
+    kinds: [...new Set(kinds)],
+    names: [...new Set(failed.flatMap(namedFailures))],
+    sentence: problem ? sentenceOf(problem) : failed[0].summary,
+  };
+}
+
+/** The name of each problem of a failed check. A check that lists no problems is told apart by its summary. */
+export function namedFailures({ checker, problems, summary }: CheckResult): string[] {
+  const listed =
+    problems.length > 0 ? problems : [{ title: 'no problem named', origin: messageTemplate(summary) }];
+  return listed.map((problem) => failureName(checker, problem));
 }
 
 /** The families with a confirmed fault. The fault of the progress phase follows every run, so it does not count. */
@@ -169,6 +187,8 @@ export function confirmedFamilies(faults: readonly FaultRecord[]): string[] {
 export interface FaultRecord {
   readonly family: string;
   readonly kind: string;
+  /** The node spec, if the family can be aimed. Older runs lack it. */
+  readonly aim?: string;
   /** In words: "n1 n2 | n3 n4 n5 cut both ways". */
   readonly description: string;
   readonly nodes: readonly string[];
@@ -236,6 +256,13 @@ export interface Diagnosis {
   readonly certain?: Certain;
 }
 
+/** What one run contributes to the requirements of its plan (run/checks/requirements.ts). */
+export interface Shown {
+  readonly met: readonly string[];
+  /** Why the run missed a requirement, where that is known. */
+  readonly obstacles?: Readonly<Record<string, string>> | undefined;
+}
+
 export interface RunResults {
   readonly valid: Validity;
   /** One sentence that makes sense to a person who did not write the test. */
@@ -247,6 +274,8 @@ export interface RunResults {
   readonly counts: Readonly<Record<string, OutcomeCounts>>;
   /** Results of older versions lack it. */
   readonly service?: Service;
+  /** Results of older versions lack it. */
+  readonly shown?: Shown;
   /**
    * Milliseconds since the epoch, by the harness's wall clock, at time 0 of the history: aligns the nodes' logs with
    * it. Absent when the run ended before; reports then use the start of the plan.

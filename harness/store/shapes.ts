@@ -98,6 +98,8 @@ const planShape = z.object({
   intervalMs: z.number(),
   nodes: z.array(z.string()),
   spares: z.array(z.string()).optional(),
+  requires: z.array(z.string()).optional(),
+  known: z.array(z.string()).optional(),
   scheduleFile: z.string().optional(),
   concurrency: z.number().int().positive(),
   rate: z.number().optional(),
@@ -129,6 +131,7 @@ const planShape = z.object({
 const faultShape = z.object({
   family: z.string(),
   kind: z.string(),
+  aim: z.string().optional(),
   description: z.string(),
   nodes: z.array(z.string()),
   way: z.object({ means: z.enum(['native', 'emulated']), how: z.string() }).optional(),
@@ -176,6 +179,11 @@ const diagnosisShape = z.object({
   certain: certainShape.optional(),
 } satisfies FieldShapes<Diagnosis>);
 
+export const shownShape = z.object({
+  met: z.array(z.string()).readonly(),
+  obstacles: z.record(z.string(), z.string()).optional(),
+});
+
 const resultsShape = z.object({
   valid: validity,
   summary: z.string(),
@@ -210,6 +218,7 @@ const resultsShape = z.object({
     .optional(),
   startedMs: z.number().optional(),
   watched: z.array(z.string()).optional(),
+  shown: shownShape.optional(),
   durationNs: z.number(),
   stopped: z
     .object({ checker: unchecked, operation: z.number(), time: z.number(), why: z.string() })

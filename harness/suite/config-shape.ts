@@ -14,6 +14,7 @@ import { isFatal } from '../explore/evaluate/pool.ts';
 import { only } from '../outside/shape.ts';
 import { parseDuration } from '../base/time.ts';
 import type { KnownFailure, Profile, SuiteConfig, SuiteTest } from './config.ts';
+import { checkerInName } from '../history/failure-name.ts';
 
 export const DEFAULT_PROFILE = 'default';
 
@@ -108,7 +109,7 @@ const KNOWN = only({
   variant: TEXT.optional(),
   failure: each(
     "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be known)",
-    (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(value)),
+    (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(checkerInName(value))),
   ),
   reason: kind('the reason why it may fail, such as the address of its issue', isText),
   expires: kind("its last day, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),

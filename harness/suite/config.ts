@@ -65,7 +65,10 @@ export interface KnownFailure {
   /** The target, written as in `tests`. */
   readonly target: string;
   readonly variant?: string;
-  /** Checker and kind of problem as the summary names them, such as `linearizable: stale read`; or several. */
+  /**
+   * The failure as the summary names it, such as `linearizable: stale read`; or several. A message in brackets may end
+   * with `*`.
+   */
   readonly failure: Each<string>;
   readonly reason: string;
   /** The last day on which it holds, in UTC: `2027-03-01`. */

@@ -8,6 +8,7 @@ import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { Finding } from './gate.ts';
 import type { BaseLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import { checkerInName, isKnownFailure, omitsOrigin } from '../history/failure-name.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
@@ -26,23 +27,57 @@ export function leadOf(
   const [first = 'no problem named'] = failures;
   if (kind === 'caught') {
     const catching = failures.find(
-      (failure) => caughtBy === undefined || failure.split(': ')[0] === caughtBy,
+      (failure) => caughtBy === undefined || checkerInName(failure) === caughtBy,
     );
     // A variant that fails in another way may be broken by accident, and so proves nothing about its checker.
     return { failure: catching ?? first, status: catching === undefined ? 'failed' : 'caught' };
   }
-  const strange = failures.find((failure) => knownAs(rules, entry, failure) === undefined);
+  const strange =
+    failures.find((failure) => isKept(rules.entries[entry], failure)) ??
+    failures.find((failure) => knownAs(rules, entry, failure) === undefined);
   return {
     failure: strange ?? first,
     status: strange === undefined && failures.length > 0 ? 'known' : 'failed',
   };
 }
 
-function knownAs({ known }: Rules, entry: number, failure: string): Header['known'][number] | undefined {
-  return known.find(({ entries, failures }) => entries.includes(entry) && failures.includes(failure));
+function knownAs(rules: Rules, entry: number, failure: string): Header['known'][number] | undefined {
+  return isKept(rules.entries[entry], failure) ? undefined : findKnown(rules, entry, failure);
 }
 
-export function groupFailures(rules: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
+function findKnown({ known }: Rules, entry: number, failure: string): Header['known'][number] | undefined {
+  return known.find(({ entries, failures }) => entries.includes(entry) && isKnownFailure(failures, failure));
+}
+
+/** Whether this may be the failure that a regression guards against. Nothing excuses that one. */
+export function isKept({ kind, kept }: JournalEntry, failure: string): boolean {
+  return (
+    kind === 'regression' && (kept === undefined || [failure, checkerInName(failure)].includes(kept.failure))
+  );
+}
+
+/** A known failure without its message excuses one bug. If it fits several messages, any of them may be new. */
+function withoutAmbiguous(rules: Rules, runs: readonly RunLine[]): Rules {
+  const known = rules.known.map((one) => {
+    const seen = new Set(
+      runs.flatMap(({ entry, failures = [] }) => (one.entries.includes(entry) ? failures : [])),
+    );
+    const isClear = (name: string): boolean => [...seen].filter((full) => omitsOrigin(name, full)).length < 2;
+    return { ...one, failures: one.failures.filter(isClear) };
+  });
+  return { ...rules, known };
+}
+
+/** Explains a failure that blocks although `knownFailures` seems to list it. */
+function explainUnexcused(rules: Rules, entry: number, failure: string): string {
+  if (findKnown(rules, entry, failure) === undefined) return '';
+  return isKept(rules.entries[entry], failure)
+    ? 'knownFailures does not excuse the failure of a regression. Fix the bug, or remove the file.'
+    : 'The name in knownFailures fits several messages. Add the known one to it, with its brackets.';
+}
+
+export function groupFailures(given: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
+  const rules = withoutAmbiguous(given, runs);
   const failed = runs.filter(({ valid }) => valid === false).map((run) => ({ run, ...leadOf(rules, run) }));
   const groups = Map.groupBy(failed, ({ run, failure, status }) => `${run.entry} ${status} ${failure}`);
   const tries = lines.filter((line) => line.line === 'base');
@@ -55,7 +90,12 @@ export function groupFailures(rules: Rules, runs: readonly RunLine[], lines: rea
     const known = status === 'known' ? knownAs(rules, entry, failure) : undefined;
     if (known !== undefined) return { ...group, note: `Known until ${known.expires}: ${known.reason}` };
     const own = tries.filter((line) => line.entry === entry && line.failure === failure);
-    return { ...group, blocks: true, ...againstBase(rules, group, own) };
+    return {
+      ...group,
+      blocks: true,
+      note: explainUnexcused(given, entry, failure),
+      ...againstBase(rules, group, own),
+    };
   });
 }
 
@@ -136,7 +176,9 @@ function exampleOf(
   if (place === undefined) return { sentence, seed, command: commandFor(entry, seed) };
   const path = (name: string): string => fromHere(join(store, place, name));
   const isSimulated = entry.runtime === 'sim';
-  const hasRepro = isSimulated && entry.kind !== 'regression';
+  const command = commandFor(entry, seed);
+  const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
+  const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
   return {
     sentence,
     seed,
@@ -144,12 +186,13 @@ function exampleOf(
     report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
     ...(hasRepro && { repro: path(RUN_FILES.repro) }),
     shrunk: kept?.shrunk,
-    command: hasRepro ? `npx splitbrain replay ${quoted(path(RUN_FILES.repro))}` : commandFor(entry, seed),
+    command: hasRepro || command === undefined ? `npx splitbrain replay ${replay}` : command,
   };
 }
 
-/** The command that makes the entry's run with this seed again. */
-export function commandFor({ command, kind }: JournalEntry, seed: string): string | undefined {
+/** The command that makes the entry's run with this seed again. The neighbours of a regression have none. */
+export function commandFor({ command, kind, kept }: JournalEntry, seed: string): string | undefined {
+  if (kept !== undefined && seed !== kept.seed) return undefined;
   if (command === undefined || kind === 'regression') return command;
   if (!command.endsWith('--seeds')) return `${command} ${quoted(seed)}`;
   // `explore` takes only numbers for seeds.

@@ -44,7 +44,7 @@ export interface EntryVerdict {
 export interface Finding {
   readonly targetName: string;
   readonly variant?: string | undefined;
-  /** Checker and kind of problem. */
+  /** Checker, kind of problem, and for some kinds a message or a place in brackets. */
   readonly failure: string;
   /** Other kinds that the same runs have shown. */
   readonly also: readonly string[];

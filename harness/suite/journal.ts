@@ -16,6 +16,7 @@ import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
+import { shownShape } from '../store/shapes.ts';
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
 const VERSION = 1;
@@ -40,8 +41,11 @@ const entryShape = z.object({
   /** The checker that must catch the variant. */
   caughtBy: z.string().optional(),
   claims: texts,
-  /** Whether a pass needs a confirmed fault. */
+  /** What the runs must show together (run/checks/requirements.ts). Older journals have only `needsFault`. */
+  requires: texts.optional(),
   needsFault: z.boolean(),
+  /** For a regression: the seed of its replay, and the name of its failure, or its check if the file has no name. */
+  kept: z.object({ seed: z.string(), failure: z.string() }).optional(),
   /** How many runs this shard makes. Absent: as many as there is time for. */
   share: count.optional(),
   /** The command that repeats a run, without the seed at its end. For a regression, the whole command. */
@@ -83,6 +87,8 @@ const headerShape = z.object({
   known: z.array(
     z.object({ entries: z.array(count), failures: texts, reason: z.string(), expires: z.string() }),
   ),
+  /** Remarks on the configuration that change no verdict. */
+  warnings: texts.optional(),
   entries: z.array(entryShape),
 });
 
@@ -107,11 +113,12 @@ const runShape = z.object({
   covered: z.base64().optional(),
   /** The number of successful operations, by function. */
   succeeded: z.record(z.string(), count).optional(),
-  /** The kinds of the run's failures, the deciding one first. */
+  shown: shownShape.optional(),
+  /** The names of the run's failures, the deciding one first. */
   failures: texts.min(1).optional(),
   /** Why the run did not pass. */
   sentence: z.string().optional(),
-  /** Why the run of a regression does not show that its bug is mended, although it did not fail. */
+  /** Older journals have this in place of `shown`: why the run of a regression does not count. */
   unproven: z.string().optional(),
   /** `usage`: the target cannot be run as it is written. */
   trouble: z.enum(['harness', 'usage']).optional(),

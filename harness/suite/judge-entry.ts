@@ -1,15 +1,18 @@
 /**
  * The verdict on one entry, over all its runs in all shards. One violation or one failure of the harness makes it red.
  * Runs without a verdict count by the rule of `explore`, so one inconclusive run on a slow machine does not make it
- * red.
+ * red. Together, the runs must meet the entry's requirements.
  */
 import { type AssertionCount, unmet } from '../explore/coverage/tally.ts';
 import { UnjudgedRuns, areEnoughJudged } from '../explore/unjudged.ts';
-import { plural } from '../base/words.ts';
+import { capitalized, plural } from '../base/words.ts';
 import { type FailedRuns, commandFor, sumOf } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { namedWords } from './reach.ts';
+import { REGRESSION_REMEDY, regressionPreconditions } from '../explore/regression/regression.ts';
+import { ANY_FAULT, COMPLETE_RUN, Checklist, describeMissing } from '../run/checks/requirements.ts';
+import type { Shown } from '../store/results.ts';
 
 export interface EntryEvidence {
   readonly entry: JournalEntry;
@@ -19,6 +22,8 @@ export interface EntryEvidence {
   readonly noTime: number;
   /** Whether no shard is missing or cut off. */
   readonly isWhole: boolean;
+  /** False if only one shard of several is judged. */
+  readonly isAll: boolean;
   /** The entry's known failures that have expired. */
   readonly expired: Header['known'];
   /** The assertions of its program in the whole suite. Empty if only one shard of several is judged. */
@@ -63,13 +68,14 @@ function ofTest(evidence: EntryEvidence): Ruling {
       words: `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`,
     };
   }
-  const doubt = troubleIn(evidence) ?? doubtOf(evidence) ?? unmetIn(evidence);
+  const doubt = troubleIn(evidence) ?? doubtOf(evidence) ?? findMissing(evidence) ?? unmetIn(evidence);
   if (doubt !== undefined) return doubt;
   if (failures.length > 0) {
     const state = failures.some(({ status }) => status === 'old') ? 'old' : 'known';
     return { state, words: `${failedWords(failures, runs)} ${failures[0].note}` };
   }
-  if (entry.kind === 'regression') return { state: 'passed', words: 'The run no longer fails.' };
+  if (entry.kind === 'regression')
+    return { state: 'passed', words: `The bug did not show in ${plural(runs.length, 'run')}.` };
   const passed = runs.filter(({ valid }) => valid === true).length;
   const rest = passed === runs.length ? '' : `, and ${runs.length - passed} had no verdict`;
   return { state: 'passed', words: `${plural(passed, 'run')} passed${rest}.` };
@@ -83,7 +89,7 @@ function ofVariant(evidence: EntryEvidence): Ruling {
     return (
       trouble ?? { state: 'caught', words: `Caught within ${plural(runs.length, 'run')}: ${caught.failure}.` }
     );
-  const doubt = trouble ?? doubtOf(evidence);
+  const doubt = trouble ?? doubtOf(evidence) ?? findMissing(evidence);
   if (doubt !== undefined) return doubt;
   const by = entry.caughtBy === undefined ? '' : ` by ${entry.caughtBy}`;
   const missed = `Not caught${by} in ${plural(runs.length, 'run')}`;
@@ -128,13 +134,10 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
     const why = noTime > 0 ? 'There was no time for it. Raise the budget, or add shards.' : 'It did not run.';
     return { state, words: why };
   }
-  // A regression is a shrunk run, too short to earn a pass. One verdict of the check that had failed is enough.
+  // The runs of a regression are too short to earn a pass each. But any of them may be the one that shows its bug.
   if (entry.kind === 'regression') {
-    const struck = runs.filter(({ families }) => !entry.needsFault || families.length > 0);
-    if (struck.some(({ unproven }) => unproven === undefined)) return undefined;
-    const words =
-      struck.at(0)?.unproven ?? 'No run had a confirmed fault, so none shows that the bug is mended.';
-    return { state, words, command: entry.command };
+    const words = `There was no time for ${noTime} of its runs. Raise the budget, or add shards.`;
+    return noTime === 0 ? undefined : { state, words };
   }
   const tally = new UnjudgedRuns();
   for (const { seed, workload, valid, families, planned = families, sentence = '' } of runs)
@@ -143,18 +146,33 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
       { valid, unknown: sentence },
     );
   const { state: unjudged } = tally;
-  if (!areEnoughJudged(runs.length, unjudged)) {
-    const [{ reason, seeds }] = unjudged.reasons;
-    const part = unjudged.untested.at(0);
-    const words = part
-      ? `None of ${plural(part.runs, 'run')} with ${part.part} has a verdict.`
-      : `No verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
-    return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
-  }
-  if (!entry.needsFault || runs.some(({ valid, families }) => valid !== 'unknown' && families.length > 0))
-    return undefined;
-  return {
-    state,
-    words: "No run with a verdict had a confirmed fault. Give it more runs, or nemesis: 'none'.",
-  };
+  if (areEnoughJudged(runs.length, unjudged)) return undefined;
+  const [{ reason, seeds }] = unjudged.reasons;
+  const part = unjudged.untested.at(0);
+  const words = part
+    ? `None of ${plural(part.runs, 'run')} with ${part.part} has a verdict.`
+    : `No verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
+  return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
+}
+
+function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | undefined {
+  if (!isAll) return undefined;
+  const { requires, needsFault, kind } = entry;
+  const checklist = new Checklist(
+    requires ?? (needsFault ? [ANY_FAULT] : []),
+    kind === 'regression' && requires !== undefined ? regressionPreconditions(requires) : undefined,
+  );
+  for (const run of runs) checklist.add(run.shown ?? migrateShown(entry, run), run.seed);
+  const { missing } = checklist;
+  if (missing.length === 0) return undefined;
+  const more = `${noTime > 0 ? 'raise the budget' : 'give it more runs'}, or change its faults`;
+  const words = `${capitalized(describeMissing(missing, kind === 'regression' ? REGRESSION_REMEDY : more))}.`;
+  return { state: 'unknown', words, command: commandFor(entry, missing[0].seed ?? runs[0].seed) };
+}
+
+/** What a run in an older journal has shown. */
+function migrateShown({ kind }: JournalEntry, { valid, families, unproven }: RunLine): Shown {
+  if (unproven !== undefined) return { met: [], obstacles: { [COMPLETE_RUN]: unproven } };
+  const isComplete = kind === 'regression' || valid !== 'unknown';
+  return { met: [...(isComplete ? [COMPLETE_RUN] : []), ...(families.length > 0 ? [ANY_FAULT] : [])] };
 }

@@ -12,6 +12,7 @@ import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './g
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
 import { assertionsOf, unreachedNotes } from './reach.ts';
+import { matchesFailure } from '../history/failure-name.ts';
 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
 
@@ -52,7 +53,7 @@ function judgeOwn(
   const runsOf = Map.groupBy(runs, ({ entry }) => entry);
   const expired = header.known.filter(({ expires }) => expires < header.started.slice(0, 10));
   const isWhole = whole.length === (shard === undefined ? header.shard.count : 1);
-  // A single shard has too few runs to say that a failure is gone, or that a state is never reached.
+  // A single shard has too few runs to say that a failure is gone, or that a requirement is never met.
   const isAll = shard === undefined || header.shard.count === 1;
   const assertions = isAll ? assertionsOf(header, runs) : [];
   const entries = header.entries.flatMap((entry, place) =>
@@ -64,6 +65,7 @@ function judgeOwn(
           failures: groups.filter((group) => group.entry === place),
           noTime: sumOf(whole.map(({ end }) => end?.left.at(place) ?? 0)),
           isWhole,
+          isAll,
           expired: expired.filter((known) => known.entries.includes(place)),
           assertions: assertions.at(place) ?? [],
         }),
@@ -73,7 +75,12 @@ function judgeOwn(
   return {
     entries,
     findings: findingsOf(header, groups, lines, store),
-    notes: [...(header.leftOut === 0 ? [] : [leftOut]), ...gone, ...unreachedNotes(header, assertions)],
+    notes: [
+      ...(header.warnings ?? []),
+      ...(header.leftOut === 0 ? [] : [leftOut]),
+      ...gone,
+      ...unreachedNotes(header, assertions),
+    ],
   };
 }
 
@@ -85,7 +92,9 @@ function goneFailures(
   return known.flatMap(({ entries, failures }) => {
     const own = groups.filter(({ entry }) => entries.includes(entry)).flatMap(({ runs }) => runs);
     const runs = sumOf(entries.map((entry) => runsOf.get(entry)?.length ?? 0));
-    const gone = failures.filter((kind) => runs > 0 && !own.some((run) => run.failures?.includes(kind)));
+    const gone = failures.filter(
+      (kind) => runs > 0 && !own.some((run) => run.failures?.some((name) => matchesFailure(kind, name))),
+    );
     return gone.map(
       (kind) =>
         `The known failure "${kind}" of ${all[entries[0]].targetName} did not show in ${plural(runs, 'run')}. ` +

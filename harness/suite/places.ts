@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import type { CodePlace } from '../history/code-place.ts';
-import { kindOf } from '../history/problem-kind.ts';
+import { failureName, matchesFailure } from '../history/failure-name.ts';
 import { readResults } from '../store/shapes.ts';
 import type { Finding, Gate } from './gate.ts';
 
@@ -17,8 +17,11 @@ function placeOf({ directory, failure, status }: Finding, store: string): CodePl
   if (directory === undefined || status === 'caught') return undefined;
   try {
     const alike = readResults(join(store, directory)).checks.flatMap(({ checker, problems }) =>
-      // A run that ended its process has only the name of its check as failure.
-      problems.filter((problem) => failure === checker || failure === `${checker}: ${kindOf(problem)}`),
+      // A run that ended its process has no kind in the name of its failure.
+      problems.filter(
+        (problem) =>
+          matchesFailure(checker, failure) || matchesFailure(failure, failureName(checker, problem)),
+      ),
     );
     return alike.at(0)?.place;
   } catch (error) {

@@ -1,7 +1,7 @@
 /**
- * The order of a shard's runs. The most important come first, because the budget may end at any time: regressions, then
- * one run of every entry, then the variants that are not caught yet, and then an equal share of every entry. The seed
- * breaks ties.
+ * The order of a shard's runs. The most important come first, because the budget may end at any time: the replays of
+ * regressions, one run of every entry, the neighbours of regressions, the variants that are not caught yet, and then an
+ * equal share of every entry. The seed breaks ties.
  */
 import { fnv1a } from '../base/fnv.ts';
 import type { EntryKind } from './journal.ts';
@@ -78,7 +78,6 @@ function neededMs({ kind, begun, ended, spentMs, runMs }: Progress): number {
 }
 
 function rankOf({ kind, begun, share }: Progress): number {
-  if (kind === 'regression') return 0;
-  if (begun === 0) return 1;
-  return (kind === 'caught' ? 2 : 3) + begun / share.count;
+  if (begun === 0) return kind === 'regression' ? 0 : 1;
+  return { regression: 2, caught: 3, test: 4 }[kind] + begun / share.count;
 }

@@ -154,6 +154,8 @@ class Rules {
 
   /** Matches if the culprit lacks an element that an earlier call had added or seen. */
   missingElement(): Finding | undefined {
+    // A counter has `add` too, but no elements.
+    if (typeof this.#machine.initialValue === 'number') return undefined;
     const { culprit, core } = this.#evidence;
     const all = this.#all();
     const onlyGrows = all.every((call) => this.#isPure(call) || this.#steps(call, ADDS).length > 0);

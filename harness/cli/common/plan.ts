@@ -18,6 +18,7 @@ import { quoted } from '../../base/shell.ts';
 import { parseDuration } from '../../base/time.ts';
 import { version } from '../../base/version.ts';
 import { concurrencyOf, duration, wholeNumber } from './options.ts';
+import { type Requirement, exactFault, requiredFaults } from '../../run/checks/requirements.ts';
 
 export const USUAL_NEMESIS = 'partition,kill,pause';
 
@@ -179,6 +180,7 @@ export async function prepare(reference: string, options: TestOptions): Promise<
       ...(await settingsOf(runtime, options)),
       workload: workload.name,
       nemesis: asked.text,
+      ...(asked.requires && { requires: asked.requires }),
       ...(options.schedule === undefined ? {} : { scheduleFile: options.schedule }),
       intervalMs: options.schedule === undefined ? duration('--interval', options.interval) : 0,
       nodes,
@@ -207,6 +209,8 @@ interface AskedFaults {
   readonly nemesis: readonly NemesisPart[];
   readonly faults?: readonly GivenFault[];
   readonly text: string;
+  /** Absent if the faults are defaults. */
+  readonly requires: readonly Requirement[] | undefined;
 }
 
 async function faultsOf(
@@ -224,12 +228,13 @@ async function faultsOf(
     const nemesis = parseNemesis(text, environment);
     const intervalMs = duration('--interval', options.interval);
     requireDrawable(nemesis, { limitMs, intervalMs });
-    return { nemesis, text };
+    return { nemesis, text, requires: options.nemesis === undefined ? undefined : requiredFaults(text) };
   }
   const { partsOf, readSchedule } = await import('../../run/faults/schedule-file.ts');
   const faults = readSchedule(schedule, { ...environment, timeLimitMs: limitMs });
   const nemesis = partsOf(faults, environment.families);
-  return { nemesis, faults, text: nemesis.map(({ family }) => family.name).join(',') || 'none' };
+  const requires = [...new Set(faults.map(exactFault))];
+  return { nemesis, faults, requires, text: nemesis.map(({ family }) => family.name).join(',') || 'none' };
 }
 
 /** The nodes that may join later: the given number, or as many as the faults need. */
@@ -260,8 +265,10 @@ export function commandOf(plan: Prepared['plan'], options: TestOptions, seed: st
     plan.runtime,
     '--workload',
     quoted(plan.workload),
+    // Default faults are left out, because naming a fault makes a pass depend on it.
+    ...(options.nemesis === undefined ? [] : ['--nemesis', quoted(plan.nemesis)]),
     ...(options.schedule === undefined
-      ? ['--nemesis', quoted(plan.nemesis), '--interval', options.interval]
+      ? ['--interval', options.interval]
       : ['--schedule', quoted(options.schedule)]),
     '--nodes',
     String(plan.nodes.length),

@@ -99,6 +99,8 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
     standardModule: STANDARD_CHECKERS,
     history,
     logs: withErrorsExplained(logs, faults, problems),
+    faults,
+    known: plan.known,
     startedMs: run.results.startedMs,
     watched: run.results.watched,
     gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],

@@ -13,6 +13,7 @@ import { prepare } from '../common/plan.ts';
 import { runPrepared } from '../test.ts';
 import { type Flags, addFlags, givenIn, repeatOf, withDashesMended } from './flags.ts';
 import type { Translation } from './translate.ts';
+import { requiredFaults } from '../../run/checks/requirements.ts';
 
 const EXAMPLES = `
 Examples:
@@ -65,8 +66,13 @@ async function runTests(command: Command, words: string[]): Promise<number> {
     if (reason !== undefined) note(`--${option.name()}: ${reason}`);
   }
   const prepared = await prepare(writeTarget(translation), options);
+  const requires = requiredFaults(translation.namedFaults);
   return runPrepared(
-    { ...prepared, plan: { ...prepared.plan, rate }, command: (seed) => repeatOf(command, args, seed) },
+    {
+      ...prepared,
+      plan: { ...prepared.plan, rate, requires },
+      command: (seed) => repeatOf(command, args, seed),
+    },
     // The plan was made without this option, so it ends the series at a failure, and each run goes on to its end.
     { ...options, failFast: true },
   );

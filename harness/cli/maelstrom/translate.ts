@@ -17,6 +17,8 @@ import type { TestOptions } from '../common/plan.ts';
 import { type Flags, WORKLOADS } from './flags.ts';
 
 export interface Translation {
+  /** The faults without the kinds that the translation adds, which need not all occur. */
+  readonly namedFaults: string;
   readonly name: string;
   /** The text of the target's module. */
   readonly module: string;
@@ -76,6 +78,9 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
       json,
       ...(seed !== undefined && { seed }),
     },
+    namedFaults: listOf(flags.nemesis ?? '').includes('partition')
+      ? nemesis.replace(/partition:[^,]*/, 'partition')
+      : nemesis,
     idle: idleOf(flags, { latencyMs, nemesis, nodes: nodes.length }),
   };
 }

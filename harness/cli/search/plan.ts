@@ -14,6 +14,7 @@ import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { concurrencyOf, duration, outDirectory, wholeNumber } from '../common/options.ts';
 import { nodesOf, requireVariant, progressLimitOf } from '../common/plan.ts';
+import { type Requirement, requiredFaults, underFault } from '../../run/checks/requirements.ts';
 
 export interface ExploreOptions {
   /** Absent: the simulator. */
@@ -54,6 +55,7 @@ export interface PreparedExploration {
   readonly budgetMs?: number;
   readonly jobs: number;
   readonly shrinking: ShrinkTimes;
+  readonly requirements: readonly Requirement[];
   /** The names of the `sometimes` that a pass needs. */
   readonly required?: string[];
   readonly coverage?: { readonly program: ScannedProgram; readonly file: string };
@@ -122,10 +124,12 @@ export async function prepareExploration(
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
   outDirectory(options.out);
   const jobs = options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1);
+  const space = await spaceOf(target, testbed, options, runtime);
   return {
     testbed,
     ...(runtime && { runtime }),
-    space: await spaceOf(target, testbed, options, runtime),
+    space,
+    requirements: searchRequirements(space, options.nemesis),
     firstSeed: first,
     ...(count === undefined ? {} : { runs: count }),
     ...(budgetMs === undefined ? {} : { budgetMs }),
@@ -136,6 +140,16 @@ export async function prepareExploration(
         : { eachMs: Infinity, allMs: budgetMs ?? duration('--budget', usual) },
     ...(await reachOf(testbed, options)),
   };
+}
+
+/** A search on real clusters has so few runs that it must also show each workload. */
+export function searchRequirements(
+  { parts, rareParts = [], workloads, real }: SearchSpace,
+  nemesis: string | undefined,
+): Requirement[] {
+  const faults = parts.length + rareParts.length === 0 ? [] : requiredFaults(nemesis);
+  const each = real === undefined ? [] : workloads.map((name) => `workload ${name}`);
+  return [...faults, ...(faults.length === 0 ? each : each.map(underFault))];
 }
 
 async function reachOf(

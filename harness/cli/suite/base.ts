@@ -7,12 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
+import { fatalName } from '../../history/failure-name.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { isPath } from '../../run/load-target.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { type FailedRuns, groupFailures } from '../../suite/findings.ts';
+import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalWriter, RunLine } from '../../suite/journal.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
@@ -43,10 +44,11 @@ export async function tryOnBase(
   { jobs, watch }: { readonly jobs: number; readonly watch: Watch },
 ): Promise<void> {
   const runs = journal.lines.filter((line) => line.line === 'run');
-  // A failing regression always blocks, so it is not tried on the base.
-  const groups = groupFailures(header, runs, []).filter(
-    ({ blocks, entry }) => blocks && entries[entry].kind === 'test',
-  );
+  // The failure that a regression guards against always blocks. Its simulated neighbours may also find an older one.
+  const groups = groupFailures(header, runs, []).filter(({ blocks, entry, failure }) => {
+    const { about } = entries[entry];
+    return blocks && (about.kind === 'test' || (about.runtime === 'sim' && !isKept(about, failure)));
+  });
   const { signal } = watch;
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-base-')));
   let prepared: Promise<InBase> | undefined;
@@ -102,7 +104,12 @@ async function tryRun(
 ): Promise<string[]> {
   const { inBase, scratch, signal } = trying;
   // If splitbrain is among the project's own files, the base must run its own copy.
-  const there = { store: join(scratch, 'store'), signal, launcher: inBase(LAUNCHER) ?? LAUNCHER };
+  const there = {
+    store: join(scratch, 'store'),
+    known: entry.known,
+    signal,
+    launcher: inBase(LAUNCHER) ?? LAUNCHER,
+  };
   const cwd = inBase('.');
   if (cwd === undefined) throw new HarnessError('the base lacks the working directory');
   const seen: string[] = [];
@@ -110,7 +117,9 @@ async function tryRun(
     signal.throwIfAborted();
     const { run: made, code, error } = await launch(words, { ...there, cwd });
     if (made === undefined && code !== EXIT.invalid) throw new HarnessError(error);
-    seen.push(...(made === undefined ? [RUN_AWAY] : (symptomsOf(made.results)?.kinds ?? [])));
+    seen.push(
+      ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
+    );
     if (seen.includes(failure)) break;
   }
   return seen;

@@ -1,5 +1,5 @@
 /**
- * Turns an entry or a regression into runs. An entry is checked by the code that checks `splitbrain test`, and its runs
+ * Turns an entry into runs. An entry is checked by the code that checks `splitbrain test`, and its runs
  * are those that `test` or `explore` would make with the same options and seed.
  */
 import { createHash } from 'node:crypto';
@@ -7,19 +7,17 @@ import { relative, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { programOf, requiredOf, scanProgram, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
-import { readEarlier } from '../../explore/replay.ts';
 import { type Scenario, scenarioOf } from '../../run/repro/scenario.ts';
 import { drawScenario } from '../../explore/swarm.ts';
-import { findTestbed, testbedFor } from '../../api/testbed.ts';
+import { findTestbed } from '../../api/testbed.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { isPath } from '../../run/load-target.ts';
-import { familiesIn } from '../../run/faults/nemesis-spec.ts';
+import { ANY_FAULT, type Requirement, metByPlan, runRequirements } from '../../run/checks/requirements.ts';
 import { scheduleFor } from '../../run/faults/schedule.ts';
-import { quoted } from '../../base/shell.ts';
 import type { Entry } from '../../suite/entries.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
-import { spaceOf } from '../search/plan.ts';
+import { searchRequirements, spaceOf } from '../search/plan.ts';
 import { commandOf as searchCommandOf } from '../search/words.ts';
 import { duration, seedAfter } from '../common/options.ts';
 import {
@@ -30,7 +28,6 @@ import {
   prepare,
   requireSimulator,
 } from '../common/plan.ts';
-import { runtimeFor } from '../common/registry.ts';
 import { testCommand } from '../test.ts';
 
 export interface PlannedEntry {
@@ -41,12 +38,12 @@ export interface PlannedEntry {
   readonly seedOf: (run: number) => string;
   /** Estimated real time of one run. */
   readonly runMs: number;
-  /** Present for simulated runs. Other runs start the command in `words`. */
+  /** Present for simulated runs and for regressions. Other runs start the command in `words`. */
   readonly scenarioOf?: (seed: string) => Scenario;
   readonly extras?: Extras;
-  /** Only for a regression: the check that had failed. */
-  readonly failedCheck?: string | undefined;
   readonly words: (seed: string) => string[];
+  /** As in the plan of a test. */
+  readonly known?: readonly string[] | undefined;
   readonly isSearched?: boolean;
   readonly failFast?: boolean;
   readonly shrinkMs?: number | undefined;
@@ -60,10 +57,9 @@ const SHRINK = '20s';
 /** Rough estimates: simulated milliseconds per real one, and the time to start and check a real cluster. */
 const SIM_SPEED = 40;
 const CLUSTER_MS = 10_000;
-/** Runs of a regression on a real runtime, where a failure does not show every time. */
-const REAL_REGRESSION_RUNS = 3;
 const SEEDS_MAX = 1_000_000_000;
-const FAULTLESS_SEEDS_MAX = 100;
+/** How many first seeds are tried, how many runs from each are looked at, and how many should plan each fault. */
+const SEED_CHOICE = { tried: 200, runs: 20, planning: 2 };
 
 /** Rewrites a target's path from the configuration's directory to the working directory. */
 export function targetHere(home: string, target: string): string {
@@ -81,20 +77,22 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
   const { plan } = prepared;
   const isSimulated = plan.runtime === 'sim';
   const isSearched = isSimulated && (entry.search ?? FIXING.every((field) => entry[field] === undefined));
-  const { command, timeLimitMs, ...runs } = isSearched
+  const { command, timeLimitMs, requirements, ...runs } = isSearched
     ? await searched(prepared, testbed, given)
     : tested(prepared, options);
   const { shrink = true } = entry;
   const { counted, ...reach } = await reachOf(entry, testbed);
   const first =
-    entry.seed === undefined ? firstSeed(suiteSeed, entry.name, runs.scenarioOf) : String(entry.seed);
+    entry.seed === undefined
+      ? firstSeed(suiteSeed, entry, requirements, runs.scenarioOf)
+      : String(entry.seed);
   return {
     about: {
       ...aboutOf(target, testbed, entry.variant),
       name: entry.name,
       kind: entry.expect === 'caught' ? 'caught' : 'test',
       runtime: plan.runtime,
-      needsFault: isSearched ? entry.nemesis !== 'none' : familiesIn(plan.nemesis).length > 0,
+      ...requiring(requirements),
       command,
       ...reach,
     },
@@ -102,7 +100,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     ...runs,
     runs: entry.runs,
     seedOf: (run) => seedAfter(first, run),
-    runMs: isSimulated ? timeLimitMs / SIM_SPEED : timeLimitMs + CLUSTER_MS,
+    runMs: estimateRunMs(plan.runtime, timeLimitMs),
     extras: {
       verifyDeterminism: entry.verifyDeterminism === true,
       ...(counted && { counted }),
@@ -113,6 +111,16 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     failFast: entry.failFast === true,
     shrinkMs: shrink === false ? undefined : duration('--shrink', shrink === true ? SHRINK : shrink),
   };
+}
+
+export function estimateRunMs(runtime: string, timeLimitMs: number): number {
+  return runtime === 'sim' ? timeLimitMs / SIM_SPEED : timeLimitMs + CLUSTER_MS;
+}
+
+export function requiring(
+  requirements: readonly Requirement[],
+): Pick<JournalEntry, 'requires' | 'needsFault'> {
+  return { requires: [...requirements], needsFault: requirements.some((one) => one.startsWith(ANY_FAULT)) };
 }
 
 /** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
@@ -175,11 +183,17 @@ function requireFitting(entry: Entry, prepared: Prepared): void {
     throw new UsageError('--schedule: has all faults; leave out nemesis and interval');
 }
 
-type Runs = Pick<PlannedEntry, 'scenarioOf'> & Pick<JournalEntry, 'command'> & Pick<Scenario, 'timeLimitMs'>;
+type Runs = Pick<PlannedEntry, 'scenarioOf'> &
+  Pick<JournalEntry, 'command'> &
+  Pick<Scenario, 'timeLimitMs'> & { readonly requirements: readonly Requirement[] };
 
 function tested(prepared: Prepared, options: TestOptions): Runs {
   const { plan } = prepared;
-  const runs = { command: commandOf(plan, options, '0').replace(/ 0$/, ''), timeLimitMs: plan.timeLimitMs };
+  const runs = {
+    command: commandOf(plan, options, '0').replace(/ 0$/, ''),
+    timeLimitMs: plan.timeLimitMs,
+    requirements: runRequirements(plan),
+  };
   if (plan.runtime !== 'sim') return runs;
   const scenarioWith = (seed: string): Scenario =>
     scenarioOf(
@@ -207,15 +221,46 @@ async function searched({ plan }: Prepared, testbed: Testbed, given: Partial<Tes
     }),
     command: isPlain ? `${searchCommandOf(space.target, options, {})} --seeds` : undefined,
     timeLimitMs: space.timeLimitMs,
+    requirements: searchRequirements(space, given.nemesis),
   };
 }
 
-/** Picks a first seed whose run has faults. Some seeds draw none, and the first run may be the entry's only one. */
-function firstSeed(suiteSeed: string, name: string, draw: PlannedEntry['scenarioOf']): string {
+/**
+ * Picks a first seed from which on the runs plan every required fault. A run of a search leaves out many faults, so an
+ * entry with few runs would otherwise lack one by chance.
+ */
+function firstSeed(
+  suiteSeed: string,
+  { name, runs }: Entry,
+  requirements: readonly Requirement[],
+  draw: PlannedEntry['scenarioOf'],
+): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
-  for (let seed = first; draw !== undefined && seed < first + FAULTLESS_SEEDS_MAX; seed++)
-    if (draw(String(seed)).faults.length > 0) return String(seed);
-  return String(first);
+  if (draw === undefined || requirements.length === 0) return String(first);
+  const width = Math.min(runs, SEED_CHOICE.runs);
+  const planned: Set<Requirement>[] = [];
+  const plannedAt = (offset: number): Set<Requirement> =>
+    (planned[offset] ??= plannedFaults(draw(String(first + offset))));
+  const named = requirements.filter((one) => one !== ANY_FAULT);
+  let best = { offset: 0, shortfall: Infinity };
+  for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
+    // The budget may allow only the first run.
+    if (plannedAt(offset).size === 0) continue;
+    let shortfall = 0;
+    for (const fault of named) {
+      let wanted = Math.min(width, SEED_CHOICE.planning);
+      for (let run = 0; run < width && wanted > 0; run++) if (plannedAt(offset + run).has(fault)) wanted--;
+      // A fault that no run plans outweighs all that are planned only once.
+      shortfall += wanted > 1 ? named.length + 1 : wanted;
+    }
+    if (shortfall < best.shortfall) best = { offset, shortfall };
+  }
+  return String(first + best.offset);
+}
+
+/** The requirements that a run meets if all of its faults occur. */
+export function plannedFaults({ faults }: Scenario): Set<Requirement> {
+  return new Set(faults.flatMap(({ plan }) => metByPlan(plan)));
 }
 
 export function aboutOf(
@@ -229,30 +274,5 @@ export function aboutOf(
     variant,
     caughtBy: target.variants?.[variant ?? '']?.caughtBy,
     claims: target.claims.map(({ property }) => property),
-  };
-}
-
-/** Throws a UsageError that names the file if it is no repro, or if its target has changed. */
-export async function planRegression(file: string, name: string): Promise<PlannedEntry> {
-  const earlier = await readEarlier(file);
-  const { scenario } = earlier;
-  const testbed = await testbedFor(earlier);
-  const { name: runtime } = await runtimeFor(testbed.target, testbed.modules.targetModule, {
-    runtime: earlier.runtime ?? (testbed.target.system === undefined ? 'sim' : undefined),
-    variant: scenario.variant,
-  });
-  const words = ['replay', relative('', file), ...(runtime === 'sim' ? [] : ['--runtime', runtime])];
-  const command = `npx splitbrain ${words.map(quoted).join(' ')}`;
-  const about = aboutOf(scenario.target, testbed, scenario.variant);
-  const needsFault = runtime !== 'sim' && scenario.faults.length > 0;
-  return {
-    about: { ...about, name, kind: 'regression', runtime, needsFault, command },
-    testbed,
-    failedCheck: earlier.failure?.kind,
-    seedOf: () => scenario.seed,
-    words: () => [...words, '--times=1'],
-    ...(runtime === 'sim'
-      ? { runs: 1, runMs: scenario.timeLimitMs / SIM_SPEED + 1, scenarioOf: () => scenario }
-      : { runs: REAL_REGRESSION_RUNS, runMs: scenario.timeLimitMs + CLUSTER_MS, failFast: true }),
   };
 }

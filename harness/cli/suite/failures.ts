@@ -44,7 +44,8 @@ export async function keepFirstFailures(
     const isShrunk =
       shrinkMs !== undefined && !isKnown(first) && !shrunk.has(bug) && shrunk.size < SHRUNK_MAX;
     if (isShrunk) shrunk.add(bug);
-    const command = commandFor(about, scenario.seed);
+    // The entry's command does not know the known failures, so its run would stop at one.
+    const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
     const keeper = {
       testbed,
       evaluator: evaluatorOf(testbed),

@@ -6,7 +6,7 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { testbedFor } from '../../api/testbed.ts';
 import { type Earlier, readEarlier } from '../../explore/replay.ts';
 import { type Repro, reproFor, reproText } from '../../run/repro/repro.ts';
-import { reproOf, shrink } from '../../explore/shrink/shrink.ts';
+import { failsAlike, reproOf, shrink } from '../../explore/shrink/shrink.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/run-file.ts';
@@ -17,6 +17,8 @@ import { type Watch, interruptibly, showing } from '../common/cluster-steps.ts';
 import { duration } from '../common/options.ts';
 import { terminalObserver } from '../common/terminal.ts';
 import { digestOf, regressionsOf } from './plan.ts';
+import { regressionRequirements } from '../../explore/regression/regression.ts';
+import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 
 export interface KeepOptions {
   readonly config?: string;
@@ -66,20 +68,35 @@ async function smallestOf(earlier: Earlier, testbed: Testbed, budgetMs: number, 
   const given: Kept = repro?.shrunk
     ? repro
     : { scenario, failure, ...(runtime === 'sim' ? {} : { runtime }) };
-  // The few seconds that `test` takes for shrinking are often too few to finish.
-  if (given.shrunk?.finished === true || given.runtime !== undefined || testbed.target.system !== undefined)
-    return given;
+  const symptoms = earlier.results && symptomsOf(earlier.results);
+  // The stored results tell what happened only in the run as it was before shrinking.
+  const shown = given.shrunk === undefined ? earlier.results?.shown : undefined;
+  const asRecorded = noteEvidence(given, { symptoms, shown });
+  if (given.runtime !== undefined || testbed.target.system !== undefined) return asRecorded;
   const evaluator = poolEvaluator(testbed.modules);
   try {
-    // The bug may already be fixed. Then there is nothing to shrink, and the scenario is kept as it is.
-    if ((await evaluator.evaluate(given.scenario)).failure?.kind !== failure.kind) return given;
+    const outcome = await evaluator.evaluate(given.scenario);
+    // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.
+    if (!failsAlike(outcome, { failure, ...(symptoms && { symptoms }) })) return asRecorded;
+    // The few seconds that `test` takes for shrinking are often too few to finish.
+    if (given.shrunk?.finished === true) return noteEvidence(given, outcome);
     const phase = `shrinking it for ${formatDuration(budgetMs)} at most`;
     const options = { testbed, budgetMs, signal: watch.signal };
-    return reproOf(
-      await showing(phase, watch, () => shrink(given.scenario, failure, evaluator, options)),
-      failure,
-    );
+    const shrunk = await showing(phase, watch, () => shrink(given.scenario, failure, evaluator, options));
+    return noteEvidence(reproOf(shrunk, failure), shrunk.outcome);
   } finally {
     await evaluator.close();
   }
+}
+
+/** Notes which failure the regression guards against, and which of its faults and operations took effect. */
+function noteEvidence(
+  repro: Kept,
+  { symptoms, shown }: { readonly symptoms?: Symptoms | undefined; readonly shown?: Shown | undefined },
+): Kept {
+  if (symptoms === undefined) return repro;
+  const kept = { failure: symptoms.names[0] };
+  if (shown === undefined) return { ...repro, kept };
+  const met = regressionRequirements({ scenario: repro.scenario, kept: { ...kept, met: shown.met } });
+  return { ...repro, kept: { ...kept, met } };
 }

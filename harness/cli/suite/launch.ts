@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { EXIT } from '../../base/errors.ts';
 import type { AssertionsReached } from '../../explore/coverage/tally.ts';
 import type { RunResults, TestPlan } from '../../store/results.ts';
+import { suiteRunEnvironment } from '../common/suite-run.ts';
 
 /** The launcher is not compiled, so the build in dist/ finds it among the sources. */
 export const LAUNCHER = ['../splitbrain.js', '../../../../harness/cli/splitbrain.js']
@@ -34,6 +35,7 @@ export interface Launched {
 
 export interface Launching {
   readonly store: string;
+  readonly known?: TestPlan['known'] | undefined;
   /** Interrupts the command, which then removes its cluster. */
   readonly signal: AbortSignal;
   readonly cwd?: string;
@@ -46,7 +48,7 @@ export async function launch(words: readonly string[], launching: Launching): Pr
   const child = spawn(process.execPath, [launcher, ...words, '--json', `--out=${store}`], {
     cwd,
     // A suite shrinks within a budget of its own. The launcher of a base may be too old for the option.
-    env: { ...process.env, SPLITBRAIN_NO_SHRINK: '1' },
+    env: { ...process.env, ...suiteRunEnvironment(launching.known), SPLITBRAIN_NO_SHRINK: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const interrupt = (): void => void child.kill('SIGINT');

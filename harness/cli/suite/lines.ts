@@ -1,8 +1,9 @@
 /** Turns the outcome of a run into a line of the journal, for simulated runs and for launched commands. */
 import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
-import { type Outcome, openChecks } from '../../explore/evaluate/evaluate.ts';
-import { whyUnproven } from '../../explore/mended.ts';
+import type { Outcome } from '../../explore/evaluate/evaluate.ts';
+import { fatalName } from '../../history/failure-name.ts';
+import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
@@ -18,10 +19,9 @@ export function inStore(store: string, directory: string): string {
 }
 
 export function simulatedFacts(
-  { claims }: JournalEntry,
+  { claims, requires = [] }: JournalEntry,
   scenario: Scenario,
   outcome: Outcome,
-  failedCheck?: string,
 ): RunFacts {
   const { valid, failure, symptoms, unknown, confirmed = [], tested, asserted, covered } = outcome;
   return {
@@ -33,21 +33,20 @@ export function simulatedFacts(
     tested: tested?.map((claim) => claims.indexOf(claim)),
     asserted,
     covered,
-    failures: failure && [...(symptoms?.kinds ?? [failure.kind])],
+    failures: failure && [...(symptoms?.names ?? [fatalName(failure.kind, failure.summary)])],
     sentence: (symptoms?.sentence ?? failure?.summary ?? (unknown && withMoreTime(unknown, 'suite')))?.slice(
       0,
       SENTENCE_MAX,
     ),
-    unproven: unprovenIn(outcome, failedCheck),
+    shown: keepRelevant(outcome.shown ?? { met: [] }, requires),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
   };
 }
 
 export function launchedFacts(
-  { claims }: JournalEntry,
+  { claims, requires = [] }: JournalEntry,
   { run, code, error }: Launched,
   store: string,
-  failedCheck?: string,
 ): RunFacts {
   if (run === undefined) return troubleFacts(code === EXIT.usage ? 'usage' : 'harness', error);
   const { directory, plan, results, asserted } = run;
@@ -65,19 +64,15 @@ export function launchedFacts(
     succeeded: successesIn(results.counts),
     tested: valid === true ? promised(results, true).map((claim) => claims.indexOf(claim)) : undefined,
     asserted,
-    failures: symptoms && [...symptoms.kinds],
+    failures: symptoms && [...symptoms.names],
     sentence:
       valid === true && problem === undefined
         ? undefined
         : (symptoms?.sentence ?? doubt).slice(0, SENTENCE_MAX),
-    unproven: unprovenIn({ valid, unknown: doubt, ...openChecks(results) }, failedCheck),
+    shown: keepRelevant(results.shown ?? { met: [] }, requires),
     trouble: problem && 'harness',
     directory: inStore(store, directory),
   };
-}
-
-function unprovenIn(run: Parameters<typeof whyUnproven>[0], failedCheck?: string): string | undefined {
-  return failedCheck && whyUnproven(run, failedCheck)?.replaceAll('\n', ' ');
 }
 
 function successesIn(counts: Outcome['counts'] = {}): Record<string, number> {

@@ -4,7 +4,7 @@
  */
 import { createHash, randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isPath } from '../../run/load-target.ts';
@@ -19,7 +19,8 @@ import type { Queued } from '../../suite/queue.ts';
 import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
 import { duration } from '../common/options.ts';
-import { type PlannedEntry, planEntry, planRegression, targetHere } from './entry.ts';
+import { type PlannedEntry, planEntry, plannedFaults, requiring, targetHere } from './entry.ts';
+import { findRegressions, planRegression } from './regressions.ts';
 
 export interface SuiteSource {
   readonly config: SuiteConfig;
@@ -40,6 +41,8 @@ export interface Selection {
   readonly seed?: string | undefined;
   readonly budget?: string | undefined;
   readonly durations?: string | undefined;
+  /** Whether failures will be tried on a base commit. */
+  readonly hasBase?: boolean;
 }
 
 export interface SuitePlan {
@@ -102,8 +105,9 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     isExclusive: isExclusive(entry),
   }));
   const rules = { oldFailures: settings.oldFailures ?? 'block', known: knownOf(source, entries) };
+  const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
   return {
-    entries,
+    entries: entries.map((entry, place) => withKnown(entry, place, rules.known, mayBeOld)),
     header: {
       shard,
       plan: digestOf([
@@ -120,21 +124,49 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
       budgetMs,
       leftOut: candidates.length - chosen.length,
       ...rules,
+      warnings: warnOfMissingFolder(source),
       entries: entries.map(({ about, share }) => ({ ...about, share: share.count })),
     },
   };
 }
 
+/** Lets the entry's runs go on past a failure that the gate may excuse, so that the other checks see a whole run. */
+function withKnown<Planned extends PlannedEntry>(
+  entry: Planned,
+  place: number,
+  all: ShardPlan['known'],
+  mayBeOld: boolean,
+): Planned {
+  const { about, scenarioOf } = entry;
+  const known = all.filter(({ entries }) => entries.includes(place)).flatMap(({ failures }) => failures);
+  if (about.kind === 'caught' || (known.length === 0 && !mayBeOld)) return entry;
+  return {
+    ...entry,
+    known,
+    ...(scenarioOf && { scenarioOf: (seed: string) => ({ ...scenarioOf(seed), known }) }),
+  };
+}
+
 function regressionsIn(source: SuiteSource): Candidate[] {
   const directory = regressionsOf(source);
-  const names = source.file === undefined ? [] : filesIn(directory).map(({ name }) => name);
-  return names
-    .filter((name) => /^[^.].*\.json$/i.test(name))
-    .sort()
-    .map((base) => {
-      const [file, name] = [join(directory, base), `regression ${base}`];
-      return { name, content: [name, contentOf(file)], plan: () => planRegression(file, name) };
-    });
+  return (source.file === undefined ? [] : findRegressions(directory)).map((path) => {
+    const file = join(directory, path);
+    const name = `regression ${path}`;
+    return { name, content: [name, contentOf(file)], plan: () => planRegression(file, name) };
+  });
+}
+
+/** A missing folder is not an error, because git keeps no empty one. */
+function warnOfMissingFolder(source: SuiteSource): string[] | undefined {
+  const directory = regressionsOf(source);
+  if (source.file === undefined || existsSync(directory)) return undefined;
+  let missing = directory;
+  while (!existsSync(dirname(missing))) missing = dirname(missing);
+  const folders = filesIn(dirname(missing)).flatMap((entry) => (entry.isDirectory() ? entry.name : []));
+  const hint = didYouMean(basename(missing), folders);
+  if (source.config.regressions === undefined && hint === '') return undefined;
+  const where = source.place(['regressions']);
+  return [`${where}: the folder ${fromHere(directory)} does not exist${hint}, so no regression was run.`];
 }
 
 function testsIn({ config, home, place }: SuiteSource, profile: string, { scale }: Profile): Candidate[] {
@@ -184,10 +216,15 @@ async function choose(
     const entry = await plan(seed);
     if (runtime !== undefined && entry.about.runtime !== runtime) continue;
     const seeds = entry.about.kind === 'test' ? (only?.get(name) ?? []) : [];
+    // A repetition of some seeds can show only the faults of those seeds.
+    const planned = seeds.map((one) => entry.scenarioOf && plannedFaults(entry.scenarioOf(one)));
+    const requires = entry.about.requires?.filter((one) =>
+      planned.some((faults) => faults?.has(one) !== false),
+    );
     const again = {
       runs: seeds.length,
       seedOf: (run: number) => seeds[run],
-      about: { ...entry.about, needsFault: false, required: undefined },
+      about: { ...entry.about, ...requiring(requires ?? []), required: undefined },
     };
     chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });
   }

@@ -7,7 +7,6 @@ import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import { repeatFailure } from '../../explore/mended.ts';
 import type { TestbedModules } from '../../explore/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { createRun } from '../../run/run.ts';
@@ -23,6 +22,7 @@ import { type FirstFailure, keepFirstFailures } from './failures.ts';
 import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
+import { writeReplay } from './regressions.ts';
 
 /**
  * One pool for all targets, and one for the runs that count coverage, because counting slows a process down. A pool
@@ -145,21 +145,15 @@ class ShardRun {
   async #make({ entry: place }: QueuedRun, seed: string): Promise<RunFacts> {
     const { store, simulators, watch } = this.#running;
     const entry = this.#plan.entries[place];
-    const { failedCheck } = entry;
-    if (entry.scenarioOf === undefined)
-      return launchedFacts(
-        entry.about,
-        await launch(entry.words(seed), { store, signal: watch.signal }),
-        store,
-        failedCheck,
-      );
-    const planned = entry.scenarioOf(seed);
+    const { about, known } = entry;
+    const scenario = entry.scenarioOf?.(seed);
+    if (scenario === undefined || about.runtime !== 'sim') {
+      const words = scenario === undefined ? entry.words(seed) : writeReplay(scenario, about, store);
+      return launchedFacts(about, await launch(words, { store, known, signal: watch.signal }), store);
+    }
     const evaluator = simulators.of(entry.testbed.modules, entry.extras?.counted !== undefined);
-    const { scenario, outcome } =
-      failedCheck === undefined
-        ? { scenario: planned, outcome: await evaluator.evaluate(planned, entry.extras) }
-        : await repeatFailure(planned, failedCheck, evaluator);
-    const facts = simulatedFacts(entry.about, scenario, outcome, failedCheck);
+    const outcome = await evaluator.evaluate(scenario, entry.extras);
+    const facts = simulatedFacts(about, scenario, outcome);
     const { failure } = outcome;
     const lead = leadOf(this.#plan.header, { entry: place, ...facts });
     const key = `${place} ${lead.failure}`;

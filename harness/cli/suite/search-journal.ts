@@ -9,12 +9,13 @@ import { parseShard } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
 import type { ExploreOptions, PreparedExploration } from '../search/plan.ts';
 import { commandOf } from '../search/words.ts';
-import { aboutOf } from './entry.ts';
+import { aboutOf, requiring } from './entry.ts';
 import { keptLine } from './failures.ts';
 import { simulatedFacts } from './lines.ts';
 import { contentOf, digestOf, reachOf } from './plan.ts';
 
 export interface SearchJournal {
+  readonly shards: number;
   readonly ended: NonNullable<ExploreRequest['ended']>;
   close(report: ExplorationReport): void;
 }
@@ -31,7 +32,7 @@ export function searchJournal(
     name: command.replace('npx splitbrain ', ''),
     kind: 'test' as const,
     runtime: 'sim',
-    needsFault: options.nemesis !== 'none',
+    ...requiring(prepared.requirements),
     share: runs,
     command: `${command} --seeds`,
     assertions: assertions.length === 0 ? undefined : assertions,
@@ -51,6 +52,7 @@ export function searchJournal(
     entries: [entry],
   });
   return {
+    shards: journal.header.shard.count,
     ended(scenario, outcome, ms) {
       const { seed } = scenario;
       const facts = simulatedFacts(entry, scenario, outcome);

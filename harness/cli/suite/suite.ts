@@ -13,6 +13,7 @@ import { planText } from './list.ts';
 import { type Selection, type SuiteSource, planSuite } from './plan.ts';
 import { Simulators, runShard } from './run.ts';
 import { clearVerdict, lastFailed, tellVerdict } from './verdict.ts';
+import { printable } from '../../base/words.ts';
 
 export interface SuiteOptions {
   readonly profile?: string;
@@ -47,6 +48,7 @@ export function selectionOf(options: SuiteOptions): Selection {
     runtime,
     budget,
     durations,
+    hasBase: Boolean(options.base),
   };
 }
 
@@ -71,6 +73,8 @@ export async function runSuite(given: string | undefined, options: SuiteOptions)
   if (options.list !== true) observer.phase(`checking ${source.file ?? ''}`);
   const plan = await planSuite(source, selection);
   if (options.list === true) {
+    for (const warning of plan.header.warnings ?? [])
+      process.stderr.write(`warning: ${printable(warning)}\n`);
     process.stdout.write(`${planText(plan, json)}\n`);
     return EXIT.valid;
   }

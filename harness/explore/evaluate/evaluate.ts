@@ -11,7 +11,6 @@ import {
   isClient,
 } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { RECOVERY } from '../../history/recovery.ts';
 import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import {
@@ -21,6 +20,7 @@ import {
   promised,
   symptomsOf,
   type Failure,
+  type Shown,
   type Symptoms,
 } from '../../store/results.ts';
 import type { Counted } from '../coverage/program.ts';
@@ -38,6 +38,7 @@ import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { judge, simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from '../trial.ts';
 import type { WriteRunOptions } from './write-run.ts';
+import { isKnownFailure } from '../../history/failure-name.ts';
 
 export { decisive, type Failure };
 
@@ -47,10 +48,12 @@ export interface Outcome {
   readonly failure?: Failure;
   /** Absent if no check failed, as when the run killed its process. */
   readonly symptoms?: Symptoms;
+  /** Whether the scenario lists the failure as known. */
+  readonly isKnown?: boolean;
   /** The checks that failed or gave no verdict, if any. */
   readonly notPassed?: readonly string[];
-  /** The checks of the target's claims that did not run, because the run had nothing for them. */
-  readonly leftOut?: readonly string[];
+  /** The requirements that the run has met. Absent if it was not checked. */
+  readonly shown?: Shown;
   /** The claims that a valid run has tested. */
   readonly tested?: readonly string[];
   /** The assertions that the nodes have reached, if any. */
@@ -241,10 +244,13 @@ export function outcomeOf(
   const unknown = judgement.valid === 'unknown' ? whyUnknown(judgement) : undefined;
   const harnessFailed = judgement.valid === 'unknown' && judgement.problems.length > 0;
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
+  const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
     valid: judgement.valid,
     ...(judgement.valid === true ? { tested: promised(judgement, true) } : {}),
-    ...openChecks(judgement),
+    ...(notPassed.length > 0 && { notPassed }),
+    ...(symptoms && isKnownFailure(run.plan.known ?? [], symptoms.names[0]) && { isKnown: true }),
+    shown: judgement.shown,
     ...defined({ failure, symptoms, unknown, asserted: assertedIn(run.logs) }),
     ...(isThin(run.history, judgement) ? { thin: true } : {}),
     ...(harnessFailed ? { harnessFailed } : {}),
@@ -261,19 +267,6 @@ export function outcomeOf(
     ...(timed === undefined ? {} : { timed }),
     ...(extras.trial === true ? { trial: measure({ ...run, claims: judgement.claims }) } : {}),
   };
-}
-
-/** The checks that did not pass. `recovery` runs only after trouble, so its absence leaves nothing open. */
-export function openChecks({
-  checks,
-  claims,
-}: Pick<Judgement, 'checks' | 'claims'>): Pick<Outcome, 'notPassed' | 'leftOut'> {
-  const notPassed = checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
-  const leftOut = claims
-    .filter(({ claimed, checker }) => claimed === 'yes' && checker !== RECOVERY)
-    .map(({ checker }) => checker)
-    .filter((name) => !checks.some(({ checker }) => checker === name));
-  return { ...(notPassed.length > 0 && { notPassed }), ...(leftOut.length > 0 && { leftOut }) };
 }
 
 export function isThin(

@@ -35,6 +35,7 @@ export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>
     ...defined({
       failure: decisive(results, false),
       symptoms: symptomsOf(results),
+      shown: results.shown,
       asserted: assertedIn(logs),
     }),
     ...(valid === true && { tested: promised(results, true) }),

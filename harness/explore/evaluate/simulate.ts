@@ -17,11 +17,19 @@ import { abilitiesOf } from '../../run/faults/nemesis-spec.ts';
 import { deciding } from '../../run/checks/online-checks.ts';
 import { requireWhole } from '../../run/cluster-health.ts';
 import { findWorkload } from '../../run/load-target.ts';
-import type { CheckResult, ClaimResult, EarlyStop, FaultRecord, TestPlan } from '../../store/results.ts';
+import type {
+  CheckResult,
+  ClaimResult,
+  EarlyStop,
+  FaultRecord,
+  Shown,
+  TestPlan,
+} from '../../store/results.ts';
 import { partsIn } from '../../run/faults/schedule.ts';
 import { judgeRun } from '../../run/checks/verdicts.ts';
 import { checkersOf, type Testbed } from '../testbed.ts';
 import { planOf, type Scenario } from '../../run/repro/scenario.ts';
+import { checkPastKnown } from '../../run/checks/known-failures.ts';
 
 export interface SimulatedRun {
   readonly scenario: Scenario;
@@ -84,7 +92,8 @@ export async function simulate(
   if (options.future !== undefined) cluster.fork(options.future);
   const recorder = memoryRecorder();
   const workload = findWorkload(testbed.target, scenario.workload);
-  const checkers = scenario.failFast === true ? deciding(target, workload, plan) : [];
+  const checkers =
+    scenario.failFast === true && scenario.known === undefined ? deciding(target, workload, plan) : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
   let outcome: DriveOutcome;
   let startedNs: number;
@@ -145,6 +154,7 @@ export interface Judgement {
   readonly problems: readonly string[];
   /** Reasons why the run is no pass although no check failed, one clause each. */
   readonly doubts: readonly string[];
+  readonly shown: Shown;
 }
 
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */
@@ -153,11 +163,13 @@ export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: numb
   const { startedMs, watched } = run;
   const context = { logs: withErrorsExplained(run.logs, run.faults), startedMs, watched, timeoutMs };
   const checks: CheckResult[] = [];
-  for (const checker of applicable(checkers, run.history, run.logs, watched))
-    checks.push(await runChecker(checker, run.history, context));
   const { plan, history, faults, stopped } = run;
+  for (const checker of applicable(checkers, history, run.logs, watched)) {
+    const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);
+    checks.push(await checkPastKnown(checker, { history, faults, known: plan.known }, timeoutMs, check));
+  }
   const judged = judgeRun({
-    plan,
+    plan: { ...plan, final: run.scenario.final },
     target: testbed.target,
     history,
     logs: run.logs,

@@ -31,7 +31,7 @@ export interface WriteRunOptions {
   /** Command that repeats the run; default: `splitbrain replay <its directory>`. */
   readonly command?: string;
   /** When an earlier run is repeated: how its plan described the faults. The new plan copies these fields. */
-  readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>;
+  readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
   readonly checkLimitMs?: number;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;

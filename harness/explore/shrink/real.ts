@@ -20,6 +20,8 @@ import { fewerFunctions, fewerKeys, fewerOperations, oneKey, preparing } from '.
 import type { Cursor, Pass, Rules } from './simplify/pass.ts';
 import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
 import { isSimpler, stepsOf } from './size.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
+import { isKnownFailure } from '../../history/failure-name.ts';
 
 /** One run of a scenario. */
 export interface Try {
@@ -167,10 +169,15 @@ class Shrinker {
 
   /**
    * Whether the same checker fails. Its kind of problem may change: a lost write is an impossible answer among many
-   * operations, and a stale read among few. There is no time to find a path on which the kind stays.
+   * operations, and a stale read among few. There is no time to find a path on which the kind stays. But another
+   * invariant, another message or a known failure is another bug.
    */
-  #fails({ outcome: { failure } }: Try): boolean {
-    return failure !== undefined && failure.kind === this.#path[0].outcome.failure?.kind;
+  #fails({ outcome: { failure, symptoms } }: Try): boolean {
+    const [{ scenario, outcome: first }] = this.#path;
+    if (failure === undefined || failure.kind !== first.failure?.kind) return false;
+    const name = symptoms?.names[0];
+    if (name === undefined || name === first.symptoms?.names[0]) return true;
+    return failure.kind !== ASSERTIONS && !name.endsWith(']') && !isKnownFailure(scenario.known ?? [], name);
   }
 
   /** Goes through the passes until none finds anything. */

@@ -76,11 +76,16 @@ export function digestOf(scenario: Scenario): string {
 /** How a scenario failed before it was shrunk. A run that killed its process has no symptoms. */
 export type FirstFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failure };
 
-/** Whether the same checker fails, and its first problem is of a kind that the first failure has. */
-export function failsAlike({ valid, failure, symptoms }: Outcome, first: FirstFailure): boolean {
+/** This checker's kinds describe one violation: a lost write is an impossible answer among many operations. */
+const LINEARIZABLE = 'linearizable';
+
+/** Whether a run fails first of all as the first one did. A new failure never turns into a known one. */
+export function failsAlike({ valid, failure, symptoms, isKnown }: Outcome, first: FirstFailure): boolean {
   if (valid !== false || failure?.kind !== first.failure.kind) return false;
+  if (first.symptoms === undefined || symptoms === undefined) return true;
+  if (symptoms.names[0] === first.symptoms.names[0]) return true;
   return (
-    first.symptoms === undefined || symptoms === undefined || first.symptoms.kinds.includes(symptoms.kinds[0])
+    failure.kind === LINEARIZABLE && isKnown !== true && first.symptoms.kinds.includes(symptoms.kinds[0])
   );
 }
 

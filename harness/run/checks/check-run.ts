@@ -32,6 +32,9 @@ export interface CheckRequest {
   /** Milliseconds since the epoch at time 0 of the history, if the test began. */
   readonly startedMs?: number | undefined;
   readonly watched?: CheckContext['watched'];
+  /** The run's faults and known failures, for known-failures.ts. */
+  readonly faults?: readonly FaultRecord[];
+  readonly known?: readonly string[] | undefined;
   /** A verdict that may be due to one of these gaps becomes `unknown`. */
   readonly gaps?: readonly Gap[];
   /** Milliseconds for all checks together. */

@@ -22,6 +22,7 @@ shortenOwnImports();
 const { applicable, runChecker } = await import('./check-run.ts');
 const { checkersOfRun } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
+const { checkPastKnown } = await import('./known-failures.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');
 const target = await loadTarget(work.targetModule);
 const workload = findWorkload(target, work.workload);
@@ -51,7 +52,9 @@ async function check(checker: Checker): Promise<CheckResult> {
   });
   const logs = gaps.includes('logs') ? noting : work.logs;
   const timeoutMs = Math.max(1, deadline - performance.now());
-  const result = await runChecker(checker, history, { logs, timeoutMs, startedMs, watched });
+  const result = await checkPastKnown(checker, work, timeoutMs, (entries) =>
+    runChecker(checker, entries, { logs, timeoutMs, startedMs, watched }),
+  );
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return doubted(result, "the nodes' logs are incomplete");
   const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;

@@ -38,12 +38,13 @@ export function deciding(
 
 /**
  * Whether a broken invariant ends this run. It does if it fails the run. A broken variant that names another checker
- * goes on, because it exists to show that this checker finds its mistake.
+ * goes on, because it exists to show that this checker finds its mistake. So does a run whose failure may be excused.
  */
 export function stopsAtAssertions(
   { claims, variants }: Pick<Target, 'claims' | 'variants'>,
-  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant'>,
+  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known'>,
 ): boolean {
+  if (plan.known !== undefined) return false;
   const families = familiesIn(plan.nemesis);
   const made = claims.map((claim) => ({
     checker: claim.checker,

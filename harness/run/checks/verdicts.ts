@@ -6,7 +6,8 @@
  * - a checker judged nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
  * - no claim was tested (claims.ts), or no check of the workload decides;
  * - the system hardly worked while it was attacked (service.ts);
- * - no probe confirmed a fault, or there was no fault at all where some were asked for;
+ * - a fault was injected, and no probe confirmed it;
+ * - the run has not shown what its plan requires (requirements.ts);
  * - the harness had a problem.
  *
  * The summary says all this in a sentence.
@@ -19,7 +20,8 @@ import { RECOVERY } from '../../history/recovery.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { checkersOfRun } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
-import { familiesIn } from '../faults/nemesis-spec.ts';
+import { hasOnlyKnown } from './known-failures.ts';
+import { Checklist, describeMissing, faultsShown, runRequirements, runShown } from './requirements.ts';
 import {
   brokenWords,
   decides,
@@ -31,6 +33,7 @@ import {
   type FaultRecord,
   type RunResults,
   type Service,
+  type Shown,
   type TestPlan,
 } from '../../store/results.ts';
 import { type ServiceRequest, judgeService } from './service.ts';
@@ -41,7 +44,12 @@ import type { Target } from '../target.ts';
  * directory.
  */
 export interface Evidence {
-  readonly plan: ClaimsRequest['plan'] & ServiceRequest['plan'] & Pick<TestPlan, 'scheduleFile'>;
+  readonly plan: ClaimsRequest['plan'] &
+    ServiceRequest['plan'] &
+    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known'> & {
+      /** False if shrinking has removed the final operations. */
+      readonly final?: boolean;
+    };
   readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers'>;
   readonly history: History;
   readonly logs: CheckContext['logs'];
@@ -55,7 +63,7 @@ export interface Evidence {
 
 export interface Judgement {
   readonly valid: Validity;
-  /** The first check that failed is the headline. So a broken invariant that stopped the run comes first. */
+  /** The first check that failed is the headline. So a broken invariant comes first, and a known failure last. */
   readonly checks: readonly CheckResult[];
   readonly claims: readonly ClaimResult[];
   /** Failures of the harness, and a violation that the final check did not confirm. */
@@ -63,31 +71,73 @@ export interface Judgement {
   /** Reasons why the run is no pass although no check failed: one clause each, without a full stop. */
   readonly doubts: readonly string[];
   readonly service: Service;
+  readonly shown: Shown;
 }
 
 /** Judges a run. A check does not count if the target makes none of its claims under the run's faults. */
 export function judgeRun(evidence: Evidence): Judgement {
-  const { plan, target, history, checks, faults, stopped } = evidence;
+  const { plan, target, history, faults, stopped } = evidence;
+  const hadFinalReads = plan.final !== false && stopped === undefined;
+  const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const workload = target.workloads.find(({ name }) => name === plan.workload);
-  const claims = judgeClaims({ ...evidence, faults: faults.filter(({ confirmed }) => confirmed) });
+  const claims = judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) });
   const { service, doubt: thin } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
   const own = checkersOfRun(target, workload ?? { checkers: [] }).map(({ name }) => name);
   const unproven = unconfirmed(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
+  const occurred = faultsShown(history, faults);
+  const { missing } = new Checklist(runRequirements(plan), []).add(occurred);
   const doubts = [
     ...doubtsOf(faults),
-    ...(asksForFaults(plan) && !hasStruck(faults) ? [noneStruck(faults)] : []),
-    ...[noneTested(evidence, claims, own), thin, notRecovered(checks, claims)].filter(
-      (doubt) => doubt !== undefined,
-    ),
-  ];
-  const deciding = checks.filter((check) => decides(check.checker, claims)).map((check) => check.valid);
-  const isCertain = problems.length === 0 && doubts.length === 0;
-  const valid = worst([...deciding, isCertain ? true : 'unknown']);
-  const leads = ({ checker }: CheckResult): number =>
-    Number(checker === ASSERTIONS && checker === stopped?.checker);
-  return { valid, checks: checks.toSorted((a, b) => leads(b) - leads(a)), claims, problems, doubts, service };
+    missing.length === 0 ? undefined : describeMissing(missing, remedyFor(plan)),
+    noneTested(evidence, claims, own),
+    thin,
+    notRecovered(checks, claims),
+  ].filter((doubt) => doubt !== undefined);
+  const deciding = checks.filter((check) => decides(check.checker, claims));
+  const doubt =
+    problems.at(0)?.title ?? deciding.find(({ valid }) => valid === 'unknown')?.summary ?? doubts.at(0);
+  const valid = worst([...deciding.map((check) => check.valid), doubt === undefined || 'unknown']);
+  // Only a system that serves again can be asked for its data.
+  const isServing = checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true);
+  const unread = deciding.find((check) => check.valid !== false && check.examined?.unread !== undefined);
+  const shown = runShown(occurred, {
+    checks,
+    claims,
+    counts: countOutcomes(history),
+    workload: plan.workload,
+    doubt: stopped?.why ?? doubt,
+    unread: hadFinalReads && isServing && problems.length === 0 ? unread?.examined?.unread : undefined,
+  });
+  const rank = (check: CheckResult): number => {
+    if (hasOnlyKnown(check, plan.known)) return 1;
+    const hasBroken = plan.known === undefined ? stopped?.checker === ASSERTIONS : check.valid === false;
+    return check.checker === ASSERTIONS && hasBroken ? -1 : 0;
+  };
+  return {
+    valid,
+    checks: checks.toSorted((a, b) => rank(a) - rank(b)),
+    claims,
+    problems,
+    doubts,
+    service,
+    shown,
+  };
+}
+
+/** A check of durability does not pass while acknowledged writes were not read back, because they may be lost. */
+function requireReadBack(check: CheckResult): CheckResult {
+  const summary = check.examined?.unread;
+  if (check.valid !== true || summary === undefined) return check;
+  const problem = { title: 'Acknowledged writes were not read back', explanation: summary };
+  return { ...check, valid: 'unknown', summary, problems: [problem] };
+}
+
+function remedyFor({ scheduleFile }: Evidence['plan']): string {
+  return scheduleFile === undefined
+    ? 'raise --time-limit, or name other faults in --nemesis'
+    : `change the faults in ${scheduleFile}`;
 }
 
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
@@ -96,7 +146,7 @@ export function resultsOf(
   more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix'>,
 ): RunResults {
   const { plan, history, faults } = evidence;
-  const { valid, checks, claims, problems, doubts, service } = judgeRun(evidence);
+  const { valid, checks, claims, problems, doubts, service, shown } = judgeRun(evidence);
   const { startedMs, watched, stopped, notes = [], gaps = [], keyPrefix = '' } = more;
   const canSimulate = valid === false && plan.runtime !== 'sim' && evidence.target.system === undefined;
   const results = {
@@ -106,6 +156,7 @@ export function resultsOf(
     faults,
     counts: countOutcomes(history),
     service,
+    shown,
     ...(startedMs === undefined ? {} : { startedMs }),
     ...(watched === undefined ? {} : { watched }),
     durationNs: history.at(-1)?.time ?? 0,
@@ -151,28 +202,6 @@ function notRecovered(checks: readonly CheckResult[], claims: readonly ClaimResu
   if (decides(RECOVERY, claims)) return undefined;
   const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
   return hasFailed ? 'the system did not recover, which it does not promise under these faults' : undefined;
-}
-
-/**
- * Whether a plan asks for faults, so that at least one must be confirmed. A replay of given faults may have none that
- * takes effect.
- */
-export function asksForFaults({
-  nemesis,
-  intervalMs,
-  scheduleFile,
-}: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile'>): boolean {
-  return familiesIn(nemesis).length > 0 && (intervalMs > 0 || scheduleFile !== undefined);
-}
-
-/** Whether a probe confirmed a fault of the plan. The fault of the progress phase does not count. */
-function hasStruck(faults: readonly FaultRecord[]): boolean {
-  return faults.some(({ family, confirmed }) => confirmed && family !== PROGRESS);
-}
-
-function noneStruck(faults: readonly FaultRecord[]): string {
-  const injected = faults.some(({ family }) => family !== PROGRESS);
-  return injected ? 'no fault was confirmed' : 'no fault was injected';
 }
 
 /**

@@ -9,6 +9,7 @@
 import { defined } from '../../base/json.ts';
 import type { Abilities } from '../../cluster/cluster.ts';
 import {
+  plannedAim,
   wayOf,
   type Confirmation,
   type Fault,
@@ -233,7 +234,7 @@ export class Nemesis {
       kind: plan.kind,
       description,
       nodes,
-      ...defined({ effect, way }),
+      ...defined({ aim: plannedAim(plan), effect, way }),
       ...(trigger === undefined ? {} : { trigger: triggerWords(trigger) }),
       ...defined({ errors, sides }),
       start: this.#options.time.now(),

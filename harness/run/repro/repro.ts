@@ -49,6 +49,8 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
     readonly tied?: number;
     readonly isAnswer?: boolean;
   };
+  /** In a regression: the name of its failure, and the requirements that the failing run met. */
+  readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
@@ -72,6 +74,7 @@ const shape = z.looseObject({
       isAnswer: z.boolean().exactOptional(),
     })
     .optional(),
+  kept: z.object({ failure: z.string(), met: z.array(z.string()).exactOptional() }).optional(),
   scenario: z.unknown(),
 });
 
@@ -129,6 +132,7 @@ export function readRepro(file: string): Repro {
     ...(data.runtime === undefined ? {} : { runtime: data.runtime }),
     ...(data.fails === undefined ? {} : { fails: data.fails }),
     ...(data.certain === undefined ? {} : { certain: data.certain }),
+    ...(data.kept === undefined ? {} : { kept: data.kept }),
     ...(data.shrunk === undefined ? {} : { shrunk: data.shrunk }),
   };
 }
@@ -138,7 +142,7 @@ export function repeatOn(runtime = 'sim'): string {
 }
 
 export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
-  const { scenario, failure, runtime, shrunk, fails, certain, versions } = repro;
+  const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
   const { operations, faults, ...rest } = scenario;
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
@@ -150,6 +154,7 @@ export function reproText(repro: Repro, command = repeatOn(repro.runtime)): stri
     ...(shrunk === undefined ? [] : [`  "shrunk": ${JSON.stringify(shrunk)},`]),
     ...(fails === undefined ? [] : [`  "fails": ${JSON.stringify(fails)},`]),
     ...(certain === undefined ? [] : [`  "certain": ${JSON.stringify(certain)},`]),
+    ...(kept === undefined ? [] : [`  "kept": ${JSON.stringify(kept)},`]),
     `  "versions": ${JSON.stringify(versions)},`,
     '  "scenario": {',
     [...Object.entries(rest).flatMap(field), ...Object.entries(lists).map(list)].join(',\n'),

@@ -58,6 +58,7 @@ export interface Scenario {
   readonly overtimes?: number;
   /** As in the plan of a test. */
   readonly probesAside?: boolean;
+  readonly known?: readonly string[];
   /** Whether checks follow the run and stop it at the first violation; default: no. */
   readonly failFast?: boolean;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
@@ -132,6 +133,7 @@ const shape = z.strictObject({
   toleratedMs: ms.exactOptional(),
   overtimes: z.int().min(0).exactOptional(),
   probesAside: z.boolean().exactOptional(),
+  known: z.array(z.string()).exactOptional(),
   failFast: z.boolean().exactOptional(),
   claims: z.literal('all').exactOptional(),
   localClients: z.boolean().exactOptional(),

@@ -159,7 +159,7 @@ function momentsOf({ timeLimitMs, operations = [], faults }: Scenario): number[]
 }
 
 /** The same scenario with other times. No fault ends before it begins, whatever order the mapping gives. */
-function mapTimes(scenario: Scenario, change: (ms: number) => number): Scenario {
+export function mapTimes(scenario: Scenario, change: (ms: number) => number): Scenario {
   const { operations, faults, timeLimitMs } = scenario;
   const moved = {
     ...withLimit(scenario, change(timeLimitMs)),

@@ -4,7 +4,7 @@
  * 60 s at most.
  *
  * Operations are all that clients invoke, the final ones and their retries too. Faults are all that `repro.json` lists.
- * Each result also runs on the correct target, where the check that failed must pass.
+ * Each result also runs on the correct target, where it must pass as a regression.
  */
 import { findTestbed } from '../../../../harness/api/testbed.ts';
 import { USUAL_SEARCH } from '../../../../harness/cli/common/plan.ts';
@@ -12,7 +12,7 @@ import { spaceOf } from '../../../../harness/cli/search/plan.ts';
 import type { Evaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { Explorer } from '../../../../harness/explore/explore.ts';
-import { repeatFailure, whyUnproven } from '../../../../harness/explore/mended.ts';
+import { runRegression } from '../../../../harness/explore/regression/regression.ts';
 import { reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { Testbed } from '../../../../harness/explore/testbed.ts';
@@ -74,8 +74,8 @@ async function measure(
   const ms = performance.now() - begun;
   const { operations = Infinity, faults = [] } = reproOf(shrunk, found.failure).shrunk ?? {};
   const { variant: _variant, ...correct } = shrunk.scenario;
-  const { outcome: mended } = await repeatFailure(correct, found.failure.kind, evaluator);
-  const passes = mended.valid !== false && whyUnproven(mended, found.failure.kind) === undefined;
+  const notFixed = await runRegression({ ...reproOf(shrunk, found.failure), scenario: correct }, evaluator);
+  const passes = notFixed === undefined;
   const isMet = passes && operations <= GOAL.operations && faults.length <= GOAL.faults;
   const listed = shrunk.scenario.operations?.length ?? 'none';
   return {
@@ -84,7 +84,7 @@ async function measure(
     ms,
     outcome: `${operations} operations (${listed} listed), ${faults.length} faults${isMet ? '' : ', MISSED'}`,
     values: { operations, faults: faults.length, met: Number(isMet) },
-    ...(!passes && { wrong: `on the correct target: ${mended.failure?.summary ?? mended.unknown ?? ''}` }),
+    ...(!passes && { wrong: `on the correct target: ${notFixed.why}` }),
   };
 }
 

@@ -1,0 +1,75 @@
+/**
+ * What a kept failure must show before its bug counts as fixed, for suites and for `assertMended`. It is replayed, and
+ * then its neighbours run (neighbours.ts). None may fail. They are too short to earn a pass each, so together they must
+ * show that the bug had its chance: its faults occurred, its operations succeeded, and the check that had failed passed.
+ */
+import { capitalized } from '../../base/words.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
+import { RECOVERY } from '../../history/recovery.ts';
+import {
+  ANY_FAULT,
+  Checklist,
+  type Requirement,
+  describeMissing,
+  metByPlan,
+} from '../../run/checks/requirements.ts';
+import type { Repro } from '../../run/repro/repro.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
+import { isFatal } from '../evaluate/pool.ts';
+import { countNeighbours, makeNeighbour } from './neighbours.ts';
+
+export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & Partial<Pick<Repro, 'failure'>>;
+
+export const REGRESSION_REMEDY =
+  'if the system has changed on purpose, edit the faults in the file or add operations, or delete it';
+
+export function regressionRequirements({ scenario, failure, shrunk, kept }: Regression): Requirement[] {
+  // Only finished shrinking proves that each fault is needed. Of a longer list, some may never have occurred.
+  const isExact = shrunk?.finished === true || kept?.met !== undefined;
+  const occurred = shrunk?.faults.map((words) => words.split(':', 1)[0]);
+  const faults = scenario.faults
+    .filter(({ plan }) => occurred?.includes(plan.family) !== false)
+    .flatMap(({ plan }) => (isExact ? metByPlan(plan).slice(-1) : `fault ${plan.family}`));
+  const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
+  const steps = [...new Set([...faults, ...operations])].filter((one) => kept?.met?.includes(one) !== false);
+  // These checks leave no result in a run that gives them no cause.
+  const isSilent =
+    failure === undefined || isFatal(failure.kind) || [RECOVERY, ASSERTIONS].includes(failure.kind);
+  return isSilent ? steps : [`check ${failure.kind}`, ...steps];
+}
+
+/** A run of a regression counts if the check that had failed passes in it, and under a fault if the bug needs one. */
+export function regressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
+  const needsFault = requirements.some((one) => one.startsWith(ANY_FAULT));
+  return [...requirements.filter((one) => one.startsWith('check ')), ...(needsFault ? [ANY_FAULT] : [])];
+}
+
+export interface NotFixed {
+  readonly why: string;
+  /** The run that failed, or that the harness could not make. */
+  readonly run?: { readonly scenario: Scenario; readonly outcome: Outcome };
+}
+
+/** Runs a regression up to its first failure. Undefined if the runs show that its bug is fixed. */
+export async function runRegression(
+  regression: Regression,
+  evaluator: Evaluator,
+): Promise<NotFixed | undefined> {
+  const requirements = regressionRequirements(regression);
+  const checklist = new Checklist(requirements, regressionPreconditions(requirements));
+  for (let number = 0; number <= countNeighbours(regression.scenario); number++) {
+    const scenario = number === 0 ? regression.scenario : makeNeighbour(regression.scenario, number);
+    const outcome = await evaluator.evaluate(scenario);
+    const { failure, harnessFailed = false, unknown = '' } = outcome;
+    const run = { scenario, outcome };
+    if (failure !== undefined) return { why: `${failure.kind}: ${failure.summary}`, run };
+    if (harnessFailed)
+      return { why: `The run was not made as planned, so it shows nothing. ${unknown}`, run };
+    checklist.add(outcome.shown);
+  }
+  const { missing } = checklist;
+  return missing.length === 0
+    ? undefined
+    : { why: `${capitalized(describeMissing(missing, REGRESSION_REMEDY))}.` };
+}

@@ -1,0 +1,132 @@
+/**
+ * Keeps a known failure from hiding a new one in the same run. A wrong read after a crash gets a name of its own, a
+ * checker that stops at its first violation is run again without the known one, and new problems come first, so that
+ * reports and shrinking are about them.
+ */
+import { canonical } from '../../base/json.ts';
+import type { Checker, Problem } from '../../history/checker.ts';
+import { failureName, isKnownFailure } from '../../history/failure-name.ts';
+import { type History, type Operation, pairCalls } from '../../history/operation.ts';
+import { kindOf } from '../../history/problem-kind.ts';
+import { type CheckResult, type FaultRecord, namedFailures } from '../../store/results.ts';
+import { isPrefixClosed } from './online-checks.ts';
+
+/** A history alone gives these kinds both to a replica that lags and to a node that has lost its data. */
+const WRONG_READS: ReadonlySet<string> = new Set(['stale read', 'impossible answer']);
+/** A history stays as valid as it was if such an operation fails instead, because it changes nothing. */
+const READS: ReadonlySet<string> = new Set(['read', 'get']);
+const RECHECKS_MAX = 12;
+
+export interface RunWithKnown {
+  readonly history: History;
+  readonly faults?: readonly FaultRecord[] | undefined;
+  readonly known?: readonly string[] | undefined;
+}
+
+/**
+ * Runs a check. While it finds only known failures, runs it again without the reads that they blame.
+ *
+ * @param check runs the checker on a history
+ * @param timeoutMs the time that the check has. No further attempt begins after a quarter of it.
+ */
+export async function checkPastKnown(
+  checker: Checker,
+  { history, faults = [], known = [] }: RunWithKnown,
+  timeoutMs: number,
+  check: (history: History) => Promise<CheckResult>,
+): Promise<CheckResult> {
+  const deadline = performance.now() + timeoutMs / 4;
+  const result = await check(history);
+  if (result.valid !== false) return result;
+  const reads = new Reads(history, faults);
+  const isKnown = (problem: Problem): boolean => isKnownFailure(known, failureName(checker.name, problem));
+  const first = result.problems.map((problem) => reads.markCrash(problem));
+  let latest = first;
+  for (let round = 0; round < RECHECKS_MAX && isPrefixClosed(checker) && latest.every(isKnown); round++) {
+    const rest = performance.now() < deadline ? reads.discard(latest, 4 ** round) : undefined;
+    const again = rest && (await check(rest));
+    if (again?.valid !== false) break;
+    latest = again.problems.map((problem) => reads.markCrash(problem));
+  }
+  const fresh = latest.filter((problem) => !isKnown(problem));
+  const summary = first.slice(0, 1).some(isKnown) ? fresh.at(0)?.sentence : undefined;
+  return { ...result, summary: summary ?? result.summary, problems: [...fresh, ...first.filter(isKnown)] };
+}
+
+/** Whether the check has failed, and in known ways only. */
+export function hasOnlyKnown(check: CheckResult, known: readonly string[] = []): boolean {
+  return check.valid === false && namedFailures(check).every((name) => isKnownFailure(known, name));
+}
+
+interface Success {
+  readonly invoke: Operation;
+  readonly completion: Operation;
+}
+
+/** The successful operations of a run, set against the crashes of the nodes that served them. */
+class Reads {
+  readonly #history: History;
+  readonly #crashes: readonly FaultRecord[];
+  readonly #discarded = new Set<Operation>();
+  #byIndex: Map<number, Success> | undefined;
+
+  constructor(history: History, faults: readonly FaultRecord[]) {
+    this.#history = history;
+    this.#crashes = faults.filter(
+      ({ confirmed, effect }) => confirmed && effect?.stops === true && !effect.state?.startsWith('paused'),
+    );
+  }
+
+  /** Marks a wrong read if its own node had served the operation that it contradicts, and crashed in between. */
+  markCrash(problem: Problem): Problem {
+    if (this.#crashes.length === 0 || !WRONG_READS.has(kindOf(problem))) return problem;
+    const read = this.#calls.get(problem.culprit ?? -1);
+    if (read === undefined) return problem;
+    const witness = (problem.operations ?? [])
+      .flatMap((index) => this.#calls.get(index) ?? [])
+      .filter(({ completion }) => completion.index < read.invoke.index)
+      .sort((a, b) => a.completion.index - b.completion.index)
+      .at(-1);
+    const isSameNode = witness !== undefined && witness.completion.node === read.completion.node;
+    return isSameNode && this.#hasCrashed(witness, read) ? { ...problem, afterCrash: true } : problem;
+  }
+
+  /**
+   * The history in which each blamed read has failed, and up to `count` reads of its node and key with it. A frequent
+   * failure would otherwise take a check for each read. Undefined if no problem blames a read.
+   */
+  discard(problems: readonly Problem[], count: number): History | undefined {
+    const before = this.#discarded.size;
+    const place = ({ invoke, completion }: Success): string =>
+      canonical([completion.node ?? null, invoke.key ?? null]);
+    const reads = [...new Set(this.#calls.values())].filter(({ invoke }) => READS.has(invoke.f));
+    const byPlace = Map.groupBy(reads, place);
+    for (const blamed of problems.flatMap(({ culprit = -1 }) => this.#calls.get(culprit) ?? [])) {
+      const alike = byPlace.get(place(blamed)) ?? [];
+      const from = alike.indexOf(blamed);
+      // The first reads after a crash stay, because they show whether the node has lost data.
+      for (const read of from < 0 ? [] : alike.slice(from, from + count))
+        if (read === blamed || !this.#hasCrashed(blamed, read)) this.#discarded.add(read.completion);
+    }
+    if (this.#discarded.size === before) return undefined;
+    return this.#history.map((entry) => (this.#discarded.has(entry) ? { ...entry, type: 'fail' } : entry));
+  }
+
+  #hasCrashed({ invoke }: Success, { completion: { node = '', time } }: Success): boolean {
+    return this.#crashes.some(
+      ({ nodes, start }) => nodes.includes(node) && invoke.time <= start && start < time,
+    );
+  }
+
+  /** By the index of the invocation, and by that of the completion. */
+  get #calls(): ReadonlyMap<number, Success> {
+    if (this.#byIndex !== undefined) return this.#byIndex;
+    this.#byIndex = new Map();
+    for (const { invoke, completion } of pairCalls(this.#history)) {
+      if (completion?.type !== 'ok') continue;
+      const call = { invoke, completion };
+      this.#byIndex.set(invoke.index, call).set(completion.index, call);
+    }
+    return this.#byIndex;
+  }
+}

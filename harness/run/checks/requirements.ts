@@ -1,0 +1,224 @@
+/**
+ * What a plan must show before it can pass. "Nothing failed" is not enough, because the user asked for certain things:
+ * these faults, this regression, durable writes. So every plan has a list of requirements, every run reports which of
+ * them it met, and a `Checklist` adds the runs up. A test has one run on its checklist. A search, a suite entry and a
+ * regression have all of theirs.
+ *
+ * Requirements are plain strings, because plans and journals store them.
+ */
+import { isJsonObject } from '../../base/json.ts';
+import { capitalized } from '../../base/words.ts';
+import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
+import type { History } from '../../history/operation.ts';
+import { PROGRESS } from '../../history/progress.ts';
+import {
+  type FaultRecord,
+  type RunResults,
+  type Shown,
+  type TestPlan,
+  decides,
+} from '../../store/results.ts';
+import { familiesIn } from '../faults/nemesis-spec.ts';
+
+/** A subject of `WORDS`, and maybe a name: `fault`, `fault kill:leader`, `operation add`, `check durability`. */
+export type Requirement = string;
+
+export const ANY_FAULT = 'fault';
+/** A run in which every check either passed or failed. An excused failure must not stand in for the other checks. */
+export const COMPLETE_RUN = 'run';
+/** Met unless a run has an obstacle to it. No other run can read back the writes of that one. */
+const READ_BACK = 'read-back';
+const UNCOUNTED = 'except in runs that tested too little';
+
+export interface Missing {
+  readonly requirement: Requirement;
+  readonly obstacle?: string | undefined;
+  /** The seed of the run with that obstacle. */
+  readonly seed?: string | undefined;
+}
+
+export class Checklist {
+  readonly #open: Map<Requirement, Missing>;
+  readonly #preconditions: readonly Requirement[];
+  /** What runs have met that do not count. */
+  readonly #uncounted = new Set<Requirement>();
+
+  /** @param preconditions a run counts only if it meets all of these */
+  constructor(requirements: readonly Requirement[], preconditions: readonly Requirement[] = [COMPLETE_RUN]) {
+    this.#open = new Map(
+      [...requirements, ...preconditions].map((requirement) => [requirement, { requirement }]),
+    );
+    this.#preconditions = preconditions;
+  }
+
+  add(shown: Shown | undefined, seed?: string): this {
+    const { met = [], obstacles = {} } = shown ?? {};
+    const counts = this.#preconditions.every((one) => met.includes(one));
+    for (const requirement of met) {
+      if (counts) this.#open.delete(requirement);
+      else this.#uncounted.add(requirement);
+    }
+    for (const [requirement, obstacle] of Object.entries(obstacles)) {
+      const open = this.#open.get(requirement);
+      if (open === undefined ? requirement === READ_BACK : open.obstacle === undefined)
+        this.#open.set(requirement, { requirement, obstacle, seed });
+    }
+    return this;
+  }
+
+  /** Empty if the runs cover the list. Leaves out what only follows from another missing requirement. */
+  get missing(): Missing[] {
+    const unread = this.#open.get(READ_BACK);
+    if (unread !== undefined) return [unread];
+    const hasNamedFault = [...this.#open.keys()].some((one) => one.startsWith(`${ANY_FAULT} `));
+    const open = [...this.#open.values()].filter(
+      ({ requirement }) => requirement !== ANY_FAULT || !hasNamedFault,
+    );
+    const never = open.filter(({ requirement }) => !this.#uncounted.has(requirement));
+    return never.length > 0 ? never : open.map(({ requirement }) => ({ requirement, obstacle: UNCOUNTED }));
+  }
+}
+
+/** The part of a run's evidence that a checklist with these requirements reads. */
+export function keepRelevant({ met, obstacles = {} }: Shown, requirements: readonly Requirement[]): Shown {
+  const relevant = [COMPLETE_RUN, ANY_FAULT, READ_BACK, ...requirements];
+  const open = Object.entries(obstacles).filter(([requirement]) => relevant.includes(requirement));
+  return {
+    met: met.filter((one) => relevant.includes(one)),
+    obstacles: open.length === 0 ? undefined : Object.fromEntries(open),
+  };
+}
+
+/**
+ * The requirements of a `--nemesis`: each kind that it names, and each family that it names without kinds. Without the
+ * option, the faults are defaults, and one of them is enough.
+ */
+export function requiredFaults(nemesis: string | undefined): Requirement[] {
+  if (nemesis === undefined) return [ANY_FAULT];
+  if (familiesIn(nemesis).length === 0) return [];
+  return nemesis.split(',').flatMap((part) => {
+    const [family, kinds] = part.split(':', 2) as [string, string?];
+    return kinds?.split('+').map((kind) => `fault ${family}:${kind}`) ?? `fault ${family}`;
+  });
+}
+
+type FaultName = Pick<FaultRecord, 'family' | 'kind'> & { readonly aim?: string | undefined };
+
+/** The requirement for exactly this kind of fault, spelt as in `--nemesis`. */
+export function exactFault({ family, kind, aim }: FaultName): Requirement {
+  return `fault ${family}:${kind}${aim === undefined ? '' : `@${aim}`}`;
+}
+
+function metByFault({ family, kind, aim }: FaultName): Requirement[] {
+  return [ANY_FAULT, `fault ${family}`, exactFault({ family, kind }), exactFault({ family, kind, aim })];
+}
+
+/** The requirements that a planned fault meets if it occurs. */
+export function metByPlan(plan: FaultPlan): Requirement[] {
+  return metByFault({ ...plan, aim: plannedAim(plan) });
+}
+
+type FaultOptions = Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
+
+/** Whether at least one fault must be confirmed. A replay of given faults may have none that takes effect. */
+export function asksForFaults({ nemesis, intervalMs, scheduleFile }: FaultOptions): boolean {
+  return familiesIn(nemesis).length > 0 && (intervalMs > 0 || scheduleFile !== undefined);
+}
+
+export function runRequirements(plan: FaultOptions): readonly Requirement[] {
+  return plan.requires ?? (asksForFaults(plan) ? [ANY_FAULT] : []);
+}
+
+/** The faults that a probe confirmed, and why others were skipped or had no effect. */
+export function faultsShown(history: History, faults: readonly FaultRecord[]): Shown {
+  const obstacles: Record<Requirement, string> = {};
+  let starting: FaultPlan | undefined;
+  for (const { process, f, value } of history) {
+    if (process !== 'nemesis' || !f.startsWith('start-')) continue;
+    if (isJsonObject(value)) {
+      const { kind, parameters = null } = value;
+      starting =
+        typeof kind === 'string' ? { family: f.slice('start-'.length), kind, parameters } : undefined;
+    } else if (starting !== undefined && typeof value === 'string' && value.startsWith('skipped'))
+      for (const requirement of metByPlan(starting)) obstacles[requirement] ??= value;
+  }
+  const met = new Set<Requirement>();
+  // The fault of the progress phase follows every run, whatever was asked for.
+  for (const fault of faults.filter(({ family }) => family !== PROGRESS))
+    for (const requirement of metByFault(fault)) {
+      if (fault.confirmed) met.add(requirement);
+      else obstacles[requirement] = `not confirmed: ${fault.evidence}`;
+    }
+  const open = Object.entries(obstacles).filter(([requirement]) => !met.has(requirement));
+  return { met: [...met], obstacles: Object.fromEntries(open) };
+}
+
+type CheckedRun = Pick<RunResults, 'checks' | 'claims' | 'counts'> & {
+  readonly workload: string;
+  /** Why the run could not pass even if no check failed. */
+  readonly doubt: string | undefined;
+  /** Why acknowledged writes were not read back from a system that had recovered. */
+  readonly unread: string | undefined;
+};
+
+/** Everything that happened in a run. A checklist decides whether it counts. */
+export function runShown(
+  faults: Shown,
+  { checks, claims, counts, workload, doubt, unread }: CheckedRun,
+): Shown {
+  const deciding = checks.filter(({ checker }) => decides(checker, claims));
+  const undecided = deciding.filter(({ valid }) => valid === 'unknown');
+  return {
+    met: [
+      ...(doubt === undefined ? [COMPLETE_RUN] : []),
+      ...faults.met,
+      `workload ${workload}`,
+      ...(faults.met.length > 0 ? [underFault(`workload ${workload}`)] : []),
+      ...Object.entries(counts).flatMap(([f, { ok }]) => (ok > 0 ? `operation ${f}` : [])),
+      ...checks.flatMap(({ checker, valid }) => (valid === true ? `check ${checker}` : [])),
+    ],
+    obstacles: {
+      ...faults.obstacles,
+      ...Object.fromEntries(undecided.map(({ checker, summary }) => [`check ${checker}`, summary])),
+      ...(doubt !== undefined && { [COMPLETE_RUN]: doubt }),
+      ...(unread !== undefined && { [READ_BACK]: unread }),
+    },
+  };
+}
+
+export function underFault(workload: Requirement): Requirement {
+  return `${workload} under a confirmed fault`;
+}
+
+const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) => string>>> = {
+  fault(name, obstacle) {
+    if (name !== '') return `the fault ${name} never occurred`;
+    return `no fault was ${obstacle?.startsWith('not confirmed') === true ? 'confirmed' : 'injected'}`;
+  },
+  operation: (name) => `no operation "${name}" succeeded`,
+  check: (name) => `the check "${name}" gives no verdict`,
+  workload: (name) => `no valid run had the workload ${name}`,
+  [COMPLETE_RUN]: () => 'no run was checked completely',
+};
+const NAMED_MAX = 3;
+
+/**
+ * Names what is missing, and the remedy. Has no capital at its start and no full stop at its end.
+ *
+ * @param remedy how to test more, in the terms of the command: `raise --time-limit`
+ */
+export function describeMissing(missing: readonly Missing[], remedy: string): string {
+  const [{ requirement: first, obstacle: cause = '' }] = missing;
+  if (first === READ_BACK) return cause.replace(/\.$/, '');
+  const clauses = missing.slice(0, NAMED_MAX).map(({ requirement, obstacle }) => {
+    const [subject, ...name] = requirement.split(' ');
+    const words = WORDS[subject]?.(name.join(' '), obstacle) ?? `${requirement} was not shown`;
+    return obstacle === undefined ? words : `${words} (${obstacle.replace(/\.$/, '')})`;
+  });
+  if (missing.length > NAMED_MAX) clauses.push(`and ${missing.length - NAMED_MAX} more`);
+  const lacksLeader = missing.some(({ obstacle }) => /^skipped: .*\blead(s|er)\b/.test(obstacle ?? ''));
+  const advice = lacksLeader
+    ? `let the leader's status() return role: 'leader' (external systems: \`leads\`), or ${remedy}`
+    : remedy;
+  return `${clauses.join('; ')}. ${capitalized(advice)}`;
+}
