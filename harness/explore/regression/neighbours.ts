@@ -14,8 +14,8 @@ import { logBetween } from '../draw-clients.ts';
 import { mapTimes } from '../shrink/simplify/times.ts';
 
 /** All neighbours together simulate about this long, which takes a few seconds. */
-const TOTAL_MS = 300_000;
-const COUNT = { least: 12, most: 60 };
+const TOTAL_MS = 120_000;
+const COUNT = { least: 12, most: 24 };
 /** The least time for which clients work under load. Stretching makes no run much longer than this, or than it was. */
 const LOAD_MS = 5000;
 /** One neighbour in this many runs under load. */
@@ -25,6 +25,9 @@ const RATE = { low: 20, high: 150 };
 const CLIENTS = [3, 5, 10];
 /** The pause before the faults come again, in which the system recovers. */
 const PAUSE_MS = { low: 200, high: 2000 };
+
+/** One neighbour in this many has no two faults at once. Otherwise a fault that another masks would never occur. */
+const APART = { every: 6, gapMs: 100, longestMs: 1000 };
 
 /** Depends on the scenario alone, so that shards agree on it, and a slow machine tests as much as a fast one. */
 export function countNeighbours({ timeLimitMs }: Scenario): number {
@@ -37,8 +40,22 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
   const random = createRandom(seed).fork('neighbour');
   // Shrinking may have removed the final operations, without which a fixed system gives some checks nothing to judge.
   const base = { ...scenario, seed, settings: varySettings(scenario.settings, random), final: true };
+  const ordered = number % APART.every === 0 ? separateFaults(base) : base;
   const needsClients = scenario.operations?.length !== 0;
-  return needsClients && number % LOAD_EVERY === 0 ? underLoad(base, random) : retime(base, random);
+  return needsClients && number % LOAD_EVERY === 0 ? underLoad(ordered, random) : retime(ordered, random);
+}
+
+function separateFaults(scenario: Scenario): Scenario {
+  let freeMs = 0;
+  const faults = scenario.faults
+    .toSorted((a, b) => a.start - b.start)
+    .map((fault) => {
+      const start = Math.max(fault.start, freeMs);
+      const end = start + Math.min(fault.end - fault.start, APART.longestMs);
+      freeMs = end + APART.gapMs;
+      return { ...fault, start, end, keepsLength: true };
+    });
+  return { ...scenario, faults, timeLimitMs: Math.max(scenario.timeLimitMs, freeMs) };
 }
 
 /** Shrinking makes delays constant, and then no message overtakes another. */

@@ -22,7 +22,7 @@ import { countNeighbours, makeNeighbour } from './neighbours.ts';
 export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & Partial<Pick<Repro, 'failure'>>;
 
 export const REGRESSION_REMEDY =
-  'if the system has changed on purpose, edit the faults in the file or add operations, or delete it';
+  'if the system has changed on purpose, change the faults in the file or add operations';
 
 export function regressionRequirements({ scenario, failure, shrunk, kept }: Regression): Requirement[] {
   // Only finished shrinking proves that each fault is needed. Of a longer list, some may never have occurred.

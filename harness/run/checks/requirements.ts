@@ -216,9 +216,9 @@ export function describeMissing(missing: readonly Missing[], remedy: string): st
     return obstacle === undefined ? words : `${words} (${obstacle.replace(/\.$/, '')})`;
   });
   if (missing.length > NAMED_MAX) clauses.push(`and ${missing.length - NAMED_MAX} more`);
-  const lacksLeader = missing.some(({ obstacle }) => /^skipped: .*\blead(s|er)\b/.test(obstacle ?? ''));
-  const advice = lacksLeader
-    ? `let the leader's status() return role: 'leader' (external systems: \`leads\`), or ${remedy}`
-    : remedy;
-  return `${clauses.join('; ')}. ${capitalized(advice)}`;
+  const lacksLeader = /^skipped: .*\blead(s|er)\b/.test(cause);
+  const hint = lacksLeader
+    ? "A leader needs role: 'leader' in its status, or `leads` in an external system. "
+    : '';
+  return `${clauses.join('; ')}. ${hint}${capitalized(remedy)}`;
 }

@@ -130,7 +130,11 @@ export function judgeRun(evidence: Evidence): Judgement {
 function requireReadBack(check: CheckResult): CheckResult {
   const summary = check.examined?.unread;
   if (check.valid !== true || summary === undefined) return check;
-  const problem = { title: 'Acknowledged writes were not read back', explanation: summary };
+  const problem = {
+    title: 'Acknowledged writes were not read back',
+    sentence: summary,
+    explanation: 'They may be lost.',
+  };
   return { ...check, valid: 'unknown', summary, problems: [problem] };
 }
 

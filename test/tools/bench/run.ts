@@ -27,6 +27,7 @@ import { moves } from './moves.ts';
 import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
+import { regressions } from './search/regressions.ts';
 import { shrinking } from './search/shrinking.ts';
 import { steering } from './search/steering.ts';
 import { simulator } from './simulator.ts';
@@ -45,6 +46,7 @@ const benchmarks = [
   simulator,
   exploration,
   shrinking,
+  regressions,
   steering,
   faults,
   pods,

@@ -15,7 +15,7 @@ import {
 import { formatLine } from '../../../../harness/history/formats/jsonl.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
-import { asksForFaults } from '../../../../harness/run/checks/verdicts.ts';
+import { asksForFaults } from '../../../../harness/run/checks/requirements.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 import { testbedOf } from '../../../support/simulate.ts';

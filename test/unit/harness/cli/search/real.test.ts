@@ -1,11 +1,13 @@
 /** What a search on real clusters draws, refuses, and needs for a pass. No cluster is started. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { prepareExploration, withRuntime } from '../../../../../harness/cli/search/plan.ts';
-import { reachOf } from '../../../../../harness/cli/search/real.ts';
+import {
+  prepareExploration,
+  searchRequirements,
+  withRuntime,
+} from '../../../../../harness/cli/search/plan.ts';
 import { needsOf } from '../../../../../harness/cluster/fault.ts';
 import { drawScenario } from '../../../../../harness/explore/swarm.ts';
-import { kill, pause } from '../../../../../nemesis/index.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
 const TALLY = join(ROOT, 'test/fixtures/outside/tally/target.ts');
@@ -70,20 +72,14 @@ describe('a search on real clusters', () => {
     assert.equal((await prepare(TALLY, { jobs: '1' })).jobs, 1);
   });
 
-  it('should need each workload under a confirmed fault, and each family that the user names', () => {
-    const space = { workloads: ['a', 'b'], parts: [{ family: kill }, { family: pause }] };
-    const runs = (confirmed) => [
-      { workload: 'a', confirmed: ['kill'] },
-      { workload: 'b', confirmed },
-    ];
-    assert.deepEqual(reachOf(runs([]), space, false).missing, ['the workload b under a confirmed fault']);
-    assert.deepEqual(reachOf(runs(['kill']), space, false), {
-      confirmed: ['kill'],
-      unconfirmed: ['pause'],
-      missing: [],
-    });
-    assert.deepEqual(reachOf(runs(['kill']), space, true).missing, ['a confirmed fault of the family pause']);
-    assert.deepEqual(reachOf(runs(['pause']), space, true).missing, []);
-    assert.deepEqual(reachOf(runs([]), { ...space, parts: [] }, true).missing, []);
+  it('should need each workload under a confirmed fault, and each family that the user names', async () => {
+    const required = async (nemesis) => {
+      const { space } = await prepare(TALLY, { nemesis });
+      return searchRequirements({ ...space, workloads: ['a', 'b'] }, nemesis);
+    };
+    const workloads = ['workload a under a confirmed fault', 'workload b under a confirmed fault'];
+    assert.deepEqual(await required(undefined), ['fault', ...workloads]);
+    assert.deepEqual(await required('kill,pause'), ['fault kill', 'fault pause', ...workloads]);
+    assert.deepEqual(await required('none'), ['workload a', 'workload b']);
   });
 });

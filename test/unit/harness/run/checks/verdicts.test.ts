@@ -5,12 +5,8 @@ import { type Operation, countOutcomes } from '../../../../../harness/history/op
 import { applicable, runChecker } from '../../../../../harness/run/checks/check-run.ts';
 import type { CheckResult, FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Claim } from '../../../../../harness/run/target.ts';
-import {
-  asksForFaults,
-  judgeRun,
-  type Evidence,
-  type Judgement,
-} from '../../../../../harness/run/checks/verdicts.ts';
+import { asksForFaults } from '../../../../../harness/run/checks/requirements.ts';
+import { judgeRun, type Evidence, type Judgement } from '../../../../../harness/run/checks/verdicts.ts';
 
 const check = (checker: string, valid: Validity): CheckResult => ({
   checker,
@@ -94,8 +90,8 @@ describe('verdicts', () => {
     const struck = (...faults: readonly FaultRecord[]) => judged({ plan: KILLS, faults });
     assert.equal(struck(fault(true)).valid, true);
     assert.equal(struck().valid, 'unknown');
-    assert.deepEqual(struck().doubts, ['no fault was injected']);
-    assert.deepEqual(struck({ ...fault(false), masked: true }).doubts, ['no fault was confirmed']);
+    assert.match(struck().doubts.join(), /^no fault was injected\. Raise --time-limit/);
+    assert.match(struck({ ...fault(false), masked: true }).doubts.join(), /^no fault was confirmed/);
     assert.equal(struck({ ...fault(false), masked: true }, fault(true, 'progress')).valid, 'unknown');
     assert.equal(judged().valid, true, 'none was asked for');
   });

@@ -1,0 +1,71 @@
+/** A known or an old failure is excused, and hides no other. */
+import assert from 'node:assert/strict';
+import { FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
+
+const SUITE = 'suite --jobs 1 --seed 1';
+const TINY = 'assertions: … is tiny';
+const ERROR = 'log-patterns: an error in a log: trouble';
+const WRONG_READS = ['linearizable: stale read', 'linearizable: impossible answer'];
+const LOSS = /Failure flawed: linearizable: [a-z ]+ after a crash/;
+
+describe('a known failure', () => {
+  let project: FlawedProject;
+  afterEach(() => project.remove());
+
+  for (const [old, known, fresh, says] of [
+    ['early assertion', [TINY], 'forgets', LOSS],
+    ['early assertion', [TINY], 'late assertion', /Failure flawed: assertions: the sum is small/],
+    [
+      'early invariant',
+      ['assertions: no node has two'],
+      'late invariant',
+      /Failure \S+ \S+ no node has nine/,
+    ],
+    ['early error', [`${ERROR} [cache … is cold]`], 'late error', /Failure .* \[the index is corrupt\]/],
+    ['early error', [ERROR], 'late error', /fits several messages/],
+    ['reads the copy', WRONG_READS, 'forgets', LOSS],
+  ])
+    it(`should excuse "${old}" as ${known[0]}, and not hide "${fresh}"`, async () => {
+      project = new FlawedProject([old], { failFast: true }, knowing(...known));
+      await project.expect(SUITE, 0, /with known failures/);
+      project.setFlaws(old, fresh);
+      await project.expect(SUITE, 1, says);
+    });
+
+  it('should not end a run on real nodes', async () => {
+    const real = { runtime: 'process', shrink: undefined, nemesis: 'none', timeLimit: '3s', runs: 1 };
+    project = new FlawedProject(['early assertion'], real, knowing(TINY));
+    await project.expect(SUITE, 0, /with known failures/);
+    const { stopped, durationNs } = JSON.parse(project.read('store/latest/results.json'));
+    assert.ok(stopped === undefined && durationNs > 2e9);
+  });
+
+  it('should not stand in for checks that had nothing to judge', async () => {
+    project = new FlawedProject(['early assertion'], { nemesis: 'none' }, knowing(TINY));
+    project.write('flawed.ts', project.read('flawed.ts').replace("has('404') && key === 0", 'true'));
+    await project.expect(SUITE, 2, /No run was checked completely/);
+  });
+
+  it('should not replace the new failure when that is shrunk and kept', async () => {
+    const test = { runs: 1, nemesis: 'none', shrink: '2s' };
+    project = new FlawedProject(['early assertion', 'late assertion'], test, knowing(TINY));
+    await project.expect(SUITE, 1, /broke its invariant "the sum is small"/);
+    await project.expect('keep store/latest --name small --budget 2s', 0);
+    assert.equal(
+      JSON.parse(project.read('regressions/small.json')).kept.failure,
+      'assertions: the sum is small',
+    );
+    await project.expect(`${SUITE} --grep regression`, 1);
+    project.setFlaws('early assertion');
+    await project.expect(`${SUITE} --grep regression`, 0);
+  });
+
+  it('should hide as little if it is only old', async () => {
+    project = new FlawedProject(['early assertion'], { runs: 2 }, { oldFailures: 'report' });
+    const line = `${SUITE} --base ${project.commit()}`;
+    project.setFlaws('early assertion', 'slow start');
+    await project.expect(line, 0, /Old failure/);
+    project.setFlaws('early assertion', 'forgets');
+    await project.expect(line, 1, /New .* "linearizable: /);
+  });
+});
