@@ -172,7 +172,7 @@ function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | un
 
 /** What a run in an older journal has shown. */
 function migrateShown({ kind }: JournalEntry, { valid, families, unproven }: RunLine): Shown {
-  if (unproven !== undefined) return { met: [], obstacles: { [COMPLETE_RUN]: unproven } };
-  const isComplete = kind === 'regression' || valid !== 'unknown';
-  return { met: [...(isComplete ? [COMPLETE_RUN] : []), ...(families.length > 0 ? [ANY_FAULT] : [])] };
+  const met = families.length > 0 ? [ANY_FAULT] : [];
+  if (unproven !== undefined) return { met, obstacles: { [COMPLETE_RUN]: unproven } };
+  return { met: kind === 'regression' || valid !== 'unknown' ? [...met, COMPLETE_RUN] : met };
 }

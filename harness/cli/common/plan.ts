@@ -266,7 +266,9 @@ export function commandOf(plan: Prepared['plan'], options: TestOptions, seed: st
     '--workload',
     quoted(plan.workload),
     // Default faults are left out, because naming a fault makes a pass depend on it.
-    ...(options.nemesis === undefined ? [] : ['--nemesis', quoted(plan.nemesis)]),
+    ...(options.nemesis === undefined || options.schedule !== undefined
+      ? []
+      : ['--nemesis', quoted(plan.nemesis)]),
     ...(options.schedule === undefined
       ? ['--interval', options.interval]
       : ['--schedule', quoted(options.schedule)]),

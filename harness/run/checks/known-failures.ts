@@ -15,7 +15,9 @@ import { isPrefixClosed } from './online-checks.ts';
 const WRONG_READS: ReadonlySet<string> = new Set(['stale read', 'impossible answer']);
 /** A history stays as valid as it was if such an operation fails instead, because it changes nothing. */
 const READS: ReadonlySet<string> = new Set(['read', 'get']);
-const RECHECKS_MAX = 12;
+const RECHECKS_MAX = 24;
+/** Each time that a node is blamed for a key, this many times more of its reads are discarded. */
+const DISCARD_GROWTH = 8;
 
 export interface RunWithKnown {
   readonly history: History;
@@ -43,7 +45,7 @@ export async function checkPastKnown(
   const first = result.problems.map((problem) => reads.markCrash(problem));
   let latest = first;
   for (let round = 0; round < RECHECKS_MAX && isPrefixClosed(checker) && latest.every(isKnown); round++) {
-    const rest = performance.now() < deadline ? reads.discard(latest, 4 ** round) : undefined;
+    const rest = performance.now() < deadline ? reads.discard(latest) : undefined;
     const again = rest && (await check(rest));
     if (again?.valid !== false) break;
     latest = again.problems.map((problem) => reads.markCrash(problem));
@@ -68,44 +70,56 @@ class Reads {
   readonly #history: History;
   readonly #crashes: readonly FaultRecord[];
   readonly #discarded = new Set<Operation>();
-  #byIndex: Map<number, Success> | undefined;
+  /** By the index of the invocation, and by that of the completion. */
+  readonly #calls = new Map<number, Success>();
+  readonly #byPlace: ReadonlyMap<string, readonly Success[]>;
+  readonly #discardCounts = new Map<string, number>();
 
   constructor(history: History, faults: readonly FaultRecord[]) {
     this.#history = history;
     this.#crashes = faults.filter(
       ({ confirmed, effect }) => confirmed && effect?.stops === true && !effect.state?.startsWith('paused'),
     );
-  }
-
-  /** Marks a wrong read if its own node had served the operation that it contradicts, and crashed in between. */
-  markCrash(problem: Problem): Problem {
-    if (this.#crashes.length === 0 || !WRONG_READS.has(kindOf(problem))) return problem;
-    const read = this.#calls.get(problem.culprit ?? -1);
-    if (read === undefined) return problem;
-    const witness = (problem.operations ?? [])
-      .flatMap((index) => this.#calls.get(index) ?? [])
-      .filter(({ completion }) => completion.index < read.invoke.index)
-      .sort((a, b) => a.completion.index - b.completion.index)
-      .at(-1);
-    const isSameNode = witness !== undefined && witness.completion.node === read.completion.node;
-    return isSameNode && this.#hasCrashed(witness, read) ? { ...problem, afterCrash: true } : problem;
+    const successes = pairCalls(history).filter((call): call is Success => call.completion?.type === 'ok');
+    for (const call of successes) this.#calls.set(call.invoke.index, call).set(call.completion.index, call);
+    this.#byPlace = Map.groupBy(successes, nodeAndKey);
   }
 
   /**
-   * The history in which each blamed read has failed, and up to `count` reads of its node and key with it. A frequent
+   * Marks a wrong read that contradicts its own node across a crash. The crash follows the operation that the read
+   * contradicts, or else the node's last read of that key.
+   */
+  markCrash(problem: Problem): Problem {
+    const read = this.#calls.get(problem.culprit ?? -1);
+    if (read === undefined || !WRONG_READS.has(kindOf(problem))) return problem;
+    const precedes = ({ completion }: Success): boolean => completion.index < read.invoke.index;
+    const witness = (problem.operations ?? [])
+      .flatMap((index) => this.#calls.get(index) ?? [])
+      .findLast(precedes);
+    // Evidence from another node is what a replica that lags gives too.
+    if (witness !== undefined && witness.completion.node !== read.completion.node) return problem;
+    const earlier = this.#byPlace.get(nodeAndKey(read))?.filter(precedes) ?? [];
+    const before = [witness, earlier.findLast(isRead) ?? earlier.at(0)];
+    return before.some((call) => call && this.#hasCrashed(call, read))
+      ? { ...problem, afterCrash: true }
+      : problem;
+  }
+
+  /**
+   * The history in which each blamed read has failed, and some later reads of its node and key with it. A frequent
    * failure would otherwise take a check for each read. Undefined if no problem blames a read.
    */
-  discard(problems: readonly Problem[], count: number): History | undefined {
+  discard(problems: readonly Problem[]): History | undefined {
     const before = this.#discarded.size;
-    const place = ({ invoke, completion }: Success): string =>
-      canonical([completion.node ?? null, invoke.key ?? null]);
-    const reads = [...new Set(this.#calls.values())].filter(({ invoke }) => READS.has(invoke.f));
-    const byPlace = Map.groupBy(reads, place);
-    for (const blamed of problems.flatMap(({ culprit = -1 }) => this.#calls.get(culprit) ?? [])) {
-      const alike = byPlace.get(place(blamed)) ?? [];
-      const from = alike.indexOf(blamed);
-      // The first reads after a crash stay, because they show whether the node has lost data.
-      for (const read of from < 0 ? [] : alike.slice(from, from + count))
+    for (const blamed of problems
+      .flatMap(({ culprit = -1 }) => this.#calls.get(culprit) ?? [])
+      .filter(isRead)) {
+      const place = nodeAndKey(blamed);
+      const count = this.#discardCounts.get(place) ?? 1;
+      this.#discardCounts.set(place, DISCARD_GROWTH * count);
+      const alike = this.#byPlace.get(place)?.filter(isRead) ?? [];
+      // The reads after a crash stay, because they show whether the node has lost data.
+      for (const read of alike.slice(alike.indexOf(blamed)).slice(0, count))
         if (read === blamed || !this.#hasCrashed(blamed, read)) this.#discarded.add(read.completion);
     }
     if (this.#discarded.size === before) return undefined;
@@ -117,16 +131,12 @@ class Reads {
       ({ nodes, start }) => nodes.includes(node) && invoke.time <= start && start < time,
     );
   }
+}
 
-  /** By the index of the invocation, and by that of the completion. */
-  get #calls(): ReadonlyMap<number, Success> {
-    if (this.#byIndex !== undefined) return this.#byIndex;
-    this.#byIndex = new Map();
-    for (const { invoke, completion } of pairCalls(this.#history)) {
-      if (completion?.type !== 'ok') continue;
-      const call = { invoke, completion };
-      this.#byIndex.set(invoke.index, call).set(completion.index, call);
-    }
-    return this.#byIndex;
-  }
+function isRead({ invoke }: Success): boolean {
+  return READS.has(invoke.f);
+}
+
+function nodeAndKey({ invoke, completion }: Success): string {
+  return canonical([completion.node ?? null, invoke.key ?? null]);
 }

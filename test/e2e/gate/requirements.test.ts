@@ -34,7 +34,7 @@ describe('the requirements of a plan', () => {
     project = new FlawedProject(['no leader']);
     const { target, ...options } = {
       ...COUNTING,
-      seed: 1,
+      seed: 11,
       runs: 8,
       jobs: 1,
       out: join(project.path, 'store'),
@@ -66,7 +66,7 @@ describe('the requirements of a plan', () => {
 
   it('should be covered by the runs of all shards together, also on real nodes', async () => {
     // Each of these runs has time for one fault.
-    const real = { runtime: 'process', shrink: undefined, timeLimit: '3s', interval: '4s', runs: 2, seed: 1 };
+    const real = { runtime: 'process', shrink: undefined, timeLimit: '3s', interval: '4s', runs: 2, seed: 11 };
     project = new FlawedProject([], { ...real, nemesis: 'pause:n2+follower' });
     for (const shard of [1, 2]) await project.expect(`suite --shard ${shard}/2 --out shards/${shard}`, 0);
     const confirmed = [1, 2].map((shard) =>
@@ -92,8 +92,8 @@ describe('the requirements of a plan', () => {
 
   it('should give the final reads time for all keys', async () => {
     project = new FlawedProject([]);
-    const slow = '--time-limit 30m --concurrency 2 --sim latency=200 --nemesis none --seed 1';
+    const slow = '--time-limit 1h --concurrency 2 --sim latency=500 --nemesis none --seed 1';
     await project.expect(`test ./flawed.ts --runtime sim --workload read-write ${slow}`, 0);
-    assert.ok(JSON.parse(project.read('store/latest/results.json')).durationNs > (30 * 60 + 17) * 1e9);
+    assert.ok(JSON.parse(project.read('store/latest/results.json')).durationNs > (3600 + 20) * 1e9);
   });
 });

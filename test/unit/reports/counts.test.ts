@@ -37,11 +37,11 @@ describe('evidence in a story', () => {
     it(`should count all of ${sizes.join(' + ')} lost elements`, () =>
       assert.equal(losing(sizes).also, also));
 
-  it('should count unlisted problems with their own kind', () => {
+  it('should count unlisted problems with their own kind, and list every kind', () => {
     const all = ['a', 'b', 'a', 'b', 'a', 'a', 'c'].map((kind) => ({ title: '', kind }));
     assert.deepEqual(
       firstProblems(all, 3).map(({ unlisted }) => unlisted),
-      [2, 1, undefined],
+      [2, 1, undefined, undefined],
     );
   });
 

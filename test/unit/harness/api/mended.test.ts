@@ -52,7 +52,7 @@ describe('assertMended', () => {
   it('should refuse a run in which the check that failed has nothing to judge', async () => {
     await assert.rejects(assertMended(await write({ workload: 'register', operations: [] })), {
       name: 'AssertionError',
-      message: /^The check "linearizable" gives no verdict.*\n.*add operations/,
+      message: /^The check "linearizable" gives no verdict.*add operations/,
     });
   });
 

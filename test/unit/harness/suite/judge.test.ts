@@ -24,7 +24,7 @@ describe('the verdict of a suite', () => {
   it('should not pass an entry without a confirmed fault, or with a family that was never judged', () => {
     assert.match(
       judge(journalWith([runLine(0, { families: [] })])).entries[0].words,
-      /had a confirmed fault/,
+      /No fault was injected/,
     );
     const runs = (thin: number) =>
       [...Array(30).keys()].map((run) => runLine(run, run < thin ? { ...THIN, planned: ['disk'] } : {}));
@@ -42,7 +42,8 @@ describe('the verdict of a suite', () => {
       exitCode,
       entries: [{ words }],
     } = judge(journalWith([unproven], 1, 1, { entries }));
-    assert.deepEqual([exitCode, words], [2, 'Add operations.']);
+    assert.equal(exitCode, 2);
+    assert.match(words, /^No run was checked completely \(Add operations\)/);
     assert.equal(judge(journalWith([unproven, runLine(1, THIN)], 1, 1, { entries })).exitCode, 0);
   });
 

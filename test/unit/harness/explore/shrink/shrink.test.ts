@@ -158,15 +158,21 @@ describe('shrink', () => {
     };
   }
 
-  for (const [kind, nodes] of [
-    ['never read', 5],
-    ['stale read', 1],
+  for (const [checker, kind, isKnown, nodes] of [
+    ['linearizable', 'never read', false, 5],
+    ['linearizable', 'stale read', false, 1],
+    ['linearizable', 'stale read', true, 5],
+    ['assertions', 'stale read', false, 5],
+    ['assertions', 'lost write', false, 1],
   ] as const) {
-    it(`should ${nodes === 1 ? '' : 'not '}accept "${kind}" for a run with a lost write and a stale read`, async () => {
-      const evaluator = failingWith((scenario) => ({
-        symptoms: { kinds: scenario.nodes.length < 5 ? [kind] : ['lost write', 'stale read'], sentence: '' },
-      }));
-      const { scenario } = await shrink(madeUp('1'), FAILURE, evaluator, OPTIONS);
+    const what = `${nodes === 1 ? '' : 'not '}accept ${isKnown ? 'the known ' : ''}"${checker}: ${kind}"`;
+    it(`should ${what} for a run with a lost write and a stale read`, async () => {
+      const failure = { ...FAILURE, kind: checker };
+      const evaluator = failingWith((scenario) => {
+        const kinds = scenario.nodes.length < 5 ? [kind] : ['lost write', 'stale read'];
+        return { failure, isKnown, symptoms: { kinds, names: kinds, sentence: '' } };
+      });
+      const { scenario } = await shrink(madeUp('1'), failure, evaluator, OPTIONS);
       assert.deepEqual([scenario.nodes.length, scenario.operations?.length], [nodes, 2]);
     });
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { Checklist, metByPlan, requiredFaults } from '../../../../../harness/run/checks/requirements.ts';
 import { faults } from '../../../../../nemesis/index.ts';
+import { AIMS } from '../../../../../nemesis/common/aim.ts';
 
 const missing = (requirements, ...runs) =>
   runs
@@ -21,7 +22,7 @@ describe('requirements', () => {
   it('should be met by every kind of every family, and only with the aim that is named', () => {
     for (const family of faults)
       for (const kind of Object.keys(family.kinds)) {
-        const aim = family.aimed && 'leader';
+        const aim = family.aimed && !(kind in AIMS) ? 'leader' : undefined;
         const met = metByPlan(family.plan(kind, ['n1', 'n2', 'n3', 'n4', 'n5'], createRandom('1'), aim));
         const name = `${family.name}:${kind}`;
         assert.ok(met.includes(requiredFaults(aim ? `${name}@${aim}` : name)[0]), name);
