@@ -34,7 +34,7 @@ describe('the requirements of a plan', () => {
     project = new FlawedProject(['no leader']);
     const { target, ...options } = {
       ...COUNTING,
-      seed: 11,
+      seed: 1,
       runs: 8,
       jobs: 1,
       out: join(project.path, 'store'),
@@ -66,7 +66,14 @@ describe('the requirements of a plan', () => {
 
   it('should be covered by the runs of all shards together, also on real nodes', async () => {
     // Each of these runs has time for one fault.
-    const real = { runtime: 'process', shrink: undefined, timeLimit: '3s', interval: '4s', runs: 2, seed: 11 };
+    const real = {
+      runtime: 'process',
+      shrink: undefined,
+      timeLimit: '3s',
+      interval: '4s',
+      runs: 2,
+      seed: 11,
+    };
     project = new FlawedProject([], { ...real, nemesis: 'pause:n2+follower' });
     for (const shard of [1, 2]) await project.expect(`suite --shard ${shard}/2 --out shards/${shard}`, 0);
     const confirmed = [1, 2].map((shard) =>

@@ -4,7 +4,7 @@ import { gateJunit } from '../../../../reports/suite/gate-junit.ts';
 import { gateSummary } from '../../../../reports/suite/gate-terminal.ts';
 import { suiteView } from '../../../../reports/suite/suite-view.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
-import type { Journal } from '../../../../harness/suite/journal.ts';
+import { type Journal, readJournal } from '../../../../harness/suite/journal.ts';
 import { judgeSuite } from '../../../../harness/suite/judge.ts';
 import { entryNamed, journalWith, runLine } from '../../../support/journals.ts';
 import { parseXml } from '../../../support/xml.ts';
@@ -52,6 +52,21 @@ describe('the verdict of a suite', () => {
     const codeOf = (...runs) => judge(journalWith(runs, 1, 1, { entries })).exitCode;
     const missed = runLine(0, { families: [] });
     assert.deepEqual([codeOf(missed), codeOf(missed, runLine(1))], [2, 0]);
+  });
+
+  it('should judge a journal of release 6459a10 as that release did', () => {
+    const { exitCode, entries } = judge(
+      readJournal(`${import.meta.dirname}/../../../fixtures/stored/journal.jsonl`),
+    );
+    assert.deepEqual([exitCode, ...entries.map(({ state }) => state)], [0, 'known', 'passed', 'passed']);
+  });
+
+  it('should not pass a regression that had no time for its neighbours', () => {
+    const journal = journalWith([runLine(0)], 1, 1, {
+      entries: [entryNamed('a.json', { kind: 'regression' })],
+    });
+    const codes = [0, 3].map((left) => judge({ ...journal, end: { ...journal.end, left: [left] } }).exitCode);
+    assert.deepEqual(codes, [0, 2]);
   });
 
   it('should name the claims that no run has tested', () => {
