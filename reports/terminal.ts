@@ -37,7 +37,6 @@ import {
   verdictWords,
 } from './words.ts';
 import { withSystemKeys } from './system-keys.ts';
-import { familiesIn } from '../harness/run/faults/nemesis-spec.ts';
 
 export interface LiveState {
   /** The current phase, unless it is the main one: `starting 5 nodes`, `healing`, `checking`. */
@@ -167,7 +166,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
     text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
-    text('Faults', faultWords(record), 2, 1),
+    text('Faults', faultWords(results), 2, 1),
   ];
   const foot = [
     ...labelled(
@@ -283,16 +282,16 @@ function latencyWords({ checks }: RunResults): string {
   return `stable after ${Number(latency['medianMs'])} ms (median), ${Number(latency['maxMs'])} ms (maximum)`;
 }
 
-function faultWords({ plan, results }: RunRecord): string {
+function faultWords(results: RunResults): string {
   const families = faultsByFamily(results.faults);
   if (families.size === 0) return 'none injected';
   const counts = [...families].map(([family, { injected, confirmed, masked }]) => {
     const hidden = masked === 0 ? '' : `, ${masked} masked`;
     return `${family} ${injected}, ${confirmed} confirmed${hidden}`;
   });
-  // A pass does not need every default fault, so it says which it lacks.
-  const absent =
-    results.valid === true ? familiesIn(plan.nemesis).filter((family) => !families.has(family)) : [];
+  // A pass does not need every default fault, so it names the planned kinds that it lacks.
+  const missed = results.valid === true ? Object.keys(results.shown?.obstacles ?? {}) : [];
+  const absent = missed.flatMap((requirement) => /^fault (.+:[^@]+)$/.exec(requirement)?.[1] ?? []);
   return [...counts, ...(absent.length === 0 ? [] : [`never occurred: ${absent.join(', ')}`])].join('; ');
 }
 

@@ -1,7 +1,7 @@
 /**
  * What a kept failure must show before its bug counts as fixed, for suites and for `assertMended`. It is replayed, and
  * then its neighbours run (neighbours.ts). None may fail. They are too short to earn a pass each, so together they must
- * show that the bug had its chance: its faults occurred, its operations succeeded, and the check that had failed passed.
+ * show that the bug had its chance: its faults occurred, its operations succeeded, and its check passed.
  */
 import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
