@@ -7,6 +7,7 @@ import type { CheckContext, Checker, LeftOut, Verdict } from '../../harness/hist
 import { weighed } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { listWords } from '../../harness/base/words.ts';
+import { compareResponses } from './responses.ts';
 
 export interface WorkloadChecker extends Checker {
   /**
@@ -45,7 +46,8 @@ export function workloadChecker(rules: Rules): WorkloadChecker {
         count: calls.length,
         matters: !harmless.includes(f) && calls.some(({ completion }) => completion?.type !== 'fail'),
       }));
-      return weighed(without(judge(known, context), leftOut, functions ?? []));
+      const judged = others.length === 0 ? history : history.filter(({ f }) => isKnown(f));
+      return weighed(without(compareResponses(judge(known, context), judged), leftOut, functions ?? []));
     },
   };
 }

@@ -8,6 +8,9 @@ import type { Cycle } from './graph/cycles.ts';
 import { REAL_TIME, RW, SESSION, WR } from './graph/graph.ts';
 import type { KnownOrder, Level } from './levels.ts';
 
+/** A response with other steps than its request. It could hide any anomaly, so every question forbids it. */
+export const WRONG_RESPONSE = 'wrong-response';
+
 /** For each anomaly, the more general anomalies that it is a special case of. */
 const IMPLIED: Readonly<Record<string, readonly string[]>> = {
   G0: ['G1c'],

@@ -4,9 +4,11 @@
  * One search for strongly connected components, over all dependencies and real time, comes first. If nothing lies on a
  * cycle, every level holds. Otherwise the other searches are confined to the components that it found, which are small
  * in most histories. Only registers whose versions have no known order need searches of the whole graph, because their
- * cycles may be hidden. The strongest level is checked first, because each answer settles other levels too.
+ * cycles may be hidden. The strongest level is checked first, because each answer settles other levels too. For the
+ * same reason, levels that take long take turns: a stronger level leaves fewer orders to try, and may be far quicker.
  */
 import type { Validity } from '../../harness/history/checker.ts';
+import { firstSliceMs, Turns, type Method } from '../common/turns.ts';
 import { concludeFromCausalPast } from './visibility/causal-past.ts';
 import { gather, Ints, inverse, release } from './columns.ts';
 import { sortNodes } from './graph/sorting.ts';
@@ -28,7 +30,7 @@ import {
   type PosedProblem,
   type SearchedPattern,
 } from './unknown-orders.ts';
-import { findVersionOrders, SIZE_MAX } from './version-orders/index.ts';
+import { SIZE_MAX, startOrderSearch } from './version-orders/index.ts';
 import type { Refutation } from './version-orders/problem.ts';
 import {
   concludeFromReads,
@@ -55,11 +57,15 @@ export interface Case {
   readonly scale: Scale;
 }
 
-/** The fraction of the remaining time that one search for version orders may take. */
-const SHARE = 0.4;
+/** Work on a level that may take long. Returns `unknown` when its slice has run out, and can then be called again. */
+type Work = (sliceMs: () => number) => Validity;
+
+/** The slices of a requested level are this many times as long as those of the others. */
+const PRIORITY = 2;
 
 export class Judge {
-  readonly verdicts = new Map<Level, Validity>();
+  /** A level that is unknown has no entry. */
+  readonly verdicts = new Map<Level, boolean>();
   /** The evidence against each level that was checked itself. A level that fails because a weaker one does has none. */
   readonly evidence = new Map<Level, Evidence>();
   /** The transactions on known cycles. `#parts` also has those whose cycles may be hidden. */
@@ -84,21 +90,39 @@ export class Judge {
     this.#isOpen = isWhole || (given.areLists && hasUnknownOrderIn(part, versions));
   }
 
-  /** Decides those of the levels that were not tried before. Returns whether all have a verdict. */
-  decide(wanted: readonly Level[], remainingMs: () => number): boolean {
-    const { verdicts } = this;
+  /** Works until the wanted levels have a verdict, and returns whether they do. The `helpers` may settle them. */
+  decide(wanted: readonly Level[], remainingMs: () => number, helpers: readonly Level[] = []): boolean {
     this.#remainingMs = remainingMs;
-    for (const level of levels.toReversed()) {
-      if (!wanted.includes(level) || verdicts.has(level)) continue;
-      const valid = remainingMs() > 0 ? this.#isSatisfied(level) : 'unknown';
-      const settled = valid === true ? weakerThan(level) : valid === false ? strongerThan(level) : [level];
-      // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
-      for (const one of settled) if (verdicts.get(one) !== false) verdicts.set(one, valid);
-    }
-    return wanted.every((level) => verdicts.get(level) !== 'unknown');
+    const isOpen = (level: Level): boolean => !this.verdicts.has(level);
+    const sliceMs = firstSliceMs(this.#case.transactions.steps.key.length);
+    const strongestFirst = levels.toReversed().filter(isOpen);
+    const turns = new Turns();
+    for (const [place, level] of strongestFirst.filter((one) => wanted.includes(one)).entries())
+      turns.add(PRIORITY * sliceMs, this.#methodFor(level, place === 0));
+    for (const level of strongestFirst.filter((one) => helpers.includes(one) && !wanted.includes(one)))
+      turns.add(sliceMs, this.#methodFor(level, false));
+    turns.run(remainingMs, () => !wanted.some(isOpen));
+    return !wanted.some(isOpen);
   }
 
-  #isSatisfied(level: Level, definedAs = level): Validity {
+  /** A paused search may hold a gigabyte. So only one level keeps its work between turns, and the others start again. */
+  #methodFor(level: Level, keepsWork: boolean): Method {
+    const { verdicts } = this;
+    let kept: Validity | Work | undefined;
+    return (sliceMs) => {
+      if (verdicts.has(level)) return true;
+      const work = kept ?? this.#isSatisfied(level);
+      if (keepsWork) kept = work;
+      const valid = typeof work === 'function' ? work(sliceMs) : work;
+      if (valid === 'unknown') return typeof work !== 'function' || sliceMs() > 0;
+      // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
+      for (const one of valid ? weakerThan(level) : strongerThan(level))
+        if (verdicts.get(one) !== false) verdicts.set(one, valid);
+      return true;
+    };
+  }
+
+  #isSatisfied(level: Level, definedAs = level): Validity | Work {
     const { forbids, order } = this.#case.scale.definitionOf(definedAs);
     if (this.#parts.of(order).part.nodes === 0) return true;
     switch (forbids) {
@@ -127,8 +151,9 @@ export class Judge {
         return this.#missesNothing(level, 'partly-seen', order);
       case 'seen-then-missed':
       case 'partly-seen':
-      case 'causal':
         return this.#missesNothing(level, forbids, order);
+      case 'causal':
+        return this.#hasNoCycle(level, 'no-rw', order) && this.#missesNoCause(level, order);
     }
   }
 
@@ -147,12 +172,15 @@ export class Judge {
   }
 
   /** Whether the versions of unknown order can be ordered so that no forbidden cycle arises. */
-  #search(level: Level, forbids: SearchedPattern, order: KnownOrder): Validity {
+  #search(level: Level, forbids: SearchedPattern, order: KnownOrder): Validity | Work {
     if (this.#isTooLarge(order)) return 'unknown';
     const { problem, members, keys } = this.#pose(forbids, order);
-    const found = findVersionOrders(problem, this.#limit());
-    if (found.valid === false) this.evidence.set(level, { refutation: found.refutation, members, keys });
-    return found.valid;
+    const search = startOrderSearch(problem, this.#remainingMs);
+    return (sliceMs) => {
+      const found = search(sliceMs);
+      if (found.valid === false) this.evidence.set(level, { refutation: found.refutation, members, keys });
+      return found.valid;
+    };
   }
 
   /** Posing a problem that the search would refuse takes gigabytes. */
@@ -175,20 +203,14 @@ export class Judge {
     });
   }
 
-  /** The time that one search may take. */
-  #limit(): () => number {
-    const limitMs = SHARE * this.#remainingMs();
-    const begun = performance.now();
-    return () => limitMs - (performance.now() - begun);
-  }
-
   /** Whether no cycle has exactly one anti-dependency. */
-  #hasNoSingle(level: Level, order: KnownOrder): Validity {
+  #hasNoSingle(level: Level, order: KnownOrder): Validity | Work {
     if (!this.#hasNoCycle(level, 'no-rw', order)) return false;
     const known = this.#judge(level, this.known.of(order).singleMiss(order));
     if (known !== true || !this.#isOpen) return known;
     if (this.#isTooLarge(order)) return 'unknown';
-    return allowsNoSingleMiss(this.#pose('all', order).problem, this.#limit());
+    const { problem } = this.#pose('all', order);
+    return (sliceMs) => allowsNoSingleMiss(problem, sliceMs);
   }
 
   /** Whether the view has no forbidden cycle. `unknown` if it has one only in the likely order of the versions. */
@@ -209,23 +231,32 @@ export class Judge {
   }
 
   /** Whether each transaction reads the writes of all transactions that it sees, or later writes. */
-  #missesNothing(
-    level: Level,
-    pattern: 'seen-then-missed' | 'partly-seen' | 'causal',
-    order: KnownOrder,
-  ): Validity {
+  #missesNothing(level: Level, pattern: 'seen-then-missed' | 'partly-seen', order: KnownOrder): boolean {
     if (!this.#hasNoCycle(level, 'no-rw', order)) return false;
     const { transactions, footprints } = this.#case;
     const { part } = this.#parts.of(order);
     const conclusions = new Conclusions(footprints);
-    if (pattern === 'causal') {
-      if (!concludeFromCausalPast(conclusions, part, order, this.#remainingMs)) return 'unknown';
-    } else {
-      const members = membersOf(part, transactions);
-      concludeFromReads(conclusions, members, pattern === 'seen-then-missed');
-      if (pattern === 'partly-seen' && order === 'session')
-        concludeFromSessions(conclusions, transactions, members);
-    }
+    const members = membersOf(part, transactions);
+    concludeFromReads(conclusions, members, pattern === 'seen-then-missed');
+    if (pattern === 'partly-seen' && order === 'session')
+      concludeFromSessions(conclusions, transactions, members);
+    return this.#accepts(level, conclusions, order);
+  }
+
+  /** Like `#missesNothing`, for all that a transaction sees through others. */
+  #missesNoCause(level: Level, order: KnownOrder): Validity | Work {
+    const conclusions = new Conclusions(this.#case.footprints);
+    const conclude = concludeFromCausalPast(
+      conclusions,
+      this.#parts.of(order).part,
+      order,
+      this.#remainingMs,
+    );
+    if (conclude === undefined) return 'unknown';
+    return (sliceMs) => (conclude(sliceMs) ? this.#accepts(level, conclusions, order) : 'unknown');
+  }
+
+  #accepts(level: Level, conclusions: Conclusions, order: KnownOrder): boolean {
     const { missed } = conclusions;
     if (missed !== undefined) {
       this.#addMissed(level, missed, order);

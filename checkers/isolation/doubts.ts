@@ -17,6 +17,8 @@ interface Judged {
   readonly question: Question;
   readonly anomalies: readonly Anomaly[];
   readonly violated: readonly Violation[];
+  /** Whether the history passes even if some reads do not tell which write they saw. */
+  readonly isProved: boolean;
 }
 
 /** Only a committed transaction has reads with answers, and only these can show an anomaly. */
@@ -36,9 +38,9 @@ export function examinedIn({ length, firstStep, endStep, steps }: Transactions):
 /** Why the verdict is `unknown`, as a clause. Null if there is no such reason. */
 export function doubtOf(judged: Judged): string | null {
   const [doubt, ...others] = judged.transactions.doubts;
-  if (judged.transactions.doubts.length > 0) {
+  if (judged.transactions.doubts.length > 0 && !judged.isProved) {
     const more = others.length === 0 ? '' : `, and ${formatCount(others.length)} more cases`;
-    return `${doubt}, so reads do not tell which write they saw${more}`;
+    return `${doubt}, so reads do not tell which write they saw${more}; write each value to its key only once`;
   }
   const missing = missingIn(judged);
   if (missing !== undefined) return `${missing}, ${NOTHING_TO_JUDGE}`;
@@ -48,7 +50,7 @@ export function doubtOf(judged: Judged): string | null {
 }
 
 function missingIn({
-  transactions: { returned },
+  transactions: { returned, doubts },
   examined,
   graph,
   question,
@@ -56,8 +58,8 @@ function missingIn({
 }: Judged): string | undefined {
   if (!returned.values.some((end) => end !== NEVER && end !== ABORTED)) return 'no transaction committed';
   if (examined.judged === 0) return 'no transaction read anything';
-  // The intermediate read of a list is a cycle without any edge in the graph.
-  const areRelated = hasDependency(graph) || anomalies.some(({ name }) => isCycle(name));
+  // The intermediate read of a list is a cycle without any edge in the graph. Ambiguous reads have none either.
+  const areRelated = doubts.length > 0 || hasDependency(graph) || anomalies.some(({ name }) => isCycle(name));
   return question.needsDependencies && !areRelated ? 'no transaction depends on another one' : undefined;
 }
 

@@ -7,7 +7,8 @@
  * A history passes through these files: recorder.ts records its transactions; lists.ts, registers.ts and predicates.ts
  * in versions/ find the versions of each key; scope.ts chooses the work that the question needs; graph/dependencies.ts
  * builds the graph; decide.ts checks each level, and version-orders/ searches for the order of versions where the reads
- * do not tell it; cycle-kinds.ts looks for cycles to show; and explain.ts puts them into words.
+ * do not tell it; cycle-kinds.ts looks for cycles to show; and explain.ts puts them into words. If reads do not
+ * tell which write they saw, repeated-values/ tries the possible ones.
  */
 import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Operation, StepSink } from '../../harness/history/operation.ts';
@@ -22,6 +23,7 @@ import { Phantoms } from './phantoms.ts';
 import { StepRecorder, TransactionRecorder, type ObjectKind, type Recorded } from './recorder.ts';
 import { questionOf } from './question.ts';
 import { AnomalyReport, type Anomaly, type Violation } from './report.ts';
+import { decideRepeated } from './repeated-values/index.ts';
 import { decideQuestion, findingsOf, levelsOf } from './scope.ts';
 import { summaryOf } from './summary.ts';
 import type { ContentOptions } from './versions/transactions.ts';
@@ -41,7 +43,7 @@ export interface IsolationOptions {
   readonly timeoutMs?: number;
   /**
    * The time for the levels that `consistency` does not name; they may stay `unknown`. With 0, a weak level takes far
-   * less time and memory. Default: all the time that is left.
+   * less time and memory. Default: five seconds, and one more for every 4,000 steps.
    */
   readonly othersMs?: number;
 }
@@ -101,12 +103,10 @@ export async function recordSteps(
 }
 
 /** Checks transactions that were recorded before. */
-export function judgeTransactions(
-  { transactions, kind, contents }: Recorded,
-  options: IsolationOptions,
-): IsolationResult {
+export function judgeTransactions(recorded: Recorded, options: IsolationOptions): IsolationResult {
+  const { transactions, kind, contents } = recorded;
   const begun = performance.now();
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, isTimed = true, assume = {}, othersMs = Infinity } = options;
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, isTimed = true, assume = {}, othersMs } = options;
   const scale = isTimed ? TIMED : TIMELESS;
   const question = questionOf(options, scale);
   const versions = contents.versions();
@@ -116,6 +116,10 @@ export function judgeTransactions(
   const inquiry = { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs };
   const { judge, graph, lost } = decideQuestion(inquiry);
   const phantoms = new Phantoms(transactions, footprints, judge.known);
+  const lenient = phantoms.allow(judge.verdicts, scale);
+  const init = kind === 'rw-register' ? (options.init ?? null) : null;
+  const decided =
+    transactions.doubts.length === 0 ? lenient : decideRepeated(recorded, inquiry, init, lenient);
   const report = new AnomalyReport(
     new Explainer(transactions, footprints, contents, areLists),
     question.order,
@@ -133,12 +137,8 @@ export function judgeTransactions(
     withoutPhantoms: phantoms.others,
   });
   for (const found of cycles) report.addCycle(found, found.cycle);
-  const decided = phantoms.allow(judge.verdicts, scale);
   const verdicts = Object.fromEntries(
-    levels.map((level) => {
-      const verdict = decided.get(scale.nameOf(level) ?? level) ?? 'unknown';
-      return [level, verdict === true && transactions.doubts.length > 0 ? 'unknown' : verdict];
-    }),
+    levels.map((level) => [level, decided.get(scale.nameOf(level) ?? level) ?? 'unknown']),
   ) as Record<Level, Validity>;
   const having = (valid: Validity): readonly Level[] =>
     levelsOf(inquiry).filter((level) => verdicts[level] === valid);
@@ -148,8 +148,12 @@ export function judgeTransactions(
     report.violation(level, judge.evidence.get(level)),
   );
   const examined = examinedIn(transactions);
+  // A level that ambiguous reads rule out does not tell which anomaly is the cause.
+  const isProved = (question.asked.length > 0 ? valid : verdicts[scale.strongest]) === true;
   const why =
-    valid === false ? null : doubtOf({ transactions, examined, graph, question, anomalies, violated });
+    valid === false
+      ? null
+      : doubtOf({ transactions, examined, graph, question, anomalies, violated, isProved });
   const outcome = {
     valid: why === null ? valid : 'unknown',
     why:

@@ -1,7 +1,7 @@
 /** What the user asks of a history: that it satisfies some levels, or that it has none of some anomalies. */
 import { UsageError } from '../../harness/base/errors.ts';
 import { worst, type Validity } from '../../harness/history/checker.ts';
-import { impliedBy, isCycle, levelWithout, orderIn } from './anomalies.ts';
+import { impliedBy, isCycle, levelWithout, orderIn, WRONG_RESPONSE } from './anomalies.ts';
 import { requireLevel } from './level-names.ts';
 import { weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
 import type { Anomaly } from './report.ts';
@@ -31,7 +31,8 @@ export function questionOf(
 ): Question {
   const { consistency = [scale.strongest], anomalies } = options;
   if (anomalies === undefined) return ofLevels(consistency, scale);
-  const forbids = ({ name }: Anomaly): boolean => anomalies.some((asked) => impliedBy(name).has(asked));
+  const forbids = ({ name }: Anomaly): boolean =>
+    name === WRONG_RESPONSE || anomalies.some((asked) => impliedBy(name).has(asked));
   const cycles = anomalies.filter(isCycle);
   const without = cycles.flatMap((name) => scale.nameOf(levelWithout(name)) ?? []);
   return {

@@ -6,6 +6,8 @@ import { UsageError } from '../../harness/base/errors.ts';
 import { type Operation, type StepSink, isClient, requireNumber } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
+import { findContradiction } from '../common/responses.ts';
+import { WRONG_RESPONSE } from './anomalies.ts';
 import { Lists } from './versions/lists.ts';
 import { isInit, needsPredicates, Predicates } from './versions/predicates.ts';
 import { Registers } from './versions/registers.ts';
@@ -124,6 +126,8 @@ export class TransactionRecorder {
       this.#leave(transaction, invocation);
       return;
     }
+    const how = findContradiction(invocation, entry);
+    if (how !== undefined) this.#addWrongResponse(transaction, how);
     this.transactions.firstStep.set(transaction, this.transactions.steps.key.length);
     for (const step of this.#stepsOf(entry, transaction)) {
       const key = this.#keyOf(entry, step);
@@ -131,6 +135,11 @@ export class TransactionRecorder {
       else contents.read(transaction, key, step[2] ?? null);
     }
     this.transactions.endStep.set(transaction, this.transactions.steps.key.length);
+  }
+
+  #addWrongResponse(transaction: number, how: string): void {
+    const explain = (): string => `the response to T1 ${how}`;
+    this.transactions.findings.add(WRONG_RESPONSE, ['read-uncommitted'], [transaction], explain);
   }
 
   #stepsOf(entry: Operation, transaction: number): readonly Step[] {

@@ -1,7 +1,8 @@
 /**
  * Does no more work than the question needs. The requested levels are decided first, and the weak ones on a smaller
- * graph. Other levels follow if there is time for them, or if they may settle a requested level that stayed undecided.
+ * graph. Other levels take turns with a requested one that is slow, and get a short time after the verdict.
  */
+import { firstSliceMs, limitTo } from '../common/turns.ts';
 import { Judge, type Case } from './decide.ts';
 import { hasDependency } from './doubts.ts';
 import type { FindingKind } from './findings.ts';
@@ -17,13 +18,16 @@ import { NO_WRITER } from './versions/versions.ts';
 /** The patterns that need neither anti-dependencies nor lost updates. */
 const WEAK: readonly Pattern[] = ['writes', 'no-rw', 'seen-then-missed', 'partly-seen', 'causal'];
 
-interface Inquiry extends Pick<Case, 'transactions' | 'footprints' | 'scale'> {
+/** The default time for the other levels, in first slices: five seconds, and more for a long history. */
+const OTHERS_SLICES = 25;
+
+export interface Inquiry extends Pick<Case, 'transactions' | 'footprints' | 'scale'> {
   readonly remainingMs: () => number;
   readonly question: Question;
   readonly kind: ObjectKind;
   readonly assume: Assumptions;
   /** The time for the levels that were not requested. */
-  readonly othersMs: number;
+  readonly othersMs: number | undefined;
 }
 
 interface Decided {
@@ -64,7 +68,11 @@ function decideCheaply(inquiry: Inquiry): Decided | undefined {
   if (!hasDependency(graph)) return undefined;
   const judge = judgeOf(inquiry, graph, true);
   if (!areWeak) for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
-  const isSettled = judge.decide(asked, inquiry.remainingMs);
+  // Causality is slow with thousands of sessions, and a stronger level may then be quicker.
+  const isSettled = judge.decide(
+    asked,
+    limitTo(firstSliceMs(transactions.steps.key.length), inquiry.remainingMs),
+  );
   return isSettled || inquiry.remainingMs() <= 0 ? { judge, graph, lost: new Set() } : undefined;
 }
 
@@ -91,11 +99,17 @@ function decideAny(inquiry: Inquiry): Decided {
   const lost = findLostUpdates(transactions, footprints);
   const graph = dependencies(transactions, footprints, assume, scale === TIMED);
   const judge = judgeOf(inquiry, graph, false);
-  // The answers about anomalies and about phantoms rest on all levels.
-  const needsAll = othersMs === Infinity || question.asked.length === 0 || kind === 'closed-predicate';
-  const isSettled = !needsAll && judge.decide(question.asked, remainingMs);
-  const spareMs = isSettled ? Math.max(0, remainingMs() - othersMs) : 0;
-  judge.decide(levelsOf(inquiry), () => remainingMs() - spareMs);
+  const all = levelsOf(inquiry);
+  // The result about phantoms rests on all levels.
+  judge.decide(
+    kind === 'closed-predicate' ? all : [...question.asked, ...question.without],
+    remainingMs,
+    all,
+  );
+  judge.decide(
+    all,
+    limitTo(othersMs ?? OTHERS_SLICES * firstSliceMs(transactions.steps.key.length), remainingMs),
+  );
   return { judge, graph, lost };
 }
 

@@ -16,6 +16,7 @@ import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { worst, type Checker, type Validity, type Verdict } from '../../harness/history/checker.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
+import { compareResponses } from '../common/responses.ts';
 import { guarded, ModelError, withPlace, type PlacedOperation } from '../models/guard.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
@@ -230,7 +231,9 @@ async function verdictOn(history: History, options: CheckOptions): Promise<Verdi
     };
   });
   const { valid, examined } = result;
-  return { valid, summary: summaryOf(result), problems, examined, details: detailsOf(result) };
+  const verdict = { valid, summary: summaryOf(result), problems, examined, details: detailsOf(result) };
+  // A user's model sees both request and response, and gives them its own meaning.
+  return typeof loaded.reference === 'string' ? compareResponses(verdict, history) : verdict;
 }
 
 /** The result for programs: the number of keys by verdict, and the keys that are not valid. */

@@ -7,11 +7,12 @@
  * not be sequentially consistent if each of its keys is, so the keys cannot be searched separately. But if one key
  * is not, neither is the history. So cheap tests come first. If every key is linearizable, the history passes
  * (linearization.ts). Other tests can only reject: reads that identify their writes (saturation.ts), then each key by
- * itself. Only then is the whole history searched.
+ * itself. Only then is the whole history searched. If one of these methods takes long, they take turns.
  */
 import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
+import { firstSliceMs, Turns } from '../common/turns.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { guarded, ModelError, withPlace } from '../models/guard.ts';
 import { show } from '../../harness/history/words.ts';
@@ -78,9 +79,6 @@ type Found = Pick<
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 const DEFAULT_MEMORY_BYTES = 2 ** 30;
-/** Fractions of the time limit by which two steps end: the search for linearizations, and the check of single keys. */
-const LINEARIZED_BY = 0.25;
-const KEYS_BY = 0.4;
 
 const NOTHING_FOUND: Found = {
   valid: 'unknown',
@@ -159,18 +157,49 @@ function decide(
   return told(problem, searchSequential(problem, saturation, limits));
 }
 
-/** The first key that is not sequentially consistent on its own. */
-function failingKey(
-  keys: ReturnType<typeof byKey>,
+/** The verdict, and the key that fails by itself, if one was found. */
+function decideInTurns(
+  calls: readonly ClientCall[],
   options: SequentialOptions,
-  limits: SequentialLimits,
-): { readonly key: Json; readonly found: Found } | undefined {
-  for (const { key, calls: own } of keys) {
-    if (limits.remainingMs() < 0) return undefined;
-    const found = decide(own, options, limits);
-    if (found.valid === false) return { key, found };
+  { memoryBytes, remainingMs: totalMs }: SequentialLimits,
+): { readonly key: Json; readonly found: Found } {
+  const { model, init } = options;
+  const keys = byKey(calls);
+  const orders: (readonly ClientCall[] | undefined)[] = [];
+  const suspects = new Turns();
+  const turns = new Turns();
+  const sliceMs = firstSliceMs(calls.length);
+  let found: Found = { ...NOTHING_FOUND, why: GAVE_UP.deadline };
+  let key: Json = null;
+  const isSettled = (): boolean => found.valid !== 'unknown';
+  turns.add(sliceMs, (remainingMs) => {
+    for (const next of keys.slice(orders.length)) {
+      const order = linearization(next.calls, { model, init }, { memoryBytes, remainingMs });
+      if (order === undefined && remainingMs() <= 0) return false;
+      orders.push(order);
+    }
+    if (orders.every((order) => order !== undefined) && followIndices(calls))
+      found = { ...NOTHING_FOUND, valid: true, order: merged(orders).map(({ invoked }) => invoked) };
+    return true;
+  });
+  for (const [at, suspect] of keys.entries()) {
+    suspects.add(firstSliceMs(suspect.calls.length), (remainingMs) => {
+      if (keys.length < 2 || orders[at] !== undefined) return true;
+      const own = decide(suspect.calls, options, { memoryBytes, remainingMs });
+      if (own.valid === false) [found, key] = [own, suspect.key];
+      return own.why !== GAVE_UP.deadline;
+    });
   }
-  return undefined;
+  turns.add(sliceMs, (remainingMs) => {
+    suspects.run(remainingMs, isSettled);
+    return suspects.areOver;
+  });
+  turns.add(sliceMs, (remainingMs) => {
+    found = decide(calls, options, { memoryBytes, remainingMs });
+    return found.why !== GAVE_UP.deadline;
+  });
+  turns.run(totalMs, isSettled);
+  return { found, key };
 }
 
 /**
@@ -186,10 +215,7 @@ function failingKey(
 export function checkSequential(history: History, options: SequentialOptions): SequentialResult {
   const { model, init, timeoutMs = DEFAULT_TIMEOUT_MS, memoryBytes = DEFAULT_MEMORY_BYTES } = options;
   const begun = performance.now();
-  const within = (ms: number): SequentialLimits => ({
-    remainingMs: () => begun + ms - performance.now(),
-    memoryBytes,
-  });
+  const remainingMs = (): number => begun + timeoutMs - performance.now();
   const calls = clientCalls(history);
   const completed = calls.filter(({ returned }) => returned !== undefined).length;
   const concluded = (found: Found, key: Json): SequentialResult => {
@@ -199,18 +225,8 @@ export function checkSequential(history: History, options: SequentialOptions): S
   };
   try {
     guarded(model, 'init', undefined, () => model.init(init));
-    const keys = byKey(calls);
-    const orders = keys.map((key) =>
-      linearization(key.calls, { model, init }, within(LINEARIZED_BY * timeoutMs)),
-    );
-    if (orders.every((order) => order !== undefined) && followIndices(calls)) {
-      const order = merged(orders).map(({ invoked }) => invoked);
-      return concluded({ ...NOTHING_FOUND, valid: true, order }, null);
-    }
-    const suspects = keys.length < 2 ? [] : keys.filter((_, at) => orders[at] === undefined);
-    const failing = failingKey(suspects, options, within(KEYS_BY * timeoutMs));
-    if (failing !== undefined) return concluded(failing.found, failing.key);
-    return concluded(decide(calls, options, within(timeoutMs)), null);
+    const { found, key } = decideInTurns(calls, options, { memoryBytes, remainingMs });
+    return concluded(found, key);
   } catch (error) {
     if (!(error instanceof ModelError)) throw withPlace(error, options, calls);
     return concluded({ ...NOTHING_FOUND, why: error.message }, null);

@@ -9,7 +9,7 @@
  * A `txn` promises more than these rules check, so it makes the verdict `unknown`.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Call, Operation, ProcessId } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { workloadChecker } from '../common/known-functions.ts';
@@ -72,10 +72,16 @@ function advance(positions: Positions, polled: Json): Json {
   return Object.fromEntries(before);
 }
 
+/** Maelstrom's histories have their final polls as successful, but without the messages. */
+function lacksFinalPolls(calls: readonly Call[]): boolean {
+  const last = calls.findLast(({ completion }) => completion?.type === 'ok' && completion.f !== 'assign');
+  return equal(last?.completion?.value ?? null, [['poll']]);
+}
+
 /** False if a log breaks a rule. `unknown` if the polls did not get as far as an acknowledged message. */
 export const recordedKafka = workloadChecker({
   name: 'kafka',
   functions: [...FUNCTIONS, 'assign', 'subscribe'],
   harmless: ['crash', 'debug-topic-partitions'],
-  judge: (calls) => judgeEnded(withoutSteps(calls)),
+  judge: (calls) => judgeEnded(withoutSteps(calls), lacksFinalPolls(calls)),
 });

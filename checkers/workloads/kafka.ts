@@ -258,6 +258,11 @@ function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Pro
   };
 }
 
+function countUnpolled(logs: readonly Log[]): number {
+  const messages = logs.flatMap((log) => log.messages.all());
+  return messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;
+}
+
 function verdictOnLogs(logs: readonly Log[]): Verdict {
   const found = Map.groupBy(
     logs.flatMap(({ anomalies }) => [...anomalies.values()]),
@@ -265,7 +270,7 @@ function verdictOnLogs(logs: readonly Log[]): Verdict {
   );
   const messages = logs.flatMap((log) => log.messages.all());
   const polled = messages.filter(({ isPolled }) => isPolled).length;
-  const unpolled = messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;
+  const unpolled = countUnpolled(logs);
   const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
   return verdictOn(
     `${plural(polled, 'polled message')} in ${plural(logs.length, 'log')}${rest}`,
@@ -330,14 +335,22 @@ function judgeKept(logs: readonly Log[]): Verdict {
   return { ...undecided(title, remedy, verdict.details), examined };
 }
 
-/** The rules of `kafka` and `kafka-kept` together, for a history that has ended. */
-export function judgeEnded(calls: readonly Call[]): Verdict {
+/**
+ * The rules of `kafka` and `kafka-kept` together, for a history that has ended. If it lacks the results of its final
+ * polls, the last messages of each log cannot be checked. They are left out, provided that most messages were polled.
+ */
+export function judgeEnded(calls: readonly Call[], lacksFinalPolls: boolean): Verdict {
   const logs = judgeLogs(calls);
   for (const log of logs) log.judgeUnpolled();
   const verdict = verdictOnLogs(logs);
   if (verdict.valid === false) return verdict;
   const kept = judgeKept(logs);
-  return kept.valid === true ? verdict : kept;
+  if (kept.valid === true) return verdict;
+  const { examined } = verdict;
+  const count = countUnpolled(logs);
+  if (kept.valid === false || !lacksFinalPolls || examined === undefined || count >= examined.judged)
+    return kept;
+  return { ...verdict, examined: { ...examined, leftOut: [{ f: 'send', count, matters: false }] } };
 }
 
 /** `kafka-kept`: false if the final polls lack an acknowledged message. `unknown` if they ended too early. */

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { findVersionOrders } from '../../checkers/isolation/version-orders/index.ts';
+import { startOrderSearch } from '../../checkers/isolation/version-orders/index.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { readHistory } from '../../harness/history/formats/read.ts';
 import type { Transaction } from '../unit/checkers/isolation/version-orders/version-order-problems.ts';
@@ -38,7 +38,7 @@ describeCorpus('version orders', {
       const { history } = await readHistory(join(directory, 'transactions', row.file));
       for (const [column, forbids] of Object.entries(columns)) {
         const problem = problemOf(committed(history), forbids);
-        const result = findVersionOrders(problem, () => 10_000);
+        const result = startOrderSearch(problem, () => 10_000)(() => 10_000);
         assert.equal(result.valid, row[column] === 'ok', `${row.file} ${column}`);
         if (result.valid === false) verify(problem, result.refutation);
       }

@@ -8,12 +8,13 @@
  * that guess is nearly correct, and its mistakes can be mended one by one. In an invalid history, a few transactions
  * contradict each other. So the search begins with the likely order, and looks only at versions that do not fit. At
  * first it also assumes that transactions far apart in the likely order keep that order, so each mistake stays local.
- * If that leads to a contradiction, the search begins again with weaker assumptions, and finally with none.
+ * If that leads to a contradiction, or takes long, searches with weaker assumptions and with none take turns with it.
  *
  * The steps: join versions that must follow one another (`runs.ts`), order the starts and ends of all transactions
  * (`polygraph.ts`, `ordered-graph.ts`), choose which version came first where this is open (`search.ts`, `choices.ts`),
  * and explain a contradiction (`refutation.ts`).
  */
+import { firstSliceMs, Turns, type Method } from '../../common/turns.ts';
 import { Polygraph } from './polygraph.ts';
 import type { VersionOrderProblem, VersionOrders } from './problem.ts';
 import { explain, forkRefutation, knownCycle } from './refutation.ts';
@@ -30,53 +31,71 @@ const SLACKS = [128, 1024, 8192];
 /** The most retries for each slack. A retry exempts the transactions that contradicted the assumed order. */
 const EXEMPTIONS = 8;
 
-/** Searches for version orders. It calls `remainingMs` often, and answers `unknown` once that returns 0 or less. */
-export function findVersionOrders(problem: VersionOrderProblem, remainingMs: () => number): VersionOrders {
+/**
+ * Prepares a search for version orders. Each call of the result continues it, and returns `unknown` once its slice has
+ * run out. `remainingMs` limits the explanation of a contradiction.
+ */
+export function startOrderSearch(
+  problem: VersionOrderProblem,
+  remainingMs: () => number,
+): (sliceMs: () => number) => VersionOrders {
   if (sizeOf(problem) > SIZE_MAX)
-    return { valid: 'unknown', why: 'the history has too many reads and writes' };
+    return () => ({ valid: 'unknown', why: 'the history has too many reads and writes' });
   const runs = findRuns(problem);
-  if ('before' in runs) return { valid: false, refutation: forkRefutation(problem, runs) };
+  if ('before' in runs) return () => ({ valid: false, refutation: forkRefutation(problem, runs) });
   const polygraph = new Polygraph(problem, runs);
   const sorted = polygraph.sort();
-  if (sorted < polygraph.graph.nodes) return { valid: false, refutation: knownCycle(polygraph, sorted) };
-  const attempt = searchWithAssumptions(problem, runs, remainingMs);
-  if (attempt === undefined) return { valid: 'unknown', why: 'the time was up' };
-  const { search, outcome } = attempt;
-  if (outcome.valid === true) return { valid: true, orders: ordersOf(problem, runs, search) };
-  if (outcome.valid === 'unknown') return outcome;
-  return { valid: false, refutation: explain(polygraph, outcome.pairs, remainingMs) };
-}
-
-interface Attempt {
-  readonly search: Search;
-  readonly outcome: Outcome;
-}
-
-/** Searches with ever weaker assumptions, until the outcome does not depend on them. Undefined if the time is up. */
-function searchWithAssumptions(
-  problem: VersionOrderProblem,
-  runs: Runs,
-  remainingMs: () => number,
-): Attempt | undefined {
+  if (sorted < polygraph.graph.nodes)
+    return () => ({ valid: false, refutation: knownCycle(polygraph, sorted) });
+  let found: VersionOrders | undefined;
+  const settle: Settle = (search, outcome) => {
+    found = outcome.valid
+      ? { valid: true, orders: ordersOf(problem, runs, search) }
+      : { valid: false, refutation: explain(polygraph, outcome.pairs, remainingMs) };
+  };
   const exempt = new Set<number>();
-  for (const slack of SLACKS) {
-    // Each assumption may take half of the remaining time.
-    const reserveMs = remainingMs() / 2;
-    for (let exemption = 0; exemption <= EXEMPTIONS; exemption++) {
-      if (remainingMs() <= 0) return undefined;
-      const polygraph = new Polygraph(problem, runs, { slack, exempt });
-      if (polygraph.sort() < polygraph.graph.nodes) break;
-      const search = new Search(polygraph);
-      const outcome = search.run(() => remainingMs() - reserveMs);
-      if (outcome.valid === 'unknown') break;
-      if (outcome.valid || outcome.assumed.size === 0) return { search, outcome };
+  const turns = new Turns();
+  for (const assumed of [...SLACKS.map((slack) => ({ slack, exempt })), undefined])
+    turns.add(
+      firstSliceMs(sizeOf(problem)),
+      attempt(() => new Polygraph(problem, runs, assumed), exempt, settle),
+    );
+  return (sliceMs) => {
+    turns.run(sliceMs, () => found !== undefined);
+    return (
+      found ?? {
+        valid: 'unknown',
+        why: turns.areOver ? 'the search needs too much memory' : 'the time was up',
+      }
+    );
+  };
+}
+
+type Settle = (search: Search, outcome: Exclude<Outcome, { readonly valid: 'unknown' }>) => void;
+
+/** Searches under one assumption, with ever more exemptions, until the outcome does not depend on it. */
+function attempt(build: () => Polygraph, exempt: Set<number>, settle: Settle): Method {
+  let search: Search | undefined;
+  let exemptions = 0;
+  return (remainingMs) => {
+    while (remainingMs() > 0) {
+      if (search === undefined) {
+        const polygraph = build();
+        if (polygraph.sort() < polygraph.graph.nodes) return true;
+        search = new Search(polygraph);
+      }
+      const outcome = search.run(remainingMs);
+      if (outcome.valid === 'unknown') return remainingMs() > 0;
+      if (outcome.valid || outcome.assumed.size === 0) {
+        settle(search, outcome);
+        return true;
+      }
       for (const txn of outcome.assumed) exempt.add(txn);
+      search = undefined;
+      if (++exemptions > EXEMPTIONS) return true;
     }
-  }
-  const polygraph = new Polygraph(problem, runs);
-  polygraph.sort();
-  const search = new Search(polygraph);
-  return { search, outcome: search.run(remainingMs) };
+    return false;
+  };
 }
 
 function sizeOf({ nodes, from, keys }: VersionOrderProblem): number {

@@ -45,6 +45,7 @@ export class Search {
   /** The runs that depend on the place of each node. */
   readonly #bounds: Groups;
   readonly #boundOf: Int32Array;
+  #contradiction: Clause | undefined;
 
   constructor(polygraph: Polygraph) {
     const { runs, graph } = polygraph;
@@ -67,20 +68,21 @@ export class Search {
     this.#lineUp();
   }
 
+  /** After the time was up, another call continues the search. */
   run(remainingMs: () => number): Outcome {
-    let contradiction: Clause | undefined;
     for (let step = 1; ; step++) {
       if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0)
         return { valid: 'unknown', why: 'the time was up' };
       if (this.#choices.learned > LEARNED_MAX)
         return { valid: 'unknown', why: 'the search needs too much memory' };
-      if (contradiction === undefined) {
+      if (this.#contradiction === undefined) {
         const choice = this.#nextChoice();
         if (choice === undefined) return { valid: true };
-        contradiction = this.#choices.choose(choice);
+        this.#contradiction = this.#choices.choose(choice);
       } else {
-        contradiction = this.#choices.learn(contradiction);
-        if (contradiction?.choices.length === 0) return { valid: false, ...this.#causesOf(contradiction) };
+        this.#contradiction = this.#choices.learn(this.#contradiction);
+        if (this.#contradiction?.choices.length === 0)
+          return { valid: false, ...this.#causesOf(this.#contradiction) };
       }
     }
   }

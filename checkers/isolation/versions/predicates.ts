@@ -54,6 +54,11 @@ export class Predicates implements Contents {
     for (let key = 0; key < transactions.keys.size; key++) this.#keyOf(transactions.keys.at(key));
   }
 
+  /** Whether the history only inserts and deletes, without predicate reads or `init`. */
+  get areRegisters(): boolean {
+    return this.#predicates.size + this.#inits.size === 0;
+  }
+
   /** The steps of an operation as reads and writes. Throws a UsageError if they make no sense. */
   stepsOf(entry: Operation, transaction: number): readonly PlainStep[] {
     const { index, key, f, value } = entry;

@@ -37,15 +37,15 @@ export function registerVersions(
  * The number of first transactions that only set up the initial state, as PolySI and IsoVista record it. They write
  * nothing but the initial value, and have committed before any other transaction begins.
  */
-function countSetups(
+export function countSetups(
   { length, invoked, returned, firstStep, endStep, steps }: Transactions,
-  initial: number,
+  isInitial: (step: number) => boolean,
 ): number {
   let count = 0;
   let end = 0;
   for (let transaction = 0; transaction + 1 < length; transaction++) {
     for (let step = firstStep.at(transaction); step < endStep.at(transaction); step++) {
-      if (steps.f.at(step) !== WRITE || steps.argument.at(step) !== initial) return count;
+      if (steps.f.at(step) !== WRITE || !isInitial(step)) return count;
     }
     end = Math.max(end, returned.at(transaction));
     if (end < invoked.at(transaction + 1)) count = transaction + 1;
@@ -132,7 +132,8 @@ class RegisterVersions {
     this.#builder = new VersionBuilder(steps.key.length);
     this.#codes = new Ints(steps.key.length);
     this.#starts = starts;
-    this.#rows = rowsOf(transactions, starts, countSetups(transactions, initial));
+    const setups = countSetups(transactions, (step) => steps.argument.at(step) === initial);
+    this.#rows = rowsOf(transactions, starts, setups);
     this.#table = new ValueTable(
       starts.subarray(1).reduce((most, end, key) => Math.max(most, end - starts[key]), 0),
     );
@@ -157,7 +158,7 @@ class RegisterVersions {
     const table = this.#table;
     this.#enterWrites(start, end);
     for (let row = start; row < end; row += ROW) {
-      if (rows[row + DID] !== HAS_READ) continue;
+      if (rows[row + DID] !== HAS_READ || rows[row + VALUE] === this.#initial) continue;
       const slot = table.slotOf(rows[row + VALUE]);
       const isClear = table.write[slot] !== NONE && table.second[slot] === NONE;
       if (isClear) this.#transactions.observe(rows[table.write[slot] + BY]);
@@ -226,13 +227,14 @@ class RegisterVersions {
     const written = write === NONE ? NONE : rows[write + STEP];
     const writer = write === NONE ? NO_WRITER : this.#writerOf(write);
     if (table.second[slot] !== NONE) this.#findings.ambiguous(key, written, rows[table.second[slot] + STEP]);
-    else if (version === NONE && value === this.#initial) this.#builder.read(reader, initial, read);
-    else if (version === NONE) {
+    else if (value === this.#initial) {
+      if (write === NONE || rows[write + DID] === ABORTED_WRITE) this.#builder.read(reader, initial, read);
+      else this.#findings.returning(key, written);
+    } else if (version === NONE) {
       this.#findings.unexplained(key, reader, this.#decode(value), written);
       table.version[slot] = this.#add(NO_WRITER, value);
       this.#builder.read(reader, table.version[slot], read);
-    } else if (value === this.#initial) this.#findings.returning(key, written);
-    else if (writer === reader) {
+    } else if (writer === reader) {
       if (written > read) this.#findings.future(key, reader, this.#decode(value));
     } else if (this.#codes.at(version) !== value)
       this.#findings.halfway(key, reader, writer, this.#decode(value));

@@ -68,6 +68,13 @@ export class Transactions {
     return this.process.push(process);
   }
 
+  /** The same transactions, whose steps must all be added again in their order. */
+  withoutSteps(): Transactions {
+    const copy = new Transactions();
+    const { steps, findings, doubts } = copy;
+    return Object.assign(copy, this, { steps, findings, doubts });
+  }
+
   /** Returns the step's index. */
   addStep(transaction: number, key: number, f: number, argument: number): number {
     const { steps } = this;

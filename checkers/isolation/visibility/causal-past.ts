@@ -6,6 +6,7 @@
  * clocks would tell that, but they need memory for each pair of a transaction and a chain. So this file computes one
  * component of the clocks at a time, in one pass for each chain.
  */
+import type { Method } from '../../common/turns.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { gather, groupBy, Ints, type Groups } from '../columns.ts';
 import type { CyclicPart } from '../graph/cycles.ts';
@@ -21,24 +22,27 @@ const NOWHERE = 0;
 /** No machine visits more reads in a millisecond. Work that cannot end in time is not begun. */
 const READS_PER_MS = 1e6;
 
-/** The part must have no cycle of reads and sessions. Returns false if the time is too short. */
+/** The part must have no cycle of reads and sessions. Returns the work to do, or undefined if the time is too short. */
 export function concludeFromCausalPast(
   conclusions: Conclusions,
   part: CyclicPart,
   order: KnownOrder,
   remainingMs: () => number,
-): boolean {
+): Method | undefined {
   const past = pastOf(conclusions, part, order);
   const { starts, places } = chainsOf(past);
   const work = starts.subarray(0, -1).reduce((sum, at) => sum + past.key.length - past.starts[places[at]], 0);
-  if (work > READS_PER_MS * remainingMs()) return false;
+  if (work > READS_PER_MS * remainingMs()) return undefined;
   const pass = new ChainPass(conclusions, past);
   // The chain that begins last goes first. So no pass finds clocks of another chain before its own beginning.
-  for (let chain = starts.length - 2; chain >= 0 && conclusions.missed === undefined; chain--) {
-    if (remainingMs() <= 0) return false;
-    pass.follow(places.subarray(starts[chain], starts[chain + 1]));
-  }
-  return true;
+  let chain = starts.length - 2;
+  return (sliceMs) => {
+    for (; chain >= 0 && conclusions.missed === undefined; chain--) {
+      if (sliceMs() <= 0) return false;
+      pass.follow(places.subarray(starts[chain], starts[chain + 1]));
+    }
+    return true;
+  };
 }
 
 /**

@@ -69,7 +69,7 @@ A pass says what was judged and left out. A history is undecided if nothing in i
 the check had to leave out operations that could change its answer.
 
 Files are recognised by content, gzip or not. In directories and patterns, files without a history are skipped.
-The directory of a run of Jepsen or Maelstrom is one history.
+The directory of a run of Jepsen or Maelstrom is one history. Maelstrom's is checked by the rule of its workload.
 
 Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecided, 254 bad usage or an unreadable file
             (the other files are checked nevertheless), 255 the harness failed.`;
@@ -98,9 +98,10 @@ export function checkCommand(): Command {
       ),
     )
     .addOption(
-      new Option('--checker <name>', "check a workload of Jepsen's instead, by these rules").choices(
-        checkers,
-      ),
+      new Option(
+        '--checker <name>',
+        "check a workload of Jepsen's or Maelstrom's instead, by these rules",
+      ).choices(checkers),
     )
     .option(
       '--init <value>',

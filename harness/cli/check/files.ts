@@ -14,6 +14,7 @@ import { defined } from '../../base/json.ts';
 import type { FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { formats, holdsHistory } from '../../history/formats/read.ts';
+import { findWorkload } from './maelstrom-runs.ts';
 
 export interface CheckJob {
   readonly path: string;
@@ -142,7 +143,7 @@ async function runIn(directory: string): Promise<HistoryFile | undefined> {
   const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
   const isJepsens =
     JEPSEN_SIGNS.some((name) => names.includes(name)) ||
-    (copies.length > 1 && copies.length === names.length);
+    (copies.length === names.length && (copies.length > 1 || findWorkload(directory) !== undefined));
   if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), of: 'jepsen' };
   const parts = names
     .filter((name) => /^client-\d+$/.test(name))

@@ -46,6 +46,7 @@ export const isolationQuestion: Question = {
       ...(assume !== undefined && { assume }),
       // Known only after the first operation was read.
       isTimed: !source.timeless,
+      init: init ?? null,
       timeoutMs,
     });
     return { valid: result.valid, examined: result.examined, result, notes: notesOn(result, init) };

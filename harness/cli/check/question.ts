@@ -16,7 +16,7 @@ import type { CheckSource, SourceOptions } from './source.ts';
 /** Consistency models for `--consistency`. */
 export type Consistency = 'linearizable' | 'sequential' | 'sessions' | '2-atomic' | 'staleness';
 
-/** Checkers for workloads, for `--checker`. All names but `durability` are Jepsen's. */
+/** Checkers for workloads, for `--checker`. All names but `durability` are Jepsen's or Maelstrom's. */
 export type CheckerName =
   | 'set'
   | 'set-full'
@@ -27,6 +27,11 @@ export type CheckerName =
   | 'long-fork'
   | 'causal-reverse'
   | 'kafka'
+  | 'broadcast'
+  | 'g-set'
+  | 'g-counter'
+  | 'pn-counter'
+  | 'echo'
   | 'durability';
 
 /** Names of the questions. `isolation` is about transactions, and has an answer for each isolation level. */
@@ -97,6 +102,7 @@ export interface ReadFile {
 }
 
 export interface CheckListener {
+  readonly onEntry?: (entry: Operation) => void;
   readonly onProgress?: (progress: Progress) => void;
   /** Called after the file is read, before a check that cannot stop at the time limit by itself. */
   readonly onRead?: (file: ReadFile) => void;
@@ -107,7 +113,7 @@ export interface Answer<Result = unknown> {
   readonly valid: Validity;
   /** Which operations were judged, and which were left out. Absent if the check was killed at the time limit. */
   readonly examined?: Examined | undefined;
-  /** Why the verdict is withheld for lack of evidence, and the remedy. Absent if the evidence is enough. */
+  /** Why the verdict is not that of `result`: evidence is lacking, or a rule for every history is broken. */
   readonly withheld?: string;
   readonly result: Result;
 }
@@ -143,6 +149,24 @@ export interface Question {
     listener: CheckListener,
   ): Promise<Answer & { readonly notes?: readonly string[] }>;
   words(answer: Answer, witness: boolean): Words;
+}
+
+/** Replaces the verdict of a check. `summary` says why. */
+export function overrule<Found extends Answer>(found: Found, valid: Validity, summary: string): Found {
+  return { ...found, valid, withheld: summary, ...('summary' in found && { summary }) };
+}
+
+/** The same source, which also passes each entry to `onEntry` while it is read. */
+export function observeEntries(source: CheckSource, onEntry: CheckListener['onEntry']): CheckSource {
+  if (onEntry === undefined) return source;
+  const observe = async function* (): CheckSource['operations'] {
+    for await (const batch of source.operations) {
+      batch.forEach(onEntry);
+      yield batch;
+    }
+  };
+  // A copy would freeze the source's getters.
+  return Object.create(source, { operations: { value: observe() } }) as CheckSource;
 }
 
 /** Reads the whole history, reports that, and checks it. `judge` says what the result means for the question. */

@@ -10,6 +10,7 @@
  * Each question imports its checker when it is asked. Loading all checkers takes longer than most checks do.
  */
 import { statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
@@ -20,6 +21,8 @@ import { linearizability, sequential, sessions, staleness, twoAtomicity } from '
 import {
   checkWhole,
   notesOnTimes,
+  observeEntries,
+  overrule,
   timedWords,
   type Answer,
   type CheckerName,
@@ -31,6 +34,9 @@ import {
   type ReadFile,
   type TimedAnswer,
 } from './question.ts';
+import { historyAt } from './files.ts';
+import { findRule, Outcomes } from './maelstrom-runs.ts';
+import { checkWithResponses } from './responses.ts';
 import { JEPSENS } from './readings.ts';
 import { nameHints, withNameHint } from './function-names.ts';
 import { modelOf, withSource, type CheckSource } from './source.ts';
@@ -43,6 +49,8 @@ interface Asked {
   /** Anomalies, if the question was about these. */
   readonly anomalies?: string;
   readonly checker?: CheckerName;
+  /** Maelstrom's workload, if that chose the question. */
+  readonly workload?: string;
 }
 
 /** One checked file, as `--json` prints it. */
@@ -204,12 +212,29 @@ export function optionFor(name: QuestionName): string {
  * Checks the history in this file, in this run's directory or, for `-`, on standard input. Throws a UsageError if it
  * cannot be read or the question does not fit it.
  */
-export function checkFile(
+export async function checkFile(
   path: string,
   given: Partial<CheckOptions> = {},
   listener: CheckListener = {},
 ): Promise<Checked> {
   const options = { timeoutMs: 60_000, ...given };
+  const isChosen = (nameOf(options) ?? options.model ?? options.algorithm ?? options.witness) !== undefined;
+  const found = isChosen ? undefined : await historyAt(path);
+  const run = found?.of === 'jepsen' ? findRule(dirname(found.file)) : undefined;
+  if (run === undefined) return checkHistory(path, options, listener);
+  const { workload, rule, note, availability } = run;
+  if (rule.checker !== undefined && options.init !== undefined)
+    throw new UsageError(`${path}: --init has no effect with Maelstrom's workload ${workload}; leave it out`);
+  const outcomes = new Outcomes();
+  const checked = await checkHistory(
+    path,
+    { ...options, ...rule },
+    { ...listener, onEntry: (entry) => outcomes.add(entry) },
+  );
+  return { ...outcomes.judge(checked, availability), workload, notes: [note, ...checked.notes] };
+}
+
+function checkHistory(path: string, options: CheckOptions, listener: CheckListener): Promise<Checked> {
   const asked = nameOf(options);
   // These options apply only to histories of single operations.
   const { model, algorithm, witness } = options;
@@ -228,7 +253,12 @@ export function checkFile(
           'use --consistency sequential',
       );
     }
-    const { notes = [], ...found } = await question.check(source, options, listener).catch(withNameHint);
+    const check = (from: CheckSource): ReturnType<Question['check']> =>
+      question.check(observeEntries(from, listener.onEntry), options, listener).catch(withNameHint);
+    // The check of isolation compares responses itself.
+    const { notes = [], ...found } = await (name === 'isolation'
+      ? check(source)
+      : checkWithResponses(source, options, check));
     const answer = weighedAnswer(found, source.leftOut());
     const hints = 'summary' in answer ? nameHints(String(answer.summary)) : [];
     const all = [...notes, ...hints, ...source.notes(answer, question.isAboutTransactions)];
@@ -242,7 +272,7 @@ function weighedAnswer(answer: Answer, unread: readonly LeftOut[]): Answer {
   const examined = { ...answer.examined, leftOut: [...unread, ...(answer.examined.leftOut ?? [])] };
   const { valid, summary } = weighed({ valid: answer.valid, summary: '', problems: [], examined });
   if (valid === answer.valid) return { ...answer, examined };
-  return { ...answer, valid, examined, withheld: summary, ...('summary' in answer && { summary }) };
+  return overrule({ ...answer, examined }, valid, summary);
 }
 
 /** The result for a file whose check was ended because it did not keep to the time limit. */

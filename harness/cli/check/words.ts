@@ -24,7 +24,7 @@ function verdict(adjective: string, valid: Validity): string {
   return `${valid ? '' : 'NOT '}${adjective}`;
 }
 
-/** A result with too little evidence is replaced by the reason why it is withheld. */
+/** A result that is withheld is replaced by the reason. */
 function wordsOf(checked: Checked, witness: boolean): Words {
   const { withheld } = checked;
   const words = questionOf(checked).words(checked, witness);
@@ -59,7 +59,8 @@ export function atLength(checked: Checked, witness = false): string {
 export function briefly(checked: Checked): string {
   const { path, valid } = checked;
   const adjective = adjectiveOf(checked);
-  const what = [wordsOf(checked, false).brief, ...examinedLines(checked)].join('  ');
+  const rule = checked.workload === undefined ? [] : [`Rule: Maelstrom's ${checked.workload}.`];
+  const what = [wordsOf(checked, false).brief, ...examinedLines(checked), ...rule].join('  ');
   return line(verdict(adjective, valid), path, what, adjective);
 }
 

@@ -48,6 +48,17 @@ function sumAtFirst({ path, init = 0 }: CheckSource): number {
   throw new UsageError(`${path}: --init: expected the number with which the counter begins`);
 }
 
+function askingMaelstrom(
+  meaning: string,
+  name: 'recordedSet' | 'recordedCounter' | 'recordedEcho',
+): Question {
+  return asking(
+    meaning,
+    [],
+    async () => (await import('../../../checkers/workloads/maelstrom-recorded.ts'))[name],
+  );
+}
+
 export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
   set: asking(
     'every final read shows each added element once, and no other',
@@ -106,6 +117,17 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
     }),
     needsClients: true,
   },
+  broadcast: askingMaelstrom(
+    'after the final pause, every read shows each acknowledged message',
+    'recordedSet',
+  ),
+  'g-set': askingMaelstrom('the same as broadcast', 'recordedSet'),
+  'g-counter': askingMaelstrom(
+    'after the final pause, every read gives the sum of the additions',
+    'recordedCounter',
+  ),
+  'pn-counter': askingMaelstrom('the same as g-counter', 'recordedCounter'),
+  echo: askingMaelstrom('each request gets its own text back', 'recordedEcho'),
   durability: asking(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',
     ['--siblings'],

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findVersionOrders } from '../../../../../checkers/isolation/version-orders/index.ts';
+import { startOrderSearch } from '../../../../../checkers/isolation/version-orders/index.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import type { Forbids, Transaction } from './version-order-problems.ts';
 import {
@@ -14,6 +14,7 @@ import {
 import { perform } from './version-order-store.ts';
 
 const PROBLEMS = 1000;
+const findVersionOrders = (problem, remainingMs) => startOrderSearch(problem, remainingMs)(remainingMs);
 const FOREVER = () => 1e9;
 
 /** The levels at which the transactions have a possible order. Also verifies the orders and refutations. */

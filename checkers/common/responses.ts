@@ -1,0 +1,157 @@
+/**
+ * Compares each successful response with its request. Checkers take a transaction's steps from the response, and a
+ * write's key and value from the request. So neither would notice that the system did something else than it was asked.
+ *
+ * Other steps or another key are a violation. Another value may be a result, such as a revision or the new sum, and
+ * only the function's other responses can tell. If most repeat their requests, one that does not makes a pass unknown.
+ */
+import { canonical, equal, isJsonObject, type Json } from '../../harness/base/json.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
+import { pairCalls, type History, type Operation, type ProcessId } from '../../harness/history/operation.ts';
+import { show } from '../../harness/history/words.ts';
+
+type Step = readonly Json[];
+
+const READING_STEPS = new Set<Json>(['r', 'read', 'rp', 'poll']);
+const STEPS = new Set<Json>([...READING_STEPS, 'w', 'write', 'append', 'insert', 'delete', 'send']);
+/** Functions whose response no stock checker reads, unless it is true or false. */
+const UPDATES = [
+  'write',
+  'put',
+  'cas',
+  'add',
+  'broadcast',
+  'append',
+  'enqueue',
+  'push',
+  'insert',
+  'transfer',
+];
+/** Responses that only say "done". Go fills unused fields with the first two. */
+const ACKNOWLEDGEMENTS: readonly Json[] = [0, '', 'ok', 'OK'];
+/** Fewer responses may equal their requests by chance, as the first sum of a counter does. */
+export const REPEATS_MIN = 10;
+
+const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
+const isStep = (step: Json): boolean => isList(step) && STEPS.has(step[0]);
+
+function matchesStep(asked: Step, got: Json | undefined): boolean {
+  if (!isList(got) || asked[0] !== got[0]) return false;
+  if (asked.length > 1 && asked[1] !== null && !equal(asked[1], got[1])) return false;
+  // A client may compute a value from what the transaction read, and so leave it open in the request.
+  if ((asked[2] ?? null) === null || equal(asked[2], got[2]) || READING_STEPS.has(asked[0])) return true;
+  return asked[0] === 'send' && isList(got[2]) && equal(asked[2], got[2][1]);
+}
+
+/** How a response contradicts the key or the steps of its request. Completes "The response …". */
+export function findContradiction(request: Operation, response: Operation): string | undefined {
+  if (request.key !== undefined && !equal(request.key, response.key ?? request.key))
+    return `has the key ${show(response.key)}, but the request has ${show(request.key)}`;
+  const asked = request.value;
+  const got = response.value;
+  if (!isList(asked) || !isList(got) || !isList(asked[0])) return undefined;
+  let at = 0;
+  while (at < asked.length && isList(asked[at]) && matchesStep(asked[at] as Step, got[at])) at++;
+  if (at === asked.length && at === got.length) return undefined;
+  if (!asked.every(isStep) || !got.every(isStep)) return undefined;
+  const showStep = (steps: readonly Json[]): string => (at < steps.length ? show(steps[at]) : 'nothing');
+  return `has ${showStep(got)} as step ${at + 1}, but the request has ${showStep(asked)}`;
+}
+
+/** Whether the response could be meant to repeat the request. */
+function hasSameShape(asked: Json, got: Json): boolean {
+  if (isList(asked)) {
+    const fits = (item: Json, at: number): boolean => asked[at] === null || hasSameShape(asked[at], item);
+    return isList(got) && got.length === asked.length && got.every(fits);
+  }
+  if (isJsonObject(asked))
+    return isJsonObject(got) && equal(Object.keys(asked).sort(), Object.keys(got).sort());
+  return asked !== null && typeof asked !== 'boolean' && typeof asked === typeof got;
+}
+
+function explain(request: Operation, response: Operation, how: string, remedy = ''): Problem {
+  const sentence = `The response to the ${request.f} at operation ${request.index} ${how}.`;
+  return {
+    title: 'A response differs from its request',
+    kind: 'wrong response',
+    sentence,
+    explanation: sentence + remedy,
+    culprit: request.index,
+    operations: [request.index, response.index],
+  };
+}
+
+/** How many responses to one function repeat their requests, and how many have another value of the same shape. */
+interface Tally {
+  repeats: number;
+  changes: number;
+  first?: Problem;
+}
+
+/** Follows a history entry by entry. */
+export class ResponseCheck {
+  /** No entry is deleted, because a small map would be rebuilt again and again. */
+  readonly #open = new Map<ProcessId, Operation>();
+  readonly #tallies = new Map<string, Tally>(UPDATES.map((f) => [f, { repeats: 0, changes: 0 }]));
+  #violation: Problem | undefined;
+
+  add(entry: Operation): void {
+    if (entry.type === 'invoke') this.#open.set(entry.process, entry);
+    const request = entry.type === 'ok' ? this.#open.get(entry.process) : undefined;
+    if (request === undefined) return;
+    const how = findContradiction(request, entry);
+    if (how !== undefined) this.#violation ??= explain(request, entry, how);
+    const tally = request.value === null ? undefined : this.#tallies.get(request.f);
+    if (tally === undefined) return;
+    if (equal(request.value, entry.value)) tally.repeats++;
+    else if (hasSameShape(request.value, entry.value) && !ACKNOWLEDGEMENTS.includes(entry.value)) {
+      if (isList(request.value) && request.value.every(isStep)) return;
+      tally.changes++;
+      tally.first ??= explain(
+        request,
+        entry,
+        `has the value ${show(entry.value)}, but the request has ${show(request.value)}`,
+        ' If that is a result, such as a revision, record it in an object: {"result": …}.',
+      );
+    }
+  }
+
+  /** Why the history cannot pass. `shouldRepeat` can excuse a function whose responses look like repetitions. */
+  findObjection(
+    shouldRepeat: (f: string, repeats: number) => boolean,
+  ): { readonly valid: false | 'unknown'; readonly problem: Problem } | undefined {
+    if (this.#violation !== undefined) return { valid: false, problem: this.#violation };
+    for (const [f, { repeats, changes, first }] of this.#tallies) {
+      if (first !== undefined && changes <= Math.max(1, repeats) && shouldRepeat(f, repeats))
+        return { valid: 'unknown', problem: first };
+    }
+    return undefined;
+  }
+}
+
+/** Whether the responses rise for each client and key. Workloads write 1, 2, 3, so revisions often equal the values. */
+function mayBeRevisions(history: History, f: string): boolean {
+  const latest = new Map<string, number>();
+  return pairCalls(history).every(({ invoke, completion }) => {
+    if (invoke.f !== f || completion?.type !== 'ok') return true;
+    const { value } = completion;
+    const id = canonical([invoke.process, invoke.key ?? null]);
+    if (typeof value !== 'number' || value < (latest.get(id) ?? value)) return false;
+    latest.set(id, value);
+    return true;
+  });
+}
+
+/** A checker's verdict, unless it found no violation and a response differs from its request. */
+export function compareResponses(verdict: Verdict, history: History): Verdict {
+  if (verdict.valid === false) return verdict;
+  const check = new ResponseCheck();
+  for (const entry of history) check.add(entry);
+  // A search makes thousands of short runs, so it would meet every coincidence.
+  const objection = check.findObjection(
+    (f, repeats) => repeats >= REPEATS_MIN && !mayBeRevisions(history, f),
+  );
+  if (objection === undefined) return verdict;
+  const { valid, problem } = objection;
+  return { ...verdict, valid, summary: problem.explanation, problems: [problem] };
+}

@@ -1,0 +1,163 @@
+/**
+ * Decides levels for a history in which a read does not tell which write it saw, because a value was written twice, or
+ * the initial value was written again as a delete. A level holds if it does for some choice of these writes.
+ *
+ * A serial order settles all levels at once (serial-order.ts). Without one, a search chooses a source for one read after
+ * another (sources.ts), and goes back when the reads so far violate the level. Each choice costs a whole check, so only
+ * small histories and obvious violations are decided. The work has a fixed limit, which a longer timeout does not raise.
+ */
+import type { Json } from '../../../harness/base/json.ts';
+import type { Validity } from '../../../harness/history/checker.ts';
+import { show } from '../../../harness/history/words.ts';
+import { limitTo } from '../../common/turns.ts';
+import { Footprints } from '../graph/footprints.ts';
+import { levels, strongerThan, weakerThan, weakestOf, type Level } from '../levels.ts';
+import { questionOf } from '../question.ts';
+import type { Recorded } from '../recorder.ts';
+import { decideQuestion, levelsOf, type Inquiry } from '../scope.ts';
+import { Predicates } from '../versions/predicates.ts';
+import { nameOfKey } from '../versions/read-findings.ts';
+import { findObstacle } from './serial-order.ts';
+import { Sources, type Sighting } from './sources.ts';
+
+/** The steps that all checks may have together: for each requested level, and for all other levels. */
+const WORK = { asked: 4_000_000, others: 400_000 };
+/** The fixed cost of a check, and that of listing a source, in steps. */
+const CHECK_COST = 200;
+const CANDIDATE_COST = 0.05;
+const STEPS_MAX = 50_000;
+const READS_SHOWN = 4;
+
+/**
+ * The verdicts that hold in spite of ambiguous reads. `lenient` has those of the history without these reads, of which
+ * only the violations count. Further violations are added to the findings.
+ */
+export function decideRepeated(
+  recorded: Recorded,
+  inquiry: Inquiry,
+  init: Json,
+  lenient: ReadonlyMap<Level, Validity>,
+): ReadonlyMap<Level, Validity> {
+  const { transactions, contents } = recorded;
+  const { assume, question, othersMs, remainingMs } = inquiry;
+  const verdicts = new Map([...lenient].filter(([, valid]) => valid === false));
+  if (contents instanceof Predicates && !contents.areRegisters) return verdicts;
+  const obstacle = findObstacle(recorded, init, remainingMs);
+  if (obstacle === undefined && verdicts.size === 0 && assume.transactionOrder === undefined)
+    return new Map(levels.map((level) => [level, true]));
+  // Lists whose reads disagree have no places that all reads share.
+  const isForked = transactions.findings.kinds.some(({ name }) => name === 'incompatible-order');
+  if (isForked || transactions.steps.key.length > STEPS_MAX) return verdicts;
+  const search = new SourceSearch(new Sources(recorded, init), inquiry, obstacle);
+  const culprits = new Map<Level, readonly Sighting[]>();
+  const decide = (level: Level, budget: Budget): void => {
+    const valid = verdicts.has(level) ? 'unknown' : search.decide(level, budget);
+    if (valid === 'unknown') return;
+    for (const one of valid ? weakerThan(level) : strongerThan(level))
+      if (!verdicts.has(one)) verdicts.set(one, valid);
+    if (!valid) culprits.set(level, search.culprits);
+  };
+  for (const level of question.asked) decide(level, { work: WORK.asked, remainingMs });
+  const shared = { work: WORK.others, remainingMs: limitTo(othersMs ?? Infinity, remainingMs) };
+  for (const level of levelsOf(inquiry).toReversed()) decide(level, shared);
+  for (const level of weakestOf([...culprits.keys()])) addFinding(recorded, level, culprits.get(level) ?? []);
+  return verdicts;
+}
+
+function addFinding({ transactions }: Recorded, level: Level, culprits: readonly Sighting[]): void {
+  const { steps, keys, findings } = transactions;
+  const shown = culprits.slice(0, READS_SHOWN);
+  const readers = shown.map(({ step }) => steps.transaction.at(step));
+  const writes = shown.flatMap(({ step, writes: all }) => {
+    const nearest = all.filter((write) => write >= 0).sort((a, b) => Math.abs(a - step) - Math.abs(b - step));
+    return nearest.slice(0, READS_SHOWN);
+  });
+  const named = [...new Set([...readers, ...writes.map((write) => steps.transaction.at(write))])];
+  const reads = shown.map(
+    ({ step, value }, at) =>
+      `T${named.indexOf(readers[at]) + 1} read ${show(value)} from ${nameOfKey(keys.at(steps.key.at(step)))}`,
+  );
+  const why = `values recur, but whichever of their writes the reads saw, the history violates ${level}`;
+  findings.add('no-read-source', [level], named, () => [...new Set(reads), why].join('; '));
+}
+
+interface Budget {
+  work: number;
+  readonly remainingMs: () => number;
+}
+
+const isSpent = ({ work, remainingMs }: Budget): boolean => work <= 0 || remainingMs() <= 0;
+
+class SourceSearch {
+  readonly #sources: Sources;
+  readonly #inquiry: Inquiry;
+  /** The ambiguous reads. One for which no source fitted moves to the front, so that its cause is found early. */
+  #agenda: readonly Sighting[];
+  #failed = new Set<Sighting>();
+
+  constructor(sources: Sources, inquiry: Inquiry, suspect: number | undefined) {
+    const isSuspect = ({ step }: Sighting): number =>
+      Number(inquiry.transactions.steps.transaction.at(step) === suspect);
+    this.#sources = sources;
+    this.#inquiry = inquiry;
+    this.#agenda = sources.ambiguous.toSorted((one, other) => isSuspect(other) - isSuspect(one));
+  }
+
+  /** The reads for which no source fitted in the latest search. */
+  get culprits(): readonly Sighting[] {
+    return this.#agenda.filter((sighting) => this.#failed.has(sighting));
+  }
+
+  decide(level: Level, budget: Budget): Validity {
+    if (isSpent(budget)) return 'unknown';
+    const { ambiguous } = this.#sources;
+    this.#failed = new Set();
+    // The likeliest sources often satisfy a weak level.
+    for (const sighting of ambiguous) {
+      if (isSpent(budget)) break;
+      budget.work -= CANDIDATE_COST * sighting.writes.length;
+      sighting.source = this.#sources.listCandidates(sighting).at(0);
+    }
+    const isGuessed =
+      ambiguous.every(({ source }) => source !== undefined) && this.#check(level, budget) === true;
+    for (const sighting of ambiguous) sighting.source = undefined;
+    return isGuessed || this.#complete(level, budget, this.#check(level, budget));
+  }
+
+  /** Chooses the remaining sources. `soFar` is the verdict on those that are chosen. */
+  #complete(level: Level, budget: Budget, soFar: Validity): Validity {
+    const next = this.#agenda.find(({ source }) => source === undefined);
+    if (soFar === false || next === undefined) return soFar;
+    let valid: Validity = false;
+    let hasFitted = false;
+    for (const source of this.#sources.listCandidates(next)) {
+      if (isSpent(budget)) return 'unknown';
+      next.source = source;
+      const fits = this.#check(level, budget);
+      const found = this.#complete(level, budget, fits);
+      next.source = undefined;
+      if (found === true) return true;
+      if (found === 'unknown') valid = found;
+      hasFitted ||= fits !== false;
+    }
+    if (hasFitted) return valid;
+    this.#agenda = [next, ...this.#agenda.filter((other) => other !== next)];
+    this.#failed.add(next);
+    return false;
+  }
+
+  #check(level: Level, budget: Budget): Validity {
+    const { transactions, contents, kind } = this.#sources.relabel();
+    const { judge } = decideQuestion({
+      ...this.#inquiry,
+      transactions,
+      kind,
+      footprints: new Footprints(contents.versions(), transactions.length),
+      question: questionOf({ consistency: [level] }, this.#inquiry.scale),
+      othersMs: 0,
+      remainingMs: budget.remainingMs,
+    });
+    budget.work -= CHECK_COST + this.#sources.size;
+    return judge.verdicts.get(level) ?? 'unknown';
+  }
+}

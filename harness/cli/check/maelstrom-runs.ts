@@ -1,0 +1,106 @@
+/**
+ * Chooses the rule for a run of Maelstrom. Its history does not name the workload, but the top of `jepsen.log` does. If
+ * the log was not kept, the path tells: Maelstrom stores a run in `store/<workload>/<time>`.
+ */
+import { closeSync, openSync, readSync, realpathSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { requireLevel } from '../../../checkers/isolation/level-names.ts';
+import { isClient, type Operation } from '../../history/operation.ts';
+import { overrule, type Answer, type CheckOptions } from './question.ts';
+
+type Rule = Pick<CheckOptions, 'checker' | 'model' | 'levels' | 'assume'>;
+
+const RULES = new Map<string, Rule>([
+  ...(['broadcast', 'echo', 'g-counter', 'g-set', 'kafka', 'pn-counter', 'unique-ids'] as const).map(
+    (checker) => [checker, { checker }] as const,
+  ),
+  ['lin-kv', { model: 'cas-register' }],
+  ['txn-list-append', { levels: ['strict-serializable'] }],
+  ['txn-rw-register', { levels: ['strict-serializable'], assume: { writesFollowReads: true } }],
+]);
+
+/** The log begins with the test's options, which take a few kilobytes. */
+const HEAD_BYTES = 1 << 16;
+
+/** Empty if there is no log to read. */
+function readLogHead(directory: string): string {
+  let file: number | undefined;
+  try {
+    file = openSync(join(directory, 'jepsen.log'), 'r');
+    const head = Buffer.alloc(HEAD_BYTES);
+    return head.toString('utf8', 0, readSync(file, head));
+  } catch {
+    return '';
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}
+
+/** Undefined if the directory is not a run of one of Maelstrom's workloads. */
+export function findWorkload(directory: string, log = readLogHead(directory)): string | undefined {
+  const logged = /^[ {]:name "(.*)"/m.exec(log)?.[1];
+  // One of Jepsen's own tests may have the same name, and other rules.
+  if (logged !== undefined && !log.includes('maelstrom.')) return undefined;
+  const name = logged ?? basename(dirname(realpathSync(directory)));
+  return RULES.has(name) ? name : undefined;
+}
+
+interface RunRule {
+  readonly workload: string;
+  readonly rule: Rule;
+  /** Names the rule for the user. */
+  readonly note: string;
+  /** The share of the operations that must succeed. */
+  readonly availability: number;
+}
+
+export function findRule(directory: string): RunRule | undefined {
+  const log = readLogHead(directory);
+  const workload = findWorkload(directory, log);
+  const usual = RULES.get(workload ?? '');
+  if (workload === undefined || usual === undefined) return undefined;
+  const named = /^[ {]:consistency-models\s+[[(]([^\])]*)/m.exec(log)?.[1].match(/[^\s:,]+/g) ?? undefined;
+  const levels =
+    usual.levels &&
+    named?.map((name) => requireLevel(name, `${join(directory, 'jepsen.log')}: :consistency-models`));
+  const rule = levels === undefined ? usual : { ...usual, levels };
+  const flags = [
+    rule.checker && `--checker ${rule.checker}`,
+    rule.model && `--model ${rule.model}`,
+    rule.levels && `--consistency ${rule.levels.join()}`,
+    rule.assume && '--wfr-keys',
+  ].filter((flag) => flag !== undefined);
+  const note = `checked by the rule of Maelstrom's workload ${workload}: ${flags.join(' ')}`;
+  const share = /^[ {]:availability (:total|[\d.]+)/m.exec(log)?.[1] ?? '0';
+  return { workload, rule, note, availability: share === ':total' ? 1 : Number(share) };
+}
+
+/** Maelstrom's rules for every workload: each function succeeds at least once, and enough operations do. */
+export class Outcomes {
+  readonly #hasSucceeded = new Map<string, boolean>();
+  readonly #counts = { invoke: 0, ok: 0, fail: 0, info: 0 };
+
+  add(entry: Operation): void {
+    const { f, type } = entry;
+    // The `crash` of kafka only restarts a client.
+    if (!isClient(entry) || f === 'crash') return;
+    this.#counts[type]++;
+    if (this.#hasSucceeded.get(f) !== true) this.#hasSucceeded.set(f, type === 'ok');
+  }
+
+  judge<Found extends Answer>(found: Found, availability: number): Found {
+    const share = this.#counts.ok / this.#counts.invoke;
+    if (found.valid !== false && share < availability) {
+      const percent = (part: number): string => `${Math.floor(part * 1e4 + 1e-6) / 100}%`;
+      const why = `${percent(share)} of the operations succeeded, but the run's --availability is ${percent(availability)}.`;
+      return overrule(found, false, why);
+    }
+    const untested = [...this.#hasSucceeded].flatMap(([f, hasSucceeded]) => (hasSucceeded ? [] : f));
+    if (found.valid !== true || untested.length === 0) return found;
+    return overrule(
+      found,
+      'unknown',
+      `No ${untested.join(' or ')} succeeded. Look at the errors of these operations.`,
+    );
+  }
+}

@@ -1,0 +1,22 @@
+/** Compares responses with their requests while a file is read, whatever the question. */
+import { REPEATS_MIN, ResponseCheck } from '../../../checkers/common/responses.ts';
+import { models } from '../../../checkers/models/index.ts';
+import { observeEntries, overrule, type Answer, type CheckOptions } from './question.ts';
+import type { CheckSource } from './source.ts';
+
+/** Runs the check. If it finds no violation, a response that differs from its request overrules its verdict. */
+export async function checkWithResponses<Found extends Answer>(
+  source: CheckSource,
+  { checker }: CheckOptions,
+  check: (source: CheckSource) => Promise<Found>,
+): Promise<Found> {
+  const { model } = source;
+  // A user's model sees both request and response, and gives them its own meaning.
+  if (model !== undefined && !Object.hasOwn(models, model)) return check(source);
+  const responses = new ResponseCheck();
+  const found = await check(observeEntries(source, (entry) => responses.add(entry)));
+  const mayReturnSums = (checker ?? model ?? '').endsWith('counter');
+  const objection = responses.findObjection((_, repeats) => !mayReturnSums || repeats >= REPEATS_MIN);
+  if (objection === undefined || found.valid === false) return found;
+  return overrule(found, objection.valid, objection.problem.explanation);
+}
