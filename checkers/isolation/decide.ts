@@ -105,7 +105,7 @@ export class Judge {
     return !wanted.some(isOpen);
   }
 
-  /** A paused search may hold a gigabyte. So only one level keeps its work between turns, and the others start again. */
+  /** A paused search may hold a gigabyte. So only one level keeps its work between turns; the others start again. */
   #methodFor(level: Level, keepsWork: boolean): Method {
     const { verdicts } = this;
     let kept: Validity | Work | undefined;

@@ -100,16 +100,14 @@ function decideAny(inquiry: Inquiry): Decided {
   const graph = dependencies(transactions, footprints, assume, scale === TIMED);
   const judge = judgeOf(inquiry, graph, false);
   const all = levelsOf(inquiry);
+  const briefMs = OTHERS_SLICES * firstSliceMs(transactions.steps.key.length);
+  const briefly = limitTo(briefMs, remainingMs);
+  // One violated level settles the verdict, so the other requested ones must not take long.
+  const hasFailed = (): boolean => question.asked.some((level) => judge.verdicts.get(level) === false);
   // The result about phantoms rests on all levels.
-  judge.decide(
-    kind === 'closed-predicate' ? all : [...question.asked, ...question.without],
-    remainingMs,
-    all,
-  );
-  judge.decide(
-    all,
-    limitTo(othersMs ?? OTHERS_SLICES * firstSliceMs(transactions.steps.key.length), remainingMs),
-  );
+  const wanted = kind === 'closed-predicate' ? all : [...question.asked, ...question.without];
+  judge.decide(wanted, () => (hasFailed() ? briefly() : remainingMs()), all);
+  judge.decide(all, limitTo(othersMs ?? briefMs, remainingMs));
   return { judge, graph, lost };
 }
 

@@ -1,7 +1,7 @@
 /**
  * The rules of Maelstrom's workloads, for histories that Maelstrom recorded.
  *
- * It ends a test of a set or a counter with a pause, and then lets each client read once. Only some workloads mark these
+ * It ends a test of a set or a counter with a pause, then lets each client read once. Only some workloads mark these
  * reads, so they are found by the pause. They become the final reads of eventual.ts, with each client as a node.
  */
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';

@@ -2,9 +2,9 @@
  * Decides levels for a history in which a read does not tell which write it saw, because a value was written twice, or
  * the initial value was written again as a delete. A level holds if it does for some choice of these writes.
  *
- * A serial order settles all levels at once (serial-order.ts). Without one, a search chooses a source for one read after
+ * A serial order settles all levels (serial-order.ts). Without one, a search chooses a source for one read after
  * another (sources.ts), and goes back when the reads so far violate the level. Each choice costs a whole check, so only
- * small histories and obvious violations are decided. The work has a fixed limit, which a longer timeout does not raise.
+ * small histories and obvious violations are decided. The work has a fixed limit, whatever the timeout.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { Validity } from '../../../harness/history/checker.ts';

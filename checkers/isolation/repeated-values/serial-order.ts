@@ -1,11 +1,13 @@
 /**
  * Looks for a serial order that keeps real time and explains every read. Such an order proves every level, whichever
- * values recur. The search is depth-first, prefers the order of completions, and gives up after linear work. It remembers
- * configurations by a hash, so only a success is a proof.
+ * values recur. The search is depth-first, prefers the order of completions, and gives up after linear work. It
+ * remembers configurations by a hash, so only a success is a proof.
  */
 import { equal, type Json } from '../../../harness/base/json.ts';
+import { addTo } from '../../common/lists.ts';
 import type { Recorded } from '../recorder.ts';
-import { ASKED, NEVER, WRITE } from '../versions/transactions.ts';
+import { Lists } from '../versions/lists.ts';
+import { ABORTED, ASKED, NEVER, READ, WRITE } from '../versions/transactions.ts';
 
 const TRIES = { base: 500_000, perTransaction: 200 };
 const REMEMBERED_MAX = 1 << 22;
@@ -43,19 +45,30 @@ class Store {
       if (steps.f.at(step) === ASKED) continue;
       const { values, hashes } = this.#keys[steps.key.at(step)];
       const value = contents.valueOf(step);
+      if (!this.#allows(step, value, values)) {
+        this.undo(transaction, step);
+        return false;
+      }
       if (steps.f.at(step) === WRITE) {
         const hash = mix(hashes[kind === 'list-append' ? values.length : 0], steps.argument.at(step));
         this.hash += hash - hashes[values.length];
         values.push(value);
         hashes.push(hash);
-        continue;
       }
-      const latest = values.length === 0 ? this.#init : values[values.length - 1];
-      if (equal(value, kind === 'list-append' ? values : latest)) continue;
-      this.undo(transaction, step);
-      return false;
     }
     return true;
+  }
+
+  #allows(step: number, value: Json, written: readonly Json[]): boolean {
+    const { transactions, contents } = this.#recorded;
+    const { steps } = transactions;
+    const isWrite = steps.f.at(step) === WRITE;
+    if (!(contents instanceof Lists))
+      return isWrite || equal(value, written.length === 0 ? this.#init : written[written.length - 1]);
+    if (!isWrite) return equal(value, written);
+    // The longest read rules out a wrong order of appends long before its own turn.
+    const { longest } = contents.states[steps.key.at(step)];
+    return written.length >= longest.length || equal(value, longest[written.length]);
   }
 
   undo(transaction: number, end = this.#recorded.transactions.endStep.at(transaction)): void {
@@ -72,55 +85,105 @@ class Store {
 }
 
 interface Frame {
-  /** The transactions that can come next, in order of completion. The first `tried` of them were tried. */
+  /** The committed transactions that can come next, in order of completion. */
   readonly open: readonly number[];
-  tried: number;
   /** The first transaction that must wait for an open one. */
   readonly next: number;
+  readonly candidates: Iterator<number, undefined>;
 }
 
-function makeFrame({ transactions }: Recorded, open: number[], from: number): Frame {
-  const { invoked, returned, length } = transactions;
-  let next = from;
-  for (; next < length && (open.length === 0 || invoked.at(next) < returned.at(open[0])); next++) {
-    if (transactions.hasAborted(next)) continue;
-    const end = returned.at(next);
-    open.splice(open.findLastIndex((other) => returned.at(other) < end) + 1, 0, next);
+class SerialSearch {
+  readonly #recorded: Recorded;
+  readonly #store: Store;
+  /** The writing steps of crashed transactions, by key. */
+  readonly #crashedWrites = new Map<number, number[]>();
+  readonly #isPlaced: Uint8Array;
+  #triesLeft: number;
+
+  constructor(recorded: Recorded, init: Json) {
+    const { steps, returned, length } = recorded.transactions;
+    this.#recorded = recorded;
+    this.#store = new Store(recorded, init);
+    this.#isPlaced = new Uint8Array(length);
+    this.#triesLeft = TRIES.base + TRIES.perTransaction * length;
+    steps.key.values.forEach((key, step) => {
+      if (steps.f.at(step) === WRITE && returned.at(steps.transaction.at(step)) === NEVER)
+        addTo(this.#crashedWrites, key, step);
+    });
   }
-  return { open, tried: 0, next };
+
+  run(remainingMs: () => number): number | undefined {
+    const { returned } = this.#recorded.transactions;
+    const store = this.#store;
+    const seen = new Set<number>();
+    const order: number[] = [];
+    const frames = [this.#makeFrame([], 0)];
+    let [obstacle] = frames[0].open;
+    for (let round = 1; this.#triesLeft-- > 0 && seen.size < REMEMBERED_MAX; round++) {
+      const { open, next, candidates } = frames[order.length];
+      // The crashed transactions that are left had no effect.
+      if (open.length === 0) return undefined;
+      if (returned.at(open[0]) > returned.at(obstacle)) [obstacle] = open;
+      if (round % TRIES_BETWEEN_LOOKS === 0 && remainingMs() <= 0) break;
+      const candidate = candidates.next().value;
+      if (candidate === undefined) {
+        const last = order.pop();
+        if (last === undefined) break;
+        frames.pop();
+        store.undo(last);
+        this.#isPlaced[last] = 0;
+      } else if (store.run(candidate)) {
+        if (seen.has(store.hash)) {
+          store.undo(candidate);
+          continue;
+        }
+        seen.add(store.hash);
+        order.push(candidate);
+        this.#isPlaced[candidate] = 1;
+        frames.push(
+          this.#makeFrame(
+            open.filter((other) => other !== candidate),
+            next,
+          ),
+        );
+      }
+    }
+    return obstacle;
+  }
+
+  #makeFrame(open: number[], from: number): Frame {
+    const { invoked, returned, length } = this.#recorded.transactions;
+    let next = from;
+    for (; next < length && (open.length === 0 || invoked.at(next) < returned.at(open[0])); next++) {
+      const end = returned.at(next);
+      if (end !== ABORTED && end !== NEVER)
+        open.splice(open.findLastIndex((other) => returned.at(other) < end) + 1, 0, next);
+    }
+    // The copies of `open` must not fill the memory.
+    this.#triesLeft -= open.length;
+    return { open, next, candidates: this.#listCandidates(open, next) };
+  }
+
+  /** A crashed transaction stays possible for ever, so it is tried only if an open one may need one of its writes. */
+  *#listCandidates(open: readonly number[], next: number): Generator<number, undefined> {
+    const { transactions, contents, kind } = this.#recorded;
+    const { steps, firstStep, endStep } = transactions;
+    yield* open;
+    for (const reader of open) {
+      for (let step = firstStep.at(reader); step < endStep.at(reader); step++) {
+        const writes = this.#crashedWrites.get(steps.key.at(step));
+        if (writes === undefined) continue;
+        const isRead = (write: number): boolean =>
+          steps.f.at(step) === READ && equal(contents.valueOf(step), contents.valueOf(write));
+        yield* (kind === 'list-append' ? writes : writes.filter(isRead))
+          .map((write) => steps.transaction.at(write))
+          .filter((writer) => writer < next && this.#isPlaced[writer] === 0);
+      }
+    }
+  }
 }
 
 /** Returns undefined if there is a serial order. Otherwise, the transaction that the search did not get past. */
 export function findObstacle(recorded: Recorded, init: Json, remainingMs: () => number): number | undefined {
-  const { returned, length } = recorded.transactions;
-  const store = new Store(recorded, init);
-  const seen = new Set<number>();
-  const frames = [makeFrame(recorded, [], 0)];
-  let [obstacle] = frames[0].open;
-  let triesLeft = TRIES.base + TRIES.perTransaction * length;
-  for (let round = 1; triesLeft-- > 0 && seen.size < REMEMBERED_MAX; round++) {
-    const frame = frames[frames.length - 1];
-    const { open, next } = frame;
-    // The crashed transactions that are left had no effect.
-    if (open.length === 0 || returned.at(open[0]) === NEVER) return undefined;
-    if (returned.at(open[0]) > returned.at(obstacle)) [obstacle] = open;
-    if (round % TRIES_BETWEEN_LOOKS === 0 && remainingMs() <= 0) break;
-    if (frame.tried === open.length) {
-      frames.pop();
-      const parent = frames.at(-1);
-      if (parent === undefined) break;
-      store.undo(parent.open[parent.tried - 1]);
-      continue;
-    }
-    const place = frame.tried++;
-    if (!store.run(open[place])) continue;
-    if (seen.has(store.hash)) store.undo(open[place]);
-    else {
-      seen.add(store.hash);
-      // The copies of `open` must not fill the memory.
-      triesLeft -= open.length;
-      frames.push(makeFrame(recorded, open.toSpliced(place, 1), next));
-    }
-  }
-  return obstacle;
+  return new SerialSearch(recorded, init).run(remainingMs);
 }

@@ -5,15 +5,20 @@
 import { closeSync, openSync, readSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { requireLevel } from '../../../checkers/isolation/level-names.ts';
-import { isClient, type Operation } from '../../history/operation.ts';
-import { overrule, type Answer, type CheckOptions } from './question.ts';
+import type { Assumptions, Level } from '../../../checkers/index.ts';
 
-type Rule = Pick<CheckOptions, 'checker' | 'model' | 'levels' | 'assume'>;
+/** The workloads that have a `--checker` of their name. */
+const CHECKERS = ['broadcast', 'echo', 'g-counter', 'g-set', 'kafka', 'pn-counter', 'unique-ids'] as const;
+
+interface Rule {
+  readonly checker?: (typeof CHECKERS)[number];
+  readonly model?: string;
+  readonly levels?: readonly Level[];
+  readonly assume?: Assumptions;
+}
 
 const RULES = new Map<string, Rule>([
-  ...(['broadcast', 'echo', 'g-counter', 'g-set', 'kafka', 'pn-counter', 'unique-ids'] as const).map(
-    (checker) => [checker, { checker }] as const,
-  ),
+  ...CHECKERS.map((checker) => [checker, { checker }] as const),
   ['lin-kv', { model: 'cas-register' }],
   ['txn-list-append', { levels: ['strict-serializable'] }],
   ['txn-rw-register', { levels: ['strict-serializable'], assume: { writesFollowReads: true } }],
@@ -73,34 +78,4 @@ export function findRule(directory: string): RunRule | undefined {
   const note = `checked by the rule of Maelstrom's workload ${workload}: ${flags.join(' ')}`;
   const share = /^[ {]:availability (:total|[\d.]+)/m.exec(log)?.[1] ?? '0';
   return { workload, rule, note, availability: share === ':total' ? 1 : Number(share) };
-}
-
-/** Maelstrom's rules for every workload: each function succeeds at least once, and enough operations do. */
-export class Outcomes {
-  readonly #hasSucceeded = new Map<string, boolean>();
-  readonly #counts = { invoke: 0, ok: 0, fail: 0, info: 0 };
-
-  add(entry: Operation): void {
-    const { f, type } = entry;
-    // The `crash` of kafka only restarts a client.
-    if (!isClient(entry) || f === 'crash') return;
-    this.#counts[type]++;
-    if (this.#hasSucceeded.get(f) !== true) this.#hasSucceeded.set(f, type === 'ok');
-  }
-
-  judge<Found extends Answer>(found: Found, availability: number): Found {
-    const share = this.#counts.ok / this.#counts.invoke;
-    if (found.valid !== false && share < availability) {
-      const percent = (part: number): string => `${Math.floor(part * 1e4 + 1e-6) / 100}%`;
-      const why = `${percent(share)} of the operations succeeded, but the run's --availability is ${percent(availability)}.`;
-      return overrule(found, false, why);
-    }
-    const untested = [...this.#hasSucceeded].flatMap(([f, hasSucceeded]) => (hasSucceeded ? [] : f));
-    if (found.valid !== true || untested.length === 0) return found;
-    return overrule(
-      found,
-      'unknown',
-      `No ${untested.join(' or ')} succeeded. Look at the errors of these operations.`,
-    );
-  }
 }

@@ -35,7 +35,8 @@ import {
   type TimedAnswer,
 } from './question.ts';
 import { historyAt } from './files.ts';
-import { findRule, Outcomes } from './maelstrom-runs.ts';
+import { Outcomes } from './maelstrom-outcomes.ts';
+import { findRule } from './maelstrom-runs.ts';
 import { checkWithResponses } from './responses.ts';
 import { JEPSENS } from './readings.ts';
 import { nameHints, withNameHint } from './function-names.ts';

@@ -159,11 +159,11 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [plume(`${SETUP} r(1,0,1,1) w(1,5,1,1) r(1,5,2,2) r(2,0,2,2)`), '', 0],
     [plume(`${SETUP} r(1,0,1,1) w(1,5,1,1) r(1,0,2,2) w(1,6,2,2)`), '', 1, /lost-update/],
     [plume('w(1,0,0,0) w(2,0,3,3) r(2,0,1,1) w(1,5,1,1) r(1,5,2,2)'), '--init 0', 0],
-    [plume('w(1,5,1,1) w(1,0,0,0) r(1,0,1,2)'), '', 2, /operation 2 wrote the initial value of key 1 again/],
+    [plume('w(1,5,1,1) w(1,0,0,0) r(1,0,1,2)'), '', 0],
     [edn(...txn(2, '[[:w :x 0]]'), ...readOf('0'), ...WRITE, ...readOf('1')), '--init 0', 0],
     [edn(...txn(2, '[[:w :x 0]]'), ...WRITE, ...readOf('0')), '--init 0', 1],
     // It may have taken effect after the other write.
-    [edn([2, 'invoke', '[[:w :x 0]]'], ...WRITE, [2, 'ok', '[[:w :x 0]]'], ...readOf('0')), '--init 0', 2],
+    [edn([2, 'invoke', '[[:w :x 0]]'], ...WRITE, [2, 'ok', '[[:w :x 0]]'], ...readOf('0')), '--init 0', 0],
   ],
   "Plume's text alike, with or without options that change the entries": ['', '--ignore ping'].flatMap(
     (args): readonly Case[] => [
@@ -210,14 +210,21 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [edn(...APPEND, ...READ), '--anomalies G1a', 0],
   ],
   'values that were written twice': [
-    [edn(...APPEND, ...APPEND, ...readOf('[1 1]')), '', 2, /operations 0 and 2 appended the same value to x/],
+    [edn(...APPEND, ...APPEND, ...readOf('[1 1]')), '', 0],
+    [edn(...APPEND, ...APPEND, ...readOf('[1]')), '', 1, /T1 read 1 from x\n.*values recur/],
     [
       edn(...APPEND, ...readOf('[1 1]')),
       '',
       1,
       /T1 read a list from x with 1 more often than it was appended/,
     ],
-    [edn(...twice(1)), '', 2, /operations 0 and 2 wrote the same value to x/],
+    [edn(...twice(1)), '', 0],
+    [
+      edn(...WRITE, ...WRITE, ...txn(2, '[[:w :x 2]]'), ...readOf('1')),
+      '--anomalies G2',
+      2,
+      /operations 0 and 2 wrote the same value to x/,
+    ],
     [edn(...twice(2)), '', 0],
   ],
   'registers that begin with a value': [

@@ -25,7 +25,7 @@ function listBySession() {
   let written = 0;
   const step = (key) =>
     random.chance(0.5) ? ['r', key, store.get(key) ?? null] : ['w', key, store.set(key, ++written).get(key)];
-  const entries = Array.from({ length: 2000 }, () =>
+  const entries = Array.from({ length: 1500 }, () =>
     alone(
       random.int(10),
       'txn',
@@ -51,10 +51,10 @@ describe('methods that take turns', () => {
   });
 
   async function assertNoDelay(valid, check) {
-    const short = await measure(1, () => check(60_000));
+    const short = await measure(10, () => check(20_000));
     assert.equal(short.result, valid);
-    assert.deepEqual(await measure(1, () => check(600_000)), short);
-    assert.equal((await measure(1, () => check(1))).result, 'unknown');
+    assert.deepEqual(await measure(10, () => check(600_000)), short);
+    assert.equal((await measure(10, () => check(1))).result, 'unknown');
   }
 
   it('should prove an isolation level by a stronger one, however long the limit', async () => {

@@ -117,7 +117,6 @@ describe('checkIsolation with repeated values', () => {
         transactions: 3000,
         clients: 4,
         keys: 8,
-        crashes: 0,
         registers,
       });
       assert.equal((await checkIsolation(merge(entries, (item) => item % 3))).valid, true);
