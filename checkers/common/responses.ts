@@ -7,7 +7,7 @@
  */
 import { canonical, equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
-import { pairCalls, type History, type Operation, type ProcessId } from '../../harness/history/operation.ts';
+import { pairCalls, type History, type Operation } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 
 type Step = readonly Json[];
@@ -90,14 +90,16 @@ interface Tally {
 
 /** Follows a history entry by entry. */
 export class ResponseCheck {
-  /** No entry is deleted, because a small map would be rebuilt again and again. */
-  readonly #open = new Map<ProcessId, Operation>();
+  /** The latest request of each process. */
+  readonly #requests: (Operation | undefined)[] = [];
   readonly #tallies = new Map<string, Tally>(UPDATES.map((f) => [f, { repeats: 0, changes: 0 }]));
   #violation: Problem | undefined;
 
   add(entry: Operation): void {
-    if (entry.type === 'invoke') this.#open.set(entry.process, entry);
-    const request = entry.type === 'ok' ? this.#open.get(entry.process) : undefined;
+    const { type, process } = entry;
+    if (typeof process !== 'number') return;
+    if (type === 'invoke') this.#requests[process] = entry;
+    const request = type === 'ok' ? this.#requests[process] : undefined;
     if (request === undefined) return;
     const how = findContradiction(request, entry);
     if (how !== undefined) this.#violation ??= explain(request, entry, how);

@@ -19,15 +19,15 @@ export function limitTo(ms: number, remainingMs: () => number): () => number {
 }
 
 export class Turns {
-  readonly #queue: { readonly method: Method; readonly sliceMs: number }[] = [];
+  readonly #queue: { readonly method: Method; readonly sliceMs: number; readonly growth: number }[] = [];
 
   /** Whether no method wants another turn. */
   get areOver(): boolean {
     return this.#queue.length === 0;
   }
 
-  add(sliceMs: number, method: Method): void {
-    this.#queue.push({ method, sliceMs });
+  add(sliceMs: number, method: Method, growth = GROWTH): void {
+    this.#queue.push({ method, sliceMs, growth });
   }
 
   /** Gives turns until the question is settled or the time is up. Another call continues with the next method. */
@@ -35,9 +35,9 @@ export class Turns {
     while (!isSettled() && remainingMs() > 0) {
       const turn = this.#queue.shift();
       if (turn === undefined) return;
-      const { method, sliceMs } = turn;
+      const { method, sliceMs, growth } = turn;
       if (!method(this.areOver ? remainingMs : limitTo(sliceMs, remainingMs)))
-        this.add(GROWTH * sliceMs, method);
+        this.add(growth * sliceMs, method, growth);
     }
   }
 }

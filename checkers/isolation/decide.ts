@@ -60,8 +60,9 @@ export interface Case {
 /** Work on a level that may take long. Returns `unknown` when its slice has run out, and can then be called again. */
 type Work = (sliceMs: () => number) => Validity;
 
-/** The slices of a requested level are this many times as long as those of the others. */
-const PRIORITY = 2;
+/** A paused search may hold a gigabyte. So only this many levels keep their work between turns; others start again. */
+const PAUSED_MAX = 2;
+const HELPER_GROWTH = 2;
 
 export class Judge {
   /** A level that is unknown has no entry. */
@@ -97,24 +98,29 @@ export class Judge {
     const sliceMs = firstSliceMs(this.#case.transactions.steps.key.length);
     const strongestFirst = levels.toReversed().filter(isOpen);
     const turns = new Turns();
-    for (const [place, level] of strongestFirst.filter((one) => wanted.includes(one)).entries())
-      turns.add(PRIORITY * sliceMs, this.#methodFor(level, place === 0));
-    for (const level of strongestFirst.filter((one) => helpers.includes(one) && !wanted.includes(one)))
-      turns.add(sliceMs, this.#methodFor(level, false));
+    const paused = new Map<Level, Work>();
+    const own = strongestFirst.filter((level) => wanted.includes(level));
+    const others = strongestFirst.filter((level) => helpers.includes(level) && !wanted.includes(level));
+    for (const level of own) turns.add(sliceMs, this.#methodFor(level, paused));
+    // The slices of helpers grow more slowly, so that a long search for a wanted level gets most of the time.
+    for (const level of others) turns.add(sliceMs, this.#methodFor(level, paused), HELPER_GROWTH);
     turns.run(remainingMs, () => !wanted.some(isOpen));
     return !wanted.some(isOpen);
   }
 
-  /** A paused search may hold a gigabyte. So only one level keeps its work between turns; the others start again. */
-  #methodFor(level: Level, keepsWork: boolean): Method {
+  #methodFor(level: Level, paused: Map<Level, Work>): Method {
     const { verdicts } = this;
-    let kept: Validity | Work | undefined;
     return (sliceMs) => {
+      const kept = paused.get(level);
+      paused.delete(level);
       if (verdicts.has(level)) return true;
       const work = kept ?? this.#isSatisfied(level);
-      if (keepsWork) kept = work;
       const valid = typeof work === 'function' ? work(sliceMs) : work;
-      if (valid === 'unknown') return typeof work !== 'function' || sliceMs() > 0;
+      if (valid === 'unknown') {
+        if (typeof work !== 'function' || sliceMs() > 0) return true;
+        if (paused.size < PAUSED_MAX) paused.set(level, work);
+        return false;
+      }
       // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
       for (const one of valid ? weakerThan(level) : strongerThan(level))
         if (verdicts.get(one) !== false) verdicts.set(one, valid);
