@@ -5,6 +5,7 @@
  * A history cannot tell which addition counted twice. But requests are sent again when their answer is late, so the
  * likely ones were slow or got no answer, and ran after the last right read.
  */
+import { compare, isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { listWords, plural, spanWords } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type Lane, type Mark } from '../../harness/history/figure.ts';
@@ -19,40 +20,43 @@ const NAMED_MAX = 3;
 const SLOW_FACTOR = 5;
 
 export interface Addition extends Call {
-  readonly amount: number;
+  readonly amount: Decimal;
 }
+
+export const asDecimal = (value: unknown): Decimal => (isDecimal(value) ? value : Number(value));
 
 /** For a call whose argument is its amount. */
 export function asAddition({ invoke, completion }: Call): Addition {
-  return { invoke, completion, amount: Number(invoke.value) };
+  return { invoke, completion, amount: asDecimal(invoke.value) };
 }
 
 /** The sums that a read may return, and the additions that lead to them. */
 export interface Tally {
   readonly read: Answered;
-  readonly start: Answered | number;
+  readonly start: Answered | Decimal;
   readonly certain: readonly Addition[];
   readonly possible: readonly Addition[];
   readonly failed: readonly Addition[];
-  readonly least: number;
-  readonly most: number;
+  readonly least: Decimal;
+  readonly most: Decimal;
 }
 
-const totalOf = (adds: readonly Addition[]): number => adds.reduce((sum, { amount }) => sum + amount, 0);
-const valueOf = (read: Answered | number): number =>
-  typeof read === 'number' ? read : Number(read.completion.value);
+const totalOf = (adds: readonly Addition[]): Decimal =>
+  adds.reduce<Decimal>((sum, { amount }) => plus(sum, amount), 0);
+const valueOf = (read: Answered | Decimal): Decimal =>
+  typeof read === 'object' ? asDecimal(read.completion.value) : read;
 const lengthOf = (call: Call): number => lastTimeOf(call) - call.invoke.time;
 
 /** The least and the most that some of these additions add. */
-const rangeOf = (adds: readonly Addition[]): number[] =>
-  [-1, 1].map((sign) => totalOf(adds.filter(({ amount }) => sign * amount > 0)));
+const rangeOf = (adds: readonly Addition[]): Decimal[] =>
+  [-1, 1].map((sign) => totalOf(adds.filter(({ amount }) => sign * compare(amount, 0) > 0)));
 
 const didAdd = (adds: readonly Addition[]): string => `added ${totalOf(adds)}`;
 const mayAdd = (adds: readonly Addition[]): string => `may have added ${rangeOf(adds).join(' to ')}`;
 
 /** @param start a read that ended before `read` began, or the initial value */
-export function tallyOf(read: Answered, start: Answered | number, adds: readonly Addition[]): Tally {
-  const [from, settled] = typeof start === 'number' ? [-1, -1] : [start.invoke.index, returnOf(start)];
+export function tallyOf(read: Answered, start: Answered | Decimal, adds: readonly Addition[]): Tally {
+  const [from, settled] = isDecimal(start) ? [-1, -1] : [start.invoke.index, returnOf(start)];
   const open = adds.filter((add) => returnOf(add) > from && add.invoke.index < returnOf(read));
   const {
     certain = [],
@@ -62,15 +66,15 @@ export function tallyOf(read: Answered, start: Answered | number, adds: readonly
     if (add.completion?.type === 'fail') return 'failed';
     return add.invoke.index > settled && returnOf(add) < read.invoke.index ? 'certain' : 'possible';
   });
-  const sum = valueOf(start) + totalOf(certain);
-  const [least, most] = rangeOf(possible).map((change) => sum + change);
+  const sum = plus(valueOf(start), totalOf(certain));
+  const [least, most] = rangeOf(possible).map((change) => plus(sum, change));
   return { read, start, certain, possible, failed, least, most };
 }
 
 /** The bound that the read breaks, such as `at most 41`. */
 export function brokenBound({ read, least, most }: Tally): string | undefined {
-  if (valueOf(read) > most) return `at most ${most}`;
-  return valueOf(read) < least ? `at least ${least}` : undefined;
+  if (compare(valueOf(read), most) > 0) return `at most ${most}`;
+  return compare(valueOf(read), least) < 0 ? `at least ${least}` : undefined;
 }
 
 /** The additions that best explain a sum that is too high, the likeliest first. */
@@ -82,7 +86,7 @@ function suspectsOf({ certain, possible, failed }: Tally, lastRight: Answered | 
   const isTroubled = (add: Addition): boolean => returnOf(add) === Infinity || lengthOf(add) > slow;
   const [sent, refused] = [[...certain, ...possible], failed].map((adds) =>
     adds
-      .filter((add) => add.amount > 0 && (isRecent(add) || isTroubled(add)))
+      .filter((add) => compare(add.amount, 0) > 0 && (isRecent(add) || isTroubled(add)))
       .sort((a, b) => lengthOf(b) - lengthOf(a)),
   );
   const [recent, troubled] = [sent.filter(isRecent), sent.filter(isTroubled)];
@@ -120,18 +124,17 @@ export function explainSum(
   lastRight?: Answered,
 ): Pick<Problem, 'explanation' | 'operations' | 'figures'> {
   const { read, start, certain, possible, most } = tally;
-  const suspects = valueOf(read) > most ? suspectsOf(tally, lastRight) : [];
+  const suspects = compare(valueOf(read), most) > 0 ? suspectsOf(tally, lastRight) : [];
   const named = suspects.length > 0 ? suspects : certain.slice(-NAMED_MAX);
-  const calls = [...(typeof start === 'number' ? [] : [start]), ...named, read];
+  const calls = [...(isDecimal(start) ? [] : [start]), ...named, read];
   const lanes = processLanes(calls, (call) => {
     const doubt = call.completion?.type === 'fail' ? ' (counted?)' : ' (counted twice?)';
     const mark = callMark(call, call === read);
     return suspects.some((add) => add === call) ? { ...mark, label: mark.label + doubt } : mark;
   });
-  const origin =
-    typeof start === 'number'
-      ? `The counter began at ${start}`
-      : `An earlier read returned ${valueOf(start)}`;
+  const origin = isDecimal(start)
+    ? `The counter began at ${start}`
+    : `An earlier read returned ${valueOf(start)}`;
   const changes = [
     ...(certain.length === 0 ? [] : [`${plural(certain.length, 'operation')} ${didAdd(certain)}`]),
     ...(possible.length === 0 ? [] : [`${plural(possible.length, 'operation')} ${mayAdd(possible)}`]),

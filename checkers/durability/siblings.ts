@@ -8,7 +8,7 @@
  *
  * A delete is a write without a value. No read shows whether it took effect, so each one that did not fail may have.
  */
-import type { Call } from '../../harness/history/operation.ts';
+import { caller, type Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { elementsIn, returnOf, type Elements } from '../common/elements.ts';
 import { isRead, type LossFound, type Read, type Value } from './values.ts';
@@ -26,16 +26,15 @@ function writesIn(calls: readonly Call[], values: Elements<Value>): readonly Wri
   const writes: Written[] = [];
   for (const call of calls) {
     const { invoke, completion } = call;
+    const client = caller(invoke);
     if (isRead(call)) {
-      seen.set(invoke.process, valuesOf(elementsIn(call)));
+      seen.set(client, valuesOf(elementsIn(call)));
     } else if (invoke.f !== 'read' && completion?.type !== 'fail') {
       const value = values.of(invoke.value);
       const told = completion?.type === 'ok' ? completion.value : null;
-      const replaces = Array.isArray(told)
-        ? valuesOf(told as readonly Json[])
-        : (seen.get(invoke.process) ?? []);
+      const replaces = Array.isArray(told) ? valuesOf(told as readonly Json[]) : (seen.get(client) ?? []);
       writes.push({ call, value, replaces });
-      seen.set(invoke.process, invoke.f === 'delete' ? [] : [value]);
+      seen.set(client, invoke.f === 'delete' ? [] : [value]);
     }
   }
   return writes;

@@ -3,7 +3,13 @@
  * write in the history tells the kind of object. Registers may turn out later to have predicate reads.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { type Operation, type StepSink, isClient, requireNumber } from '../../harness/history/operation.ts';
+import {
+  type Operation,
+  type StepSink,
+  type TiedOperation,
+  isClient,
+  requireNumber,
+} from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import { Lists } from './versions/lists.ts';
@@ -105,8 +111,9 @@ export class TransactionRecorder {
     this.#waiting = [];
   }
 
-  #invoke(entry: Operation, process: number): void {
+  #invoke(entry: TiedOperation, process: number): void {
     const transaction = this.transactions.add(process, entry.index, NEVER);
+    if (entry.tiedFrom !== undefined) this.transactions.tiedFrom.set(transaction, entry.tiedFrom);
     const open = this.#open.get(process);
     if (open === undefined) this.#open.set(process, { transaction, entry });
     else [open.transaction, open.entry] = [transaction, entry];

@@ -182,10 +182,10 @@ function versionedKey(versions: Versions, key: number, names: Int32Array): Versi
  * is right after those that had returned when it was invoked.
  */
 function likelyOrder(
-  { invoked, returned }: Transactions,
+  transactions: Transactions,
   members: Int32Array,
 ): Pick<VersionOrderProblem, 'likely' | 'earliest'> {
-  const ends = members.map((member) => returned.at(member));
+  const ends = members.map((member) => transactions.returned.at(member));
   const last = ends.reduce((latest, end) => (end === NEVER ? latest : Math.max(latest, end)), 0);
   const nameAt = new Int32Array(last + 1).fill(NO_NAME);
   for (const [name, end] of ends.entries()) if (end !== NEVER) nameAt[end] = name;
@@ -200,7 +200,7 @@ function likelyOrder(
   let place = count[last + 1];
   for (const [name, end] of ends.entries()) if (end === NEVER) likely[name] = place++;
   const earliest = members.map((member, name) =>
-    Math.min(likely[name], count[Math.min(invoked.at(member), last)]),
+    Math.min(likely[name], count[Math.min(transactions.began(member), last)]),
   );
   return { likely, earliest };
 }

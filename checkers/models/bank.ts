@@ -2,23 +2,25 @@
  * A bank: transfers between accounts, and reads of all balances at once. No account may become negative. A transfer
  * that the bank refuses for this reason completes `fail`, and failed operations carry no information.
  */
+import { compare, isDecimal, minus, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
+import { refuseRounded } from '../common/rounding.ts';
 import { defineModel } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
-type Balances = Readonly<Record<string, number>>;
+type Balances = Readonly<Record<string, Decimal>>;
 
 interface Transfer {
   readonly from: string;
   readonly to: string;
-  readonly amount: number;
+  readonly amount: Decimal;
 }
 
 const isName = (value: unknown): value is string | number =>
   typeof value === 'string' || typeof value === 'number';
-const isAmount = (value: unknown): value is number => typeof value === 'number' && value >= 0;
+const isAmount = (value: unknown): value is Decimal => isDecimal(value) && compare(value, 0) >= 0;
 
 /** Jepsen names accounts by numbers, which become strings as JSON keys. */
 function transferOf({ argument }: ModelOperation): Transfer {
@@ -38,13 +40,12 @@ function byAccount(balances: Json): Json {
 
 function balancesOf(given: Json): Balances {
   const init = byAccount(given);
-  const isBalances =
-    isJsonObject(init) && Object.values(init).every((balance) => typeof balance === 'number');
+  const isBalances = isJsonObject(init) && Object.values(init).every(isDecimal);
   if (isBalances) return init as Balances;
   throw new UsageError(`bank starts with its accounts such as {"a": 10, "b": 0}, not ${show(given)}`);
 }
 
-function balance(balances: Balances, account: string): number {
+function balance(balances: Balances, account: string): Decimal {
   const held = Object.hasOwn(balances, account) ? balances[account] : undefined;
   if (held !== undefined) return held;
   throw new UsageError(
@@ -53,10 +54,10 @@ function balance(balances: Balances, account: string): number {
 }
 
 function transferred(balances: Balances, { from, to, amount }: Transfer): Balances | undefined {
-  const left = balance(balances, from) - amount;
-  if (left < 0) return undefined;
+  const left = minus(balance(balances, from), amount);
+  if (compare(left, 0) < 0) return undefined;
   const debited = { ...balances, [from]: left };
-  return { ...debited, [to]: balance(debited, to) + amount };
+  return { ...debited, [to]: plus(balance(debited, to), amount) };
 }
 
 /** The model of a bank. It needs `init`, an object from account to balance or a list of balances. */
@@ -71,7 +72,10 @@ export const bank = defineModel<Balances>({
   step(balances, operation) {
     const { f, result } = operation;
     if (f === 'transfer') return transferred(balances, transferOf(operation));
-    return result === undefined || equal(byAccount(result), balances) ? balances : undefined;
+    const read = byAccount(result ?? null);
+    if (result === undefined || equal(read, balances)) return balances;
+    if (isJsonObject(read)) for (const account in balances) refuseRounded(read[account], balances[account]);
+    return undefined;
   },
   pure: ({ f }) => f === 'read',
   commutes(a, b) {

@@ -1,25 +1,28 @@
 /**
- * A counter: clients add integers, possibly negative ones, and read the sum.
+ * A counter: clients add numbers, possibly negative ones, and read the sum.
  */
+import { isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { refuseRounded } from '../common/rounding.ts';
 import { counterMonitor } from '../linearizable/monitors/counter.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
 
-function number(value: Json): number {
-  if (typeof value === 'number') return value;
+function number(value: Json): Decimal {
+  if (isDecimal(value)) return value;
   throw new UsageError(`a counter counts in numbers, not in ${show(value)}`);
 }
 
 /** The model of a counter. It starts with the number `init`, or 0. */
-export const counter = defineModel<number>({
+export const counter = defineModel<Decimal>({
   name: 'counter',
   summary: 'a sum: add and read',
   operations: { add: 'adds a number, which may be negative', read: 'gives the sum' },
   init: (value = null) => (value === null ? 0 : number(value)),
   step(sum, { f, argument, result }) {
-    if (f === 'add') return sum + number(argument);
+    if (f === 'add') return plus(sum, number(argument));
+    refuseRounded(result, sum);
     return result === undefined || result === sum ? sum : undefined;
   },
   key: (sum) => sum,

@@ -5,6 +5,7 @@
  * A crashed acquire takes the lock and leaves the last token as it is. Its own token is unknown and need not be an
  * integer, so it may lie between the last token and any later one.
  */
+import { compare, isDecimal, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import { fencedLockMonitor } from '../linearizable/monitors/lock/fenced.ts';
 import { show } from '../../harness/history/words.ts';
@@ -14,15 +15,15 @@ import type { ModelOperation } from './operation.ts';
 interface FencedLock {
   readonly held: boolean;
   /** The greatest token so far. Null before the first. */
-  readonly token: number | null;
+  readonly token: Decimal | null;
 }
 
-function acquire(last: number | null, { result }: ModelOperation): FencedLock | undefined {
+function acquire(last: Decimal | null, { result }: ModelOperation): FencedLock | undefined {
   if (result === undefined) return { held: true, token: last };
-  if (typeof result !== 'number') {
+  if (!isDecimal(result)) {
     throw new UsageError(`the acquire of a fenced lock gives its token, a number, not ${show(result)}`);
   }
-  return last === null || result > last ? { held: true, token: result } : undefined;
+  return last === null || compare(result, last) > 0 ? { held: true, token: result } : undefined;
 }
 
 /** The model of a fenced lock. It starts free. A number as `init` is the last token. */
@@ -31,7 +32,7 @@ export const fencedLock = defineModel<FencedLock>({
   summary: 'a lock whose acquires give ever greater tokens',
   operations: { acquire: 'takes the lock and gives its fencing token', release: 'frees the lock' },
   init(value = null) {
-    if (value === null || typeof value === 'number') return { held: false, token: value };
+    if (value === null || isDecimal(value)) return { held: false, token: value };
     throw new UsageError(`fenced-lock starts with the last token, a number, not ${show(value)}`);
   },
   step({ held, token }, operation) {

@@ -2,6 +2,7 @@
  * A priority queue of numbers: a `poll` takes the greatest. A `poll` or `peek` that returns nil found it empty. It
  * may contain a number several times, and it makes no difference which of them is taken.
  */
+import { compare, isDecimal, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { describeAccess, elementOf, elementsOf, mayGive } from './elements.ts';
@@ -10,14 +11,14 @@ import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
-function number(element: Json): number {
-  if (typeof element === 'number') return element;
+function number(element: Json): Decimal {
+  if (isDecimal(element)) return element;
   throw new UsageError(`a priority queue holds numbers, not ${show(element)}`);
 }
 
 /** Inserts an element into ascending ones. */
-function inserted(ascending: readonly number[], element: number): readonly number[] {
-  const place = ascending.findLastIndex((other) => other <= element) + 1;
+function inserted(ascending: readonly Decimal[], element: Decimal): readonly Decimal[] {
+  const place = ascending.findLastIndex((other) => compare(other, element) <= 0) + 1;
   return [...ascending.slice(0, place), element, ...ascending.slice(place)];
 }
 
@@ -26,11 +27,11 @@ function inserted(ascending: readonly number[], element: number): readonly numbe
  * neither order is allowed.
  */
 function isBelow(insert: ModelOperation, { result }: ModelOperation): boolean {
-  return insert.f === 'insert' && typeof result === 'number' && number(insert.argument) < result;
+  return insert.f === 'insert' && isDecimal(result) && compare(number(insert.argument), result) < 0;
 }
 
 /** The model of a priority queue. It starts with the numbers of the list `init`, in any order, or empty. */
-export const priorityQueue = defineModel<readonly number[]>({
+export const priorityQueue = defineModel<readonly Decimal[]>({
   name: 'priority-queue',
   summary: 'a priority queue of numbers: the greatest first',
   operations: {
@@ -38,10 +39,7 @@ export const priorityQueue = defineModel<readonly number[]>({
     poll: 'takes the greatest number, or gives nil if empty',
     peek: 'gives the greatest number and leaves it, or nil if empty',
   },
-  init: (value) =>
-    elementsOf('priority-queue', value)
-      .map(number)
-      .sort((a, b) => a - b),
+  init: (value) => elementsOf('priority-queue', value).map(number).sort(compare),
   step(ascending, operation) {
     if (operation.f === 'insert') return inserted(ascending, number(operation.argument));
     if (!mayGive(operation, ascending.at(-1))) return undefined;

@@ -7,7 +7,7 @@
  * operations count as a new client's.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
-import { pairCalls, type History } from '../../harness/history/operation.ts';
+import { earliestIndex, pairCalls, type History } from '../../harness/history/operation.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { show } from '../../harness/history/words.ts';
 import type { ModelOperation } from '../models/operation.ts';
@@ -19,6 +19,8 @@ export interface ClientCall extends ModelOperation {
   readonly session: number;
   /** Index of the invocation in the history. */
   readonly invoked: number;
+  /** Calls of other processes precede this one only if they returned before this index. */
+  readonly earliest: number;
   /** Index of the return. Undefined if the operation crashed. */
   readonly returned: number | undefined;
   /** Nanoseconds since the start of the test. */
@@ -46,6 +48,7 @@ export function clientCalls(history: History): ClientCall[] {
       process,
       session,
       invoked: invoke.index,
+      earliest: earliestIndex(invoke),
       returned: returned?.index,
       invokedAt: invoke.time,
       returnedAt: returned?.time,

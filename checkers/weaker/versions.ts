@@ -109,6 +109,10 @@ function addTo(groups: Map<string, Group>, value: Json, call: ClientCall): void 
   else known.calls.push(call);
 }
 
+function mayFollow(read: ClientCall, { process, invoked, earliest }: ClientCall): boolean {
+  return (read.returned ?? Infinity) >= (read.process === process ? invoked : earliest);
+}
+
 function versionsOf(key: Json, accesses: readonly Access[], init: Json): VersionedKey {
   const writers = new Map<string, Group>([[canonical(init), { value: init, calls: [] }]]);
   const readers = new Map<string, Group>();
@@ -124,8 +128,8 @@ function versionsOf(key: Json, accesses: readonly Access[], init: Json): Version
     if (write !== undefined && (second !== undefined || name === canonical(init))) {
       return { key, why: twice(value, write, second), versions: [], garbage: [] };
     }
-    const began = ({ returned }: ClientCall): boolean =>
-      writes !== undefined && (write === undefined || (returned ?? Infinity) > write.invoked);
+    const began = (read: ClientCall): boolean =>
+      writes !== undefined && (write === undefined || mayFollow(read, write));
     garbage.push(calls.filter((call) => !began(call)));
     if (writes !== undefined) versions.push({ value, write, reads: calls.filter(began) });
   }

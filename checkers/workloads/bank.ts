@@ -6,6 +6,7 @@
  *
  * The model `bank` also compares the balances with the transfers. It needs the balances at first, and more time.
  */
+import { compare, isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
@@ -19,6 +20,7 @@ import { answered, callsOf, readsExamined, returnOf, type Answered } from '../co
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
+import { looksRounded, ROUNDING_MAX } from '../common/rounding.ts';
 import { blame } from '../common/blame.ts';
 import { withBlankReads } from './blank-reads.ts';
 
@@ -27,8 +29,8 @@ const ACCOUNTS_SHOWN = 8;
 const VOTERS = 15;
 
 export interface BankOptions {
-  /** The sum of all balances. Default: what most of the first reads show. */
-  readonly total?: number;
+  /** The sum of all balances; as text if a number would round it. Default: what most of the first reads show. */
+  readonly total?: Decimal;
   /** Whether balances may be negative. Default: false. */
   readonly negativeBalances?: boolean;
 }
@@ -38,8 +40,8 @@ interface Statement {
   readonly read: Answered;
   /** Reads without any account agree with each other, and show nothing. */
   readonly isEmpty: boolean;
-  readonly total: number;
-  /** The largest error that rounding can cause in the total. It is less than 1 if all balances are whole numbers. */
+  readonly total: Decimal;
+  /** The error that floating point may have caused in the total. 0 unless a balance shows its traces. */
   readonly rounding: number;
   /** The first account without a balance, and the first one with a negative balance. */
   readonly blank: string | undefined;
@@ -58,23 +60,27 @@ function statementOf(read: Answered): Statement {
     );
   }
   const entries = Object.entries<Json>(value);
-  let [total, size] = [0, 0];
+  let total: Decimal = 0;
+  let size = 0;
   for (const [account, balance] of entries) {
     if (balance === null) continue;
-    if (typeof balance !== 'number') {
+    if (!isDecimal(balance)) {
       const got = `the balance of account ${account}, got ${show(balance)}`;
       throw new UsageError(`operation ${index}: expected a number as ${got}`);
     }
-    total += balance;
-    size += Math.abs(balance);
+    total = plus(total, balance);
+    size += Math.abs(Number(balance));
   }
+  const isFloating =
+    entries.some(([, balance]) => looksRounded(balance)) &&
+    entries.every(([, balance]) => typeof balance !== 'string');
   return {
     read,
     isEmpty: entries.length === 0,
     total,
-    rounding: entries.length * size * Number.EPSILON,
+    rounding: isFloating ? Math.min(ROUNDING_MAX, entries.length * size * Number.EPSILON) : 0,
     blank: entries.find(([, balance]) => balance === null)?.[0],
-    negative: entries.find(([, balance]) => Number(balance) < 0)?.[0],
+    negative: entries.find(([, balance]) => isDecimal(balance) && compare(balance, 0) < 0)?.[0],
   };
 }
 
@@ -116,7 +122,7 @@ function overlaps({ invoke, completion }: Call, read: Answered): boolean {
 
 function wrongTotal(
   wrong: Statement,
-  total: number,
+  total: Decimal,
   right: readonly Statement[],
   calls: readonly Call[],
 ): Problem {
@@ -140,40 +146,50 @@ function wrongTotal(
   };
 }
 
-const agrees = ({ total, rounding }: Statement, other: number): boolean =>
-  Math.abs(total - other) <= rounding;
+type Total = Pick<Statement, 'total' | 'rounding'>;
+
+function agree(one: Total, other: Total): boolean {
+  const rounding = Math.max(one.rounding, other.rounding);
+  return (
+    one.total === other.total ||
+    (rounding > 0 && Math.abs(Number(one.total) - Number(other.total)) <= rounding)
+  );
+}
 
 /**
  * The bank's likely initial total. It decides which reads are blamed, but not the verdict. A read that ended before the
  * first transfer began shows the total. Otherwise the first reads vote, because any one of them may show half of a
  * transfer. Later reads have no vote: once money is lost, they all agree on a wrong total.
  */
-function likelyTotal(statements: readonly Statement[], transfers: readonly Call[]): number {
+function likelyTotal(statements: readonly Statement[], transfers: readonly Call[]): Total {
   const voters = statements.toSorted((a, b) => returnOf(a.read) - returnOf(b.read)).slice(0, VOTERS);
-  if (voters.length === 0) return 0;
-  if (returnOf(voters[0].read) < (transfers.at(0)?.invoke.index ?? -1)) return voters[0].total;
+  if (voters.length === 0) return { total: 0, rounding: 0 };
+  if (returnOf(voters[0].read) < (transfers.at(0)?.invoke.index ?? -1)) return voters[0];
   const isDisturbed = ({ read }: Statement): boolean =>
     transfers.some((transfer) => overlaps(transfer, read));
   // In a tie, a read during a transfer is more likely the wrong one.
   const votes = voters.map(
-    (one) => voters.filter((other) => agrees(other, one.total)).length - (isDisturbed(one) ? 0.5 : 0),
+    (one) => voters.filter((other) => agree(other, one)).length - (isDisturbed(one) ? 0.5 : 0),
   );
-  return voters[votes.indexOf(Math.max(...votes))].total;
+  return voters[votes.indexOf(Math.max(...votes))];
 }
 
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
   const statements = answered(calls, 'read').map(statementOf);
   const whole = statements.filter(({ blank }) => blank === undefined);
-  const total = given ?? likelyTotal(whole, callsOf(calls, 'transfer'));
+  const expected =
+    given === undefined ? likelyTotal(whole, callsOf(calls, 'transfer')) : { total: given, rounding: 0 };
+  const { total } = expected;
   const { wrong = [], right = [] } = Object.groupBy(whole, (each) =>
-    agrees(each, total) ? 'right' : 'wrong',
+    agree(each, expected) ? 'right' : 'wrong',
   );
   const totals = wrong.map((statement) => ({ statement, value: statement.total }));
   const accounts = (which: 'blank' | 'negative'): Flaw[] =>
     statements.flatMap(({ read, [which]: value }) => (value === undefined ? [] : [{ read, value }]));
   const source = given === undefined ? ' by the first reads' : '';
+  const rounded = right.some((each) => each.total !== total) ? ', apart from floating-point rounding' : '';
   return verdictOn(
-    `${plural(statements.length, 'read')}, total ${total}${source}`,
+    `${plural(statements.length, 'read')}, total ${total}${source}${rounded}`,
     [
       finding('with another total', totals, ({ statement }) => wrongTotal(statement, total, right, calls)),
       finding('without a balance', accounts('blank'), ({ read, value }) => ({

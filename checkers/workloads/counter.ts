@@ -15,6 +15,7 @@
  * The bounds are necessary, not sufficient: after an addition of 2, a read of 1 lies between 0 and 2. The model
  * `counter` finds that too.
  */
+import { compare, isDecimal, negate, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { lowerBound } from '../../harness/base/searching.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
@@ -27,24 +28,25 @@ import { hasAnswer, moments, readsExamined, type Answered } from '../common/elem
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
+import { refuseRounded } from '../common/rounding.ts';
 import { blame } from '../common/blame.ts';
 import { withBlankReads } from './blank-reads.ts';
 import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export interface CounterOptions {
-  /** The initial sum. Default: 0. */
-  readonly init?: number;
+  /** The initial sum; as text if a number would round it. Default: 0. */
+  readonly init?: Decimal;
 }
 
 /** The minima of all suffixes of a growing list of numbers. */
 class SuffixMinima {
   /** The numbers that are smaller than all later ones, and their positions. */
   readonly #places: number[] = [];
-  readonly #numbers: number[] = [];
+  readonly #numbers: Decimal[] = [];
 
   /** Adds a number at a position after all earlier ones. */
-  push(place: number, number: number): void {
-    while ((this.#numbers.at(-1) ?? -Infinity) >= number) {
+  push(place: number, number: Decimal): void {
+    while (this.#numbers.length > 0 && compare(this.#numbers[this.#numbers.length - 1], number) >= 0) {
       this.#numbers.pop();
       this.#places.pop();
     }
@@ -53,69 +55,70 @@ class SuffixMinima {
   }
 
   /** The smallest number at this position or later. */
-  since(place: number): number {
+  since(place: number): Decimal {
     return this.#numbers[lowerBound(this.#places, place, 0, this.#places.length - 1)];
   }
 }
 
 /** The bounds of the sum, from the beginning up to the current moment. */
 class Bounds {
-  #lower: number;
-  #upper: number;
+  #lower: Decimal;
+  #upper: Decimal;
   readonly #lowest = new SuffixMinima();
   readonly #negatedHighest = new SuffixMinima();
   now = 0;
 
-  constructor(init: number) {
+  constructor(init: Decimal) {
     [this.#lower, this.#upper] = [init, init];
     this.#keep();
   }
 
   /** An addition begins: it may count from now on. */
-  begin(amount: number): void {
-    if (amount > 0) this.#upper += amount;
-    else this.#lower += amount;
+  begin(amount: Decimal): void {
+    if (compare(amount, 0) > 0) this.#upper = plus(this.#upper, amount);
+    else this.#lower = plus(this.#lower, amount);
     this.#keep();
   }
 
   /** An addition has succeeded: it certainly counts. */
-  confirm(amount: number): void {
-    if (amount > 0) this.#lower += amount;
-    else this.#upper += amount;
+  confirm(amount: Decimal): void {
+    if (compare(amount, 0) > 0) this.#lower = plus(this.#lower, amount);
+    else this.#upper = plus(this.#upper, amount);
     this.#keep();
   }
 
   #keep(): void {
     this.now += 1;
     this.#lowest.push(this.now, this.#lower);
-    this.#negatedHighest.push(this.now, -this.#upper);
+    this.#negatedHighest.push(this.now, negate(this.#upper));
   }
 
   /** The least and the greatest sum that were possible since that moment. */
-  since(moment: number): readonly [least: number, greatest: number] {
-    return [this.#lowest.since(moment), -this.#negatedHighest.since(moment)];
+  since(moment: number): readonly [least: Decimal, greatest: Decimal] {
+    return [this.#lowest.since(moment), negate(this.#negatedHighest.since(moment))];
   }
 }
 
 interface WrongRead {
-  readonly value: Json;
+  readonly value: Decimal;
   readonly read: Answered;
-  readonly least: number;
-  readonly greatest: number;
+  readonly least: Decimal;
+  readonly greatest: Decimal;
 }
 
-export function numberIn(value: Json, index: number): number {
-  if (typeof value === 'number') return value;
+export function numberIn(value: Json, index: number): Decimal {
+  if (isDecimal(value)) return value;
   throw new UsageError(`operation ${index}: a counter counts in numbers, not in ${show(value)}`);
 }
 
 const SIGNS: Readonly<Record<string, number>> = { add: 1, increment: 1, decrement: -1 };
 
 /** The number that a call adds. Undefined for a read. */
-function amountOf({ f, value, index }: Operation): number | undefined {
+function amountOf({ f, value, index }: Operation): Decimal | undefined {
   const sign = SIGNS[f] as number | undefined;
   if (sign === undefined) return undefined;
-  return sign * numberIn(value === null && f !== 'add' ? 1 : value, index);
+  const amount = numberIn(value === null && f !== 'add' ? 1 : value, index);
+  return sign > 0 ? amount : negate(amount);
 }
 
 function additionsIn(calls: readonly Call[]): Addition[] {
@@ -128,17 +131,17 @@ function additionsIn(calls: readonly Call[]): Addition[] {
 function outside({ value, read, least, greatest }: WrongRead): Problem {
   const expected = least === greatest ? String(least) : `between ${least} and ${greatest}`;
   return {
-    title: `Read of ${show(value)} was impossible`,
+    title: `Read of ${value} was impossible`,
     explanation:
       `While the read ran (operations ${read.invoke.index} to ${read.completion.index}), the sum was ` +
       (least === greatest ? `${least}.` : `at least ${least} and at most ${greatest}.`),
     operations: entriesOf([read]),
-    ...blame('impossible sum', read, `returned ${show(value)}, but the counter was ${expected} at that time`),
-    mismatch: { expected, got: show(value) },
+    ...blame('impossible sum', read, `returned ${value}, but the counter was ${expected} at that time`),
+    mismatch: { expected, got: String(value) },
   };
 }
 
-function judge(calls: readonly Call[], init: number): Verdict {
+function judge(calls: readonly Call[], init: Decimal): Verdict {
   const bounds = new Bounds(init);
   const begun = new Map<Call, number>();
   const wrong: WrongRead[] = [];
@@ -159,8 +162,13 @@ function judge(calls: readonly Call[], init: number): Verdict {
       const sum = numberIn(call.completion.value, call.completion.index);
       const [least, greatest] = bounds.since(begun.get(call) ?? 0);
       begun.delete(call);
-      if (sum < least || sum > greatest) wrong.push({ value: sum, read: call, least, greatest });
-      else if (wrong.length === 0) lastRight = call;
+      if (compare(sum, least) < 0 || compare(sum, greatest) > 0) {
+        // Rounding in later reads does not undo a violation.
+        if (wrong.length === 0)
+          for (const bound of [least, greatest])
+            refuseRounded(sum, bound, `operation ${call.completion.index}: `);
+        wrong.push({ value: sum, read: call, least, greatest });
+      } else if (wrong.length === 0) lastRight = call;
     }
   }
   // A tally takes a pass over all calls, and later wrong reads mostly follow from the first.

@@ -3,6 +3,7 @@
  * and the nodes have had time to converge, each node gets a `final-read`, whose argument is the node's name. Every one
  * of these must be up to date. (`set` and `set-full` do not notice a node that no client reads.)
  */
+import { compare, minus, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -122,25 +123,27 @@ function judgeElements(calls: readonly Call[], finals: readonly Answered[], timi
 }
 
 /** The sums that a final read may show: all acknowledged additions, plus any of those with an unknown outcome. */
-function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum: number): boolean } {
-  let [least, greatest] = [0, 0];
+function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum: Decimal): boolean } {
+  let least: Decimal = 0;
+  let greatest: Decimal = 0;
   const steps: number[] = [];
   for (const { invoke, completion } of adds) {
     if (completion?.type === 'fail') continue;
     const amount = numberIn(invoke.value, invoke.index);
     const isCertain = completion?.type === 'ok';
-    if (isCertain || amount < 0) least += amount;
-    if (isCertain || amount > 0) greatest += amount;
-    if (!isCertain && amount !== 0) steps.push(Math.abs(amount));
+    if (isCertain || compare(amount, 0) < 0) least = plus(least, amount);
+    if (isCertain || compare(amount, 0) > 0) greatest = plus(greatest, amount);
+    if (!isCertain && amount !== 0) steps.push(typeof amount === 'number' ? Math.abs(amount) : NaN);
   }
-  const isExact = greatest - least <= SUMS_MAX && steps.every(Number.isInteger);
+  const isExact = compare(minus(greatest, least), SUMS_MAX) <= 0 && steps.every(Number.isInteger);
   // Bit n is set if `least + n` is a possible sum.
   const bits = isExact ? steps.reduce((sums, step) => sums | (sums << BigInt(step)), 1n) : 0n;
-  const hasBit = (bit: number): boolean => Number.isInteger(bit) && ((bits >> BigInt(bit)) & 1n) === 1n;
+  const hasBit = (bit: Decimal): boolean => Number.isInteger(bit) && ((bits >> BigInt(bit)) & 1n) === 1n;
   return {
     words:
       least === greatest ? String(least) : `a sum from ${least} to ${greatest} that the additions can give`,
-    has: (sum) => sum >= least && sum <= greatest && (!isExact || hasBit(sum - least)),
+    has: (sum) =>
+      compare(sum, least) >= 0 && compare(sum, greatest) <= 0 && (!isExact || hasBit(minus(sum, least))),
   };
 }
 

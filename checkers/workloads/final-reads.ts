@@ -5,7 +5,7 @@
  */
 import { NANOS_PER_SECOND } from '../../harness/base/time.ts';
 import type { Problem } from '../../harness/history/checker.ts';
-import type { Call } from '../../harness/history/operation.ts';
+import { caller, type Call } from '../../harness/history/operation.ts';
 import { listWords, plural } from '../../harness/base/words.ts';
 import { nodeOf, show } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -35,7 +35,7 @@ export function finalReads(adds: readonly Call[], reads: readonly Answered[]): r
     );
   const hasSettled = last.invoke.time - added.time >= PAUSE_NS;
   const readerOf = (read: Answered): unknown =>
-    nodeOf(read) ?? (hasSettled ? read.invoke.process : undefined);
+    nodeOf(read) ?? (hasSettled ? caller(read.invoke) : undefined);
   const lastBegun = new Map(reads.map((read) => [readerOf(read), read.invoke.index]));
   const isFinal = (read: Answered): boolean =>
     read.invoke.index > added.index &&

@@ -17,7 +17,13 @@
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import type { Call, Operation, ProcessId } from '../../harness/history/operation.ts';
+import {
+  earliestIndex,
+  precedes,
+  type Call,
+  type Operation,
+  type ProcessId,
+} from '../../harness/history/operation.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
@@ -28,7 +34,7 @@ import {
   Element,
   Elements,
   hasAnswer,
-  moments,
+  answered,
   returnOf,
   type Answered,
 } from '../common/elements.ts';
@@ -123,6 +129,7 @@ class Log {
       message.isKept ||= call.invoke.f === FINAL_POLL;
       this.#place({ offset, message, call });
       if (offset > (this.#lastPolled?.offset ?? -1)) this.#lastPolled = { offset, message, call };
+      if (message.begun !== undefined && !precedes(call.completion, message.begun.invoke)) continue;
       const why = message.whyAbsent(returnOf(call));
       if (why === undefined) continue;
       const did = `returned ${show(value)} at ${this.#at(offset)}, but ${why}`;
@@ -240,11 +247,15 @@ function judgeLogs(calls: readonly Call[]): Log[] {
     if (call.invoke.f !== FINAL_POLL) continue;
     for (const log of asked.keys()) if ((polled.get(log) ?? []).length === 0) log.end = call;
   }
-  for (const { call, isReturn } of moments(calls)) {
-    if (call.invoke.f === 'commit' && !isReturn)
-      for (const [log, offset] of byLog(call.invoke, isOffset)) log.commit(offset);
-    if (call.invoke.f === 'list-committed' && isReturn && hasAnswer(call))
-      for (const [log, offset] of byLog(call.completion, isOffset)) log.judgeListed(call, offset);
+  const commits = callsOf(calls, 'commit').map(({ invoke }) => ({
+    began: earliestIndex(invoke),
+    offsets: byLog(invoke, isOffset),
+  }));
+  let next = 0;
+  for (const call of answered(calls, 'list-committed').toSorted((a, b) => returnOf(a) - returnOf(b))) {
+    for (; next < commits.length && commits[next].began <= returnOf(call); next++)
+      for (const [log, offset] of commits[next].offsets) log.commit(offset);
+    for (const [log, offset] of byLog(call.completion, isOffset)) log.judgeListed(call, offset);
   }
   return [...logs.values()];
 }

@@ -44,8 +44,16 @@ export interface Operation {
   readonly node?: string;
 }
 
+/** An entry of a file that was sorted by a coarse clock (formats/fields/ties.ts). Only invocations have these fields. */
+export interface TiedOperation extends Operation {
+  /** The completions from this index on have the same time, so only those of its own process precede it. */
+  readonly tiedFrom?: number;
+  /** The process that made the call, if it is listed under another one. */
+  readonly ownProcess?: number;
+}
+
 /** An operation whose fields can still change. */
-export type Draft = { -readonly [name in keyof Operation]: Operation[name] };
+export type Draft = { -readonly [name in keyof TiedOperation]: TiedOperation[name] };
 
 /** A complete or partial history, in order of index. */
 export type History = readonly Operation[];
@@ -53,6 +61,17 @@ export type History = readonly Operation[];
 /** Whether a client, and not the nemesis, performed the operation. */
 export function isClient(operation: Operation): operation is Operation & { readonly process: number } {
   return typeof operation.process === 'number';
+}
+
+/** The successes before this index are known to precede the invocation, whatever their process. */
+export const earliestIndex = ({ index, tiedFrom }: TiedOperation): number => tiedFrom ?? index;
+
+/** The process that made an invocation. */
+export const caller = ({ process, ownProcess }: TiedOperation): ProcessId => ownProcess ?? process;
+
+/** Whether a success is known to have come before an invocation. */
+export function precedes(completion: Operation, invoke: Operation): boolean {
+  return completion.index < (completion.process === invoke.process ? invoke.index : earliestIndex(invoke));
 }
 
 /** An invocation with its completion. A missing completion means the same as `info`. */

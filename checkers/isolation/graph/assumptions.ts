@@ -142,16 +142,20 @@ function addSessions(transactions: Transactions, touches: readonly Touch[], add:
  * Orders versions by real time. Each transaction needs pairs only with the latest ones that had returned before it
  * began. The pairs with earlier transactions follow by transitivity.
  */
-function addRealTime({ invoked, returned }: Transactions, touches: readonly Touch[], add: Add): void {
+function addRealTime(transactions: Transactions, touches: readonly Touch[], add: Add): void {
+  const { process, returned } = transactions;
   let latest: Touch[] = [];
   const open: Touch[] = [];
   for (const touch of touches) {
-    const now = invoked.at(touch.transaction);
+    const now = transactions.began(touch.transaction);
     const done = open.filter(({ transaction }) => returned.at(transaction) < now);
     for (const one of done) open.splice(open.indexOf(one), 1);
-    const lastInvoked = Math.max(...done.map(({ transaction }) => invoked.at(transaction)), -1);
+    const lastInvoked = Math.max(...done.map(({ transaction }) => transactions.began(transaction)), -1);
     latest = [...latest.filter(({ transaction }) => returned.at(transaction) >= lastInvoked), ...done];
     for (const { last } of latest) add(last, touch.first);
+    // With a coarse clock, the process's previous transaction may still count as open.
+    const own = open.findLast(({ transaction }) => process.at(transaction) === process.at(touch.transaction));
+    if (own !== undefined) add(own.last, touch.first);
     if (returned.at(touch.transaction) !== NEVER) open.push(touch);
   }
 }

@@ -146,7 +146,8 @@ function addSessions(graph: GraphBuilder, transactions: Transactions): void {
 
 /**
  * Adds the real-time edges. All transactions that return between two invocations lead to one junction. That junction
- * leads to the transactions that are invoked next, and to the next junction.
+ * leads to the transactions that are invoked next, and to the next junction. Where equal times leave out an edge
+ * within a process, the edge of its session remains.
  */
 function addRealTime(graph: GraphBuilder, transactions: Transactions): void {
   let junction = NONE;
@@ -157,12 +158,17 @@ function addRealTime(graph: GraphBuilder, transactions: Transactions): void {
       returned.push(-event - 1);
       continue;
     }
-    if (returned.length > 0) {
+    if (returned.length > 0 && transactions.returned.at(returned[0]) < transactions.began(event - 1)) {
       const next = graph.addJunction();
       if (junction !== NONE) graph.add(junction, next, ONWARD);
-      for (const transaction of returned) graph.add(transaction, next, REAL_TIME);
+      const began = transactions.began(event - 1);
+      const tied: number[] = [];
+      for (const transaction of returned) {
+        if (transactions.returned.at(transaction) < began) graph.add(transaction, next, REAL_TIME);
+        else tied.push(transaction);
+      }
       junction = next;
-      returned = [];
+      returned = tied;
     }
     if (junction !== NONE) graph.add(junction, event - 1, ONWARD);
   }

@@ -2,6 +2,7 @@
  * Predicates: conditions on values that a transaction searches by, as in Elle's closed-predicate workload. A key that
  * was not inserted yet, or was deleted, has no value. It holds nil, which matches no predicate.
  */
+import { isDecimal, modulo, type Decimal } from '../../../harness/base/decimal.ts';
 import { equal, type Json } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
 
@@ -19,16 +20,13 @@ export function readPredicate(given: Json): Predicate | undefined {
   if (f === '=' && given.length === 2 && first !== null) {
     return { name: `all values = ${show(first)}`, matches: (value) => equal(value, first) };
   }
-  if (f === 'mod' && given.length === 3 && isDivisor(first) && typeof second === 'number') {
+  if (f === 'mod' && given.length === 3 && isDivisor(first) && isDecimal(second)) {
     return {
       name: `all values mod ${first} = ${second}`,
-      matches: (value) => typeof value === 'number' && modulo(value, first) === second,
+      matches: (value) => isDecimal(value) && modulo(value, first) === second,
     };
   }
   return undefined;
 }
 
-const isDivisor = (value: Json): value is number => typeof value === 'number' && value !== 0;
-
-/** The remainder has the sign of the divisor, as in Clojure. */
-const modulo = (value: number, divisor: number): number => ((value % divisor) + divisor) % divisor;
+const isDivisor = (value: Json): value is Decimal => isDecimal(value) && value !== 0;

@@ -29,6 +29,8 @@ export class Transactions {
   /** Indices in the history. */
   readonly invoked = new Ints();
   readonly returned = new Ints();
+  /** `tiedFrom` of the invocations that have it. */
+  readonly tiedFrom = new Map<number, number>();
   /** The first step of each transaction, and the end of its steps. */
   readonly firstStep = new Ints();
   readonly endStep = new Ints();
@@ -42,6 +44,11 @@ export class Transactions {
 
   get length(): number {
     return this.process.length;
+  }
+
+  /** The transactions that returned before this index precede it in real time. So do earlier ones of its process. */
+  began(transaction: number): number {
+    return this.tiedFrom.get(transaction) ?? this.invoked.at(transaction);
   }
 
   hasAborted(transaction: number): boolean {

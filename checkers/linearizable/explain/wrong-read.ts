@@ -2,6 +2,7 @@
  * Explains two kinds of wrong reads that a core does not: a counter's sum, which depends on all its additions, and a
  * value that only a failed operation wrote. Searches leave out failed operations, so both start from the history.
  */
+import type { Decimal } from '../../../harness/base/decimal.ts';
 import { canonical, type Json } from '../../../harness/base/json.ts';
 import type { Problem } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../../harness/history/operation.ts';
@@ -9,7 +10,7 @@ import { callWords, show, subjectOf, withRoundedMs } from '../../../harness/hist
 import { labelledCalls } from '../../common/blame.ts';
 import { entriesOf } from '../../common/calls.ts';
 import { answered, callsOf, hasAnswer, returnOf, type Answered } from '../../common/elements.ts';
-import { asAddition, brokenBound, explainSum, tallyOf } from '../../common/sums.ts';
+import { asAddition, asDecimal, brokenBound, explainSum, tallyOf } from '../../common/sums.ts';
 import { counter } from '../../models/counter.ts';
 import type { KeyResult } from '../result.ts';
 import type { StartedModel } from '../split.ts';
@@ -29,7 +30,7 @@ export function wrongReads(
     const calls = byKey.get(canonical(key)) ?? [];
     const read = calls.find(({ invoke }) => invoke.index === diagnosis.culprit.invoked);
     if (read === undefined || !hasAnswer(read)) return {};
-    return model === counter ? wrongSum(read, calls, core, Number(init ?? 0)) : failedWrite(read, calls);
+    return model === counter ? wrongSum(read, calls, core, asDecimal(init ?? 0)) : failedWrite(read, calls);
   };
 }
 
@@ -38,7 +39,7 @@ function wrongSum(
   read: Answered,
   calls: readonly Call[],
   core: KeyResult['core'],
-  init: number,
+  init: Decimal,
 ): Partial<Problem> {
   const adds = callsOf(calls, 'add').map(asAddition);
   const earlier = answered(calls, 'read').filter((call) => returnOf(call) < read.invoke.index);

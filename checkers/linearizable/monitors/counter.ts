@@ -181,7 +181,7 @@ class CounterCheck {
   /** How many adds precede a read; undefined if no number of adds gives its result. */
   #level(call: number, amount: number): number | undefined {
     const result: Json = this.#calls.values.at(this.#calls.columns.result[call]);
-    if (typeof result !== 'number') return undefined;
+    if (typeof result !== 'number' || !Number.isSafeInteger(result)) return undefined;
     const level = (result - this.#initial) / amount;
     // All levels that the adds cannot reach are treated as one.
     return Number.isInteger(level) && level >= 0 ? Math.min(level, this.#calls.length + 1) : undefined;

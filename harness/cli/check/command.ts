@@ -130,9 +130,10 @@ export function checkCommand(): Command {
     )
     .option('--only-key <value>', 'check only the operations of this key')
     .addOption(
-      new Option('--order <by>', 'order the entries by their place in the file, or by their time')
-        .choices(['file', 'time'])
-        .default('file'),
+      new Option(
+        '--order <by>',
+        'order the entries by their place in the file, or by their time (default: the file; both if they contradict each other)',
+      ).choices(['file', 'time']),
     )
     .option('--format <name>', `format of the files: ${names} (default: recognised by content)`)
     .addOption(new Option('--algorithm <name>', 'search algorithm (default: auto)').choices(algorithms))

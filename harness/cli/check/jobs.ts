@@ -140,6 +140,7 @@ export class CheckThread {
     // A thread gets its inputs when it starts.
     if (path === STANDARD_INPUT || DESCRIPTOR.test(path)) await this.end();
     this.#path = path;
+    this.#limit = undefined;
     this.#answer = Promise.withResolvers();
     this.#thread ??= this.#start();
     this.#thread.post(order);
@@ -183,7 +184,8 @@ export class CheckThread {
   #endInTime(file: ReadFile): void {
     const { timeoutMs } = this.#options;
     const graceMs = Math.max(GRACE_MS_MIN, GRACE * timeoutMs);
-    this.#limit = setTimeout(
+    // A file that is read again gets no more time.
+    this.#limit ??= setTimeout(
       () => {
         void this.end();
         this.#answer.resolve(endedCheck(this.#path, file, this.#options));

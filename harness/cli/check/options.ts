@@ -1,4 +1,5 @@
 /** Reads the options of `splitbrain check`, and refuses those that have no effect. */
+import { exactNumber, type Decimal } from '../../base/decimal.ts';
 import { defined } from '../../base/json.ts';
 import type { Algorithm, Assumptions } from '../../../checkers/index.ts';
 import { anomalyNames } from '../../../checkers/isolation/anomalies.ts';
@@ -80,7 +81,7 @@ export function optionsOf(given: CheckArguments): CheckOptions {
     ...(maxStaleness !== undefined && {
       maxStalenessNs: NANOS_PER_MS * durationOf('--max-staleness', maxStaleness),
     }),
-    ...(total !== undefined && { total: numberOf('--total', total, 'the sum of all balances, such as 100') }),
+    ...(total !== undefined && { total: parseTotal(total) }),
     ...(group !== undefined && {
       group: numberOf('--group', group, 'the number of keys in a read, such as 2'),
     }),
@@ -241,6 +242,11 @@ function numberOf(flag: string, text: string, expected: string): number {
   const number = text.trim() === '' ? NaN : Number(text);
   if (Number.isFinite(number)) return number;
   throw new UsageError(`${flag}: "${text}" is not a number; expected ${expected}`);
+}
+
+function parseTotal(text: string): Decimal {
+  const number = numberOf('--total', text, 'the sum of all balances, such as 100');
+  return /^-?\d+(?:\.\d+)?$/.test(text) ? exactNumber(text) : number;
 }
 
 function parseMemory(text: string): number {

@@ -5,6 +5,7 @@
  * thread that can be ended (jobs.ts).
  */
 import type { Algorithm, Assumptions, Level, Progress } from '../../../checkers/index.ts';
+import type { Decimal } from '../../base/decimal.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Examined, Validity, Verdict } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
@@ -79,7 +80,7 @@ export interface CheckOptions extends SourceOptions {
   /** The largest staleness that passes, in nanoseconds. The default depends on the question. */
   readonly maxStalenessNs?: number;
   /** The expected sum of all balances, for the bank checker. */
-  readonly total?: number;
+  readonly total?: Decimal;
   readonly negativeBalances?: boolean;
   /** How many keys each read of a long fork takes. */
   readonly group?: number;

@@ -32,8 +32,9 @@ import {
   type TimedAnswer,
 } from './question.ts';
 import { JEPSENS } from './readings.ts';
+import { withReadings } from './rereading.ts';
 import { nameHints, withNameHint } from './function-names.ts';
-import { modelOf, withSource, type CheckSource } from './source.ts';
+import { modelOf, type CheckSource } from './source.ts';
 import { isolationQuestion } from './isolation-question.ts';
 import { workloadQuestions } from './workload-questions.ts';
 
@@ -217,7 +218,7 @@ export function checkFile(
     asked === undefined && [model, algorithm, witness].every((one) => one === undefined);
   const mayLackInvocations = mayBeTransactions || asked === 'isolation';
   const { isTimeless = false, needsClients = isTimeless } = QUESTIONS[asked ?? 'linearizable'];
-  return withSource(path, { ...options, mayLackInvocations, needsClients }, async (source) => {
+  return withReadings(path, { ...options, mayLackInvocations, needsClients }, async (source, reading) => {
     const isTransactional = mayBeTransactions && (await source.holdsTransactions());
     const name = isTransactional ? 'isolation' : (asked ?? 'linearizable');
     const question = QUESTIONS[name];
@@ -228,7 +229,7 @@ export function checkFile(
           'use --consistency sequential',
       );
     }
-    const { notes = [], ...found } = await question.check(source, options, listener).catch(withNameHint);
+    const { notes = [], ...found } = await question.check(source, reading, listener).catch(withNameHint);
     const answer = weighedAnswer(found, source.leftOut());
     const hints = 'summary' in answer ? nameHints(String(answer.summary)) : [];
     const all = [...notes, ...hints, ...source.notes(answer, question.isAboutTransactions)];

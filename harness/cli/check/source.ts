@@ -13,6 +13,7 @@ import { UsageError } from '../../base/errors.ts';
 import { parseJson } from '../../base/json-file.ts';
 import type { LeftOut, Validity } from '../../history/checker.ts';
 import { onlyForm } from '../../history/formats/edn/reader.ts';
+import { parseExact } from '../../history/formats/entries/json-reader.ts';
 import type { Operation } from '../../history/operation.ts';
 import {
   withHistory,
@@ -27,7 +28,8 @@ import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading 
 import { FailedWrites, HistoryHead } from './suspicions.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
-export interface SourceOptions extends NameOptions, Pick<ReadOptions, 'fields' | 'needsClients'> {
+export interface SourceOptions
+  extends NameOptions, Pick<ReadOptions, 'fields' | 'isCut' | 'keptProcess' | 'needsClients'> {
   /** A built-in model's name, or a module of the user's own: `./model.ts`, `./model.ts#export`. */
   readonly model?: string;
   /** The name given with `--checker`, if any. Such a checker accepts operations that no model has. */
@@ -39,7 +41,7 @@ export interface SourceOptions extends NameOptions, Pick<ReadOptions, 'fields' |
   /** Check only operations of this key, given as the user typed it. */
   readonly onlyKey?: string;
   readonly format?: FormatName;
-  /** What determines the order of entries. Default: their order in the file. */
+  /** What determines the order of entries. Default: the file, unless the times contradict it (rereading.ts). */
   readonly order?: 'file' | 'time';
   /** Whether a history of transactions may consist of completions only. */
   readonly mayLackInvocations?: boolean;
@@ -62,6 +64,8 @@ export interface CheckSource {
   readonly readSteps: HistoryStream['readSteps'];
   /** Whether the entries have times of their own. */
   isTimed(): boolean;
+  /** Complete after the last entry. */
+  doubts(): HistoryStream['doubts'];
   holdsTransactions(): Promise<boolean>;
   /** The operations that were read but left out of the check. Complete after the last entry. */
   leftOut(): readonly LeftOut[];
@@ -104,9 +108,10 @@ export async function withSource<T>(
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
 function readOptions({ of, parts }: HistoryFile, options: SourceOptions): ReadOptions {
   const { format, key, model, order, fields, rename, needsClients, mayLackInvocations = false } = options;
+  const { isCut, keptProcess } = options;
   const found = format ?? (of === 'splitbrain' ? 'jsonl' : undefined);
   return {
-    ...defined({ format: found, parts, fields, rename, needsClients }),
+    ...defined({ format: found, parts, fields, rename, needsClients, isCut, keptProcess }),
     ...(order === 'time' && { order }),
     mayLackInvocations,
     ...(key !== undefined && { independent: key === 'tuple' }),
@@ -162,6 +167,7 @@ function sourceOf(
     model,
     ...(init !== undefined && { init }),
     operations,
+    doubts: () => stream.doubts,
     isTimed: () => stream.isTimed,
     holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
     leftOut: () => readings.flatMap(({ leftOut = [] }) => leftOut),
@@ -231,7 +237,8 @@ function typedValue(text: string, format: FormatName): Json {
 }
 
 function jsonIn(text: string): Json | undefined {
-  return parseJson(text, '--init or --only-key', () => undefined);
+  const isJson = parseJson(text, '--init or --only-key', () => undefined) !== undefined;
+  return isJson ? parseExact(text) : undefined;
 }
 
 /** Throws a UsageError if the text only begins like a composite value: `{"x":` is a typing mistake. */

@@ -2,6 +2,7 @@
  * The questions of `--checker`: each asks a checker for a workload, with the options that the checker takes. Such a
  * checker knows what the operations mean, so there is no model to name.
  */
+import { isDecimal, type Decimal } from '../../base/decimal.ts';
 import { defined } from '../../base/json.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Checker, Verdict } from '../../history/checker.ts';
@@ -43,8 +44,8 @@ function asking(
   };
 }
 
-function sumAtFirst({ path, init = 0 }: CheckSource): number {
-  if (typeof init === 'number') return init;
+function sumAtFirst({ path, init = 0 }: CheckSource): Decimal {
+  if (isDecimal(init)) return init;
   throw new UsageError(`${path}: --init: expected the number with which the counter begins`);
 }
 

@@ -7,11 +7,14 @@
 import { UsageError } from '../../base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { CallRecords } from './fields/call-records.ts';
+import type { Layout } from './fields/layout.ts';
+import { Ties } from './fields/ties.ts';
+import { Times } from './fields/times.ts';
 import { Translation, type TranslationOptions } from './fields/translation.ts';
 import { EntryFields, isTransaction, withoutAnswers, type Entry } from './fields/entry-fields.ts';
 import { splitTuples, TupleSearch, type FormatOptions } from './independent.ts';
 import { isClient, type Draft, type Operation } from '../operation.ts';
-import { indexIn, OutOfOrder, sorted, type EntryOrder, type PlacedEntry } from './fields/order.ts';
+import { Disorder, indexIn, OutOfOrder, sorted, type EntryOrder, type PlacedEntry } from './fields/order.ts';
 import { ProcessNumbers } from './process-numbers.ts';
 import { Processes, type Violation } from '../processes.ts';
 import type { SourceName } from './source.ts';
@@ -39,21 +42,40 @@ export interface BuildOptions extends FormatOptions, TranslationOptions {
   readonly mayLackInvocations?: boolean;
   /** Whether the check depends on the order of each client's operations. Checks of transactions always do. */
   readonly needsClients?: boolean;
+  /** The process that keeps its own order where equal times let only one do so. */
+  readonly keptProcess?: number;
+  /** Whether the last cell of a table without a final line end is known to be cut off. */
+  readonly isCut?: boolean;
   readonly timeless?: boolean;
 }
 
+/** What another reading of the file might decide otherwise. */
+export interface Doubts extends Readonly<Pick<Disorder, 'reversedLine' | 'tiedLine'>> {
+  /** The last line, if it was read as it stands but may be cut off. */
+  readonly cutLine: number | undefined;
+  /** The processes that lost some of their own order to equal times. */
+  readonly unordered: readonly number[];
+  readonly entries: number;
+}
+
+const COARSE =
+  'times are too coarse: several clients ended a call and began the next at the same time; ' +
+  'such calls were taken to overlap, as in Porcupine, which can hide a violation';
+
 export class HistoryBuilder {
   readonly source: SourceName;
+  readonly options: BuildOptions;
+  /** Set by the parser; see `Doubts`. */
+  cutLine: number | undefined;
   readonly #dialect: Dialect;
   readonly #order: EntryOrder | undefined;
   readonly #numbers: ProcessNumbers = new ProcessNumbers((process): boolean => this.#processes.has(process));
   readonly #processes: Processes = new Processes('line', (process) => this.#numbers.nameOf(process));
   readonly #fields: EntryFields;
-  readonly #options: BuildOptions;
   readonly #translation: Translation;
   /** Records of whole calls, and their entries once the file has ended. */
   #calls: CallRecords | undefined;
-  #batches: Iterator<Operation[], undefined> | undefined;
+  #batches: Iterator<Draft[], undefined> | undefined;
   readonly #notes = new Set<string>();
   /** Entries that wait until the file ends, to be sorted. */
   #unsorted: PlacedEntry[] = [];
@@ -71,20 +93,26 @@ export class HistoryBuilder {
   readonly #tuples = new TupleSearch();
   /** Whether the history consists of completions only. Undefined before the first operation of a client. */
   #lacksInvocations: boolean | undefined;
-  /** Time of the latest completion, and the first line with an invocation whose time is earlier than that. */
-  #completed = -Infinity;
-  #overlapLine: number | undefined;
+  /** Whether the check follows each client's order. Undefined before the first entry of a client. */
+  #needsClients: boolean | undefined;
+  readonly #times: Times;
+  readonly #disorder = new Disorder();
+  /** Set once the file has ended, if times order its entries. */
+  #ties: Ties | undefined;
 
   constructor(source: SourceName, dialect: Dialect, options: BuildOptions) {
     this.source = source;
     this.#dialect = dialect;
-    this.#options = options;
+    this.options = options;
     this.#translation = new Translation(source, options);
     this.#isIndexed = dialect === 'alike';
     this.#order = options.order;
     this.#independent = options.independent ?? (options.findTuples === true ? undefined : false);
     if (options.mayLackInvocations !== true) this.#lacksInvocations = false;
+    // The times of `addWhole` are taken as they stand, so the others must count from 0 too.
+    this.#times = new Times(dialect === 'foreign' ? undefined : 0);
     this.#fields = new EntryFields({
+      times: this.#times,
       source,
       own: dialect === 'own',
       numbers: this.#numbers,
@@ -96,11 +124,31 @@ export class HistoryBuilder {
 
   /** Notes for the user on how the file was read, one sentence each: a torn last line, missing times, … */
   get notes(): string[] {
-    if (this.#overlapLine === undefined) return [...this.#notes];
+    const { overlapLine } = this.#disorder;
+    if (this.doubts.unordered.length > 0) return [...this.#notes, COARSE];
+    if (overlapLine === undefined) return [...this.#notes];
     const overlap =
       'some operations overlap by their times but come one after another in the file ' +
-      `(first on line ${this.#overlapLine}): the file's order was used; --order time sorts them by time`;
+      `(first on line ${overlapLine}): the file's order was used; --order time sorts them by time`;
     return [...this.#notes, overlap];
+  }
+
+  get doubts(): Doubts {
+    const { reversedLine, tiedLine, doesTimePass } = this.#disorder;
+    const mayDiffer = this.#dialect !== 'own' && !this.lacksInvocations;
+    return {
+      reversedLine: mayDiffer ? reversedLine : undefined,
+      // Indices say in which order entries with equal times were recorded.
+      tiedLine: mayDiffer && doesTimePass && !this.#isIndexed ? tiedLine : undefined,
+      cutLine: this.cutLine,
+      unordered: [...(this.#ties?.unordered ?? [])],
+      entries: this.#count + 2 * (this.#calls?.length ?? 0),
+    };
+  }
+
+  /** Where the entries keep their fields, if they are whole calls. */
+  get callLayout(): Layout | undefined {
+    return this.#translation.areCalls ? this.#translation.layout : undefined;
   }
 
   /** The clients that were renumbered: their numbers here, with their names in the file. */
@@ -154,6 +202,7 @@ export class HistoryBuilder {
       entry = this.#translation.event(given, line);
     }
     if (this.#order === 'time' && (entry['time'] ?? null) === null) {
+      if (entry['process'] === 'nemesis') return;
       throw this.source.malformedField(line, 'time', 'a time, by which --order time sorts', entry['time']);
     }
     if (this.#order === undefined) this.#read(entry, line);
@@ -164,19 +213,23 @@ export class HistoryBuilder {
   addWhole(operation: Operation, line: number): void {
     const isPlain =
       operation.index === this.#count && this.#strayIndex === undefined && this.#order === undefined;
-    const isMeant = this.#independent !== true && !this.#numbers.areChanged && !this.#fields.areConverted;
+    const isMeant = this.#independent !== true && !this.#numbers.areChanged && !this.#times.areConverted;
     if (isPlain && isMeant && this.#calls === undefined) this.#take(operation, line);
     else this.add({ ...operation }, line);
   }
 
   /** Hands out the operations that were added since the last call. After `end`, call it until it returns none. */
   take(): Operation[] {
-    if (this.#batches !== undefined) return this.#batches.next().value ?? [];
+    const batch = this.#batches === undefined ? this.#takeEvents() : (this.#batches.next().value ?? []);
+    return this.#ties?.arrange(batch) ?? batch;
+  }
+
+  #takeEvents(): Draft[] {
     if (this.#independent === undefined || this.#ready.length === 0) return [];
     const ready = this.#ready;
     this.#ready = [];
     if (this.#fields.settleTimes(ready, this.#translation.layout.nameOf('time')))
-      this.#completed = ready.at(-1)?.time ?? 0;
+      this.#disorder.convert((time) => this.#times.convert(time));
     return ready;
   }
 
@@ -193,6 +246,13 @@ export class HistoryBuilder {
     }
     if (this.#independent === undefined) this.#settleTuples(this.#tuples.end());
     this.#translation.requireNoDoubt(this.#independent === true);
+    if (this.#calls !== undefined || (this.#order === 'time' && !this.lacksInvocations)) {
+      this.#ties = new Ties({
+        numbers: this.#calls?.numbers ?? this.#numbers,
+        needsClients: this.#needsClients === true,
+        keptProcess: this.options.keptProcess,
+      });
+    }
     if (this.#calls !== undefined && this.#calls.length > 0) {
       this.#batches = this.#calls.batches();
       return;
@@ -221,14 +281,16 @@ export class HistoryBuilder {
 
   /** Whether the check needs to know the clients, given the first value. Throws a UsageError if it cannot. */
   #settleClients(value: Json | undefined, line: number): boolean {
-    const { needsClients = false, mayLackInvocations = false } = this.#options;
+    const { needsClients = false, mayLackInvocations = false } = this.options;
     const needs = needsClients || (mayLackInvocations && isTransaction(value));
     if (needs) this.#translation.requireClients(line);
+    this.#needsClients = needs;
     return needs;
   }
 
   #read(entry: Entry, line: number): void {
-    if (this.#count === 0) this.#settleClients(entry['value'], line);
+    if (this.#needsClients === undefined && entry['type'] !== 'info')
+      this.#settleClients(entry['value'], line);
     this.#follow(entry, line);
     const operation = this.#fields.read(entry, line, this.#latest, this.#independent === true);
     if (isClient(operation)) {
@@ -254,13 +316,8 @@ export class HistoryBuilder {
     this.#count += 1;
     this.#latest = operation;
     this.#ready.push(operation);
-    if (operation.type !== 'invoke') {
-      if (operation.time > this.#completed && operation.process !== 'nemesis')
-        this.#completed = operation.time;
-      return;
-    }
-    if (operation.time < this.#completed) this.#overlapLine ??= line;
-    if (this.#independent === undefined && isClient(operation)) {
+    this.#disorder.see(operation, line);
+    if (this.#independent === undefined && operation.type === 'invoke' && isClient(operation)) {
       this.#settleTuples(this.#tuples.take(operation));
     }
   }

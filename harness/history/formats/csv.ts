@@ -2,9 +2,13 @@
  * Tables with a header, and a row for each call or for each event. The header names the fields, and shows the
  * separator. Quotes follow RFC 4180.
  *
- * Cells have no types, and quotes give them none, because many writers quote every cell. So a cell is a number only if
- * no digit is lost that way: `007` and `7` stay different values.
+ * Cells have no types, and quotes give them none, because many writers quote every cell. So a cell is a number if it is
+ * spelt as programs print numbers: `1.50` is 1.5, but `007` and `7` stay different values.
+ *
+ * A last line without a line end may be complete or cut off. It counts as cut only if it cannot be read as it stands.
  */
+import { exactNumber } from '../../base/decimal.ts';
+import { UsageError } from '../../base/errors.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import { onlyForm } from './edn/reader.ts';
@@ -18,6 +22,8 @@ const SEPARATORS = [',', ';', '\t', '|', ' '];
 /** The most lines above the header, such as a title or Excel's `sep=;`. */
 const TITLE_MAX = 20;
 const HEADER_LENGTH_MAX = 4096;
+/** The fields that say what a call asked for. */
+const REQUEST = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
 const [NEWLINE, BLANK, QUOTE, ZERO, SEMICOLON] = [0x0a, 0x20, 0x22, 0x30, 0x3b];
 
 interface Header {
@@ -57,6 +63,8 @@ class CsvParser implements HistoryParser {
   #count = 0;
   /** The text so far of a quoted cell that continues in the next block. */
   #quoted: string | undefined;
+  /** The text of the previous block. */
+  #before = '';
   #line = 1;
   #rowLine = 1;
 
@@ -72,10 +80,16 @@ class CsvParser implements HistoryParser {
       const isQuoted = this.#quoted !== undefined || text.charCodeAt(at) === QUOTE;
       at = isQuoted ? this.#quotedCell(text, at) : this.#plainCell(text, at);
       if (text.charCodeAt(at++) !== NEWLINE) continue;
-      this.#row(block.torn && at === text.length);
+      if (block.torn && at === text.length && this.#header !== undefined) this.#lastRow(text);
+      else this.#row();
       this.#count = 0;
       this.#rowLine = ++this.#line;
     }
+    this.#before = text;
+    // A quote that is open for several lines may have swallowed rows.
+    if (!block.torn || this.#quoted === undefined || this.#line > this.#rowLine + 1) return;
+    this.#quoted = undefined;
+    this.#cutRow(this.#count);
   }
 
   end(): void {
@@ -111,7 +125,7 @@ class CsvParser implements HistoryParser {
     else if (Number.isNaN(number)) this.#addText(text.slice(start, at).trim());
     else {
       const isExact = number <= Number.MAX_SAFE_INTEGER && (length === 1 || text.charCodeAt(start) !== ZERO);
-      this.#cells[this.#count++] = isExact ? number : text.slice(start, at);
+      this.#cells[this.#count++] = isExact ? number : numberOrText(text.slice(start, at));
     }
     return at;
   }
@@ -154,7 +168,7 @@ class CsvParser implements HistoryParser {
     this.#cells[this.#count++] = valueOf(hasComma ? cell.replace(',', '.') : cell);
   }
 
-  #row(isTorn: boolean): void {
+  #row(): void {
     const cells = this.#cells;
     let filled = this.#count;
     while (filled > 0 && cells[filled - 1] === undefined) filled--;
@@ -165,15 +179,56 @@ class CsvParser implements HistoryParser {
     }
     const names = this.#names;
     if (this.#count < names.length || filled > names.length) {
-      if (isTorn && filled < names.length) this.#builder.noteTorn(this.#rowLine);
-      else throw this.#malformed(`expected ${names.length} cells, as in the header, got ${this.#count}`);
-      return;
+      throw this.#malformed(`expected ${names.length} cells, as in the header, got ${this.#count}`);
     }
     // Files that were joined repeat their header.
     if (cells[0] === this.#header[0] && this.#header.every((name, column) => name === cells[column])) return;
     const entry = { ...this.#blank };
     for (let column = 0; column < names.length; column++) entry[names[column]] = cells[column];
     this.#builder.add(entry as JsonObject, this.#rowLine);
+  }
+
+  /** Reads a last row that has no line end. */
+  #lastRow(text: string): void {
+    const last = this.#count - 1;
+    const cell = this.#cells[last];
+    if (last === 0 && (cell === undefined || cell === '```')) return;
+    if (last < this.#names.length - 1 || this.#builder.options.isCut === true) {
+      this.#cutRow(last);
+      return;
+    }
+    const separator = String.fromCharCode(this.#separator);
+    const endings = (this.#before + text)
+      .slice(0, -1)
+      .split('\n')
+      .slice(this.#above + 1)
+      .map((line) => line.slice(line.lastIndexOf(separator) + 1));
+    const ending = endings.pop() ?? '';
+    const longer = endings.filter((other) => other.length > ending.length);
+    try {
+      this.#row();
+      if (longer.some((other) => other.startsWith(ending))) this.#builder.cutLine = this.#rowLine;
+    } catch (error) {
+      const isAboutCell = error instanceof UsageError && error.message.includes(`"${this.#names[last]}"`);
+      if (!isAboutCell || longer.length === 0) throw error;
+      this.#cutRow(last);
+    }
+  }
+
+  /** Reads a row of which only some cells are whole. Other clients may have seen the effect of its call. */
+  #cutRow(whole: number): void {
+    const paths = this.#builder.callLayout?.paths;
+    const lost = this.#names.slice(whole);
+    if (paths?.end?.length !== 1 || REQUEST.some((field) => lost.includes(paths[field]?.[0] ?? ''))) {
+      this.#builder.noteTorn(this.#rowLine);
+      return;
+    }
+    this.#count = this.#names.length;
+    this.#cells.fill(undefined, whole)[this.#names.indexOf(paths.end[0])] = undefined;
+    this.#row();
+    this.#builder.note(
+      `line ${this.#rowLine} is torn, as when a recorder is killed: its call counts as never returned`,
+    );
   }
 
   #takeHeader(cells: readonly (Json | undefined)[]): void {
@@ -194,35 +249,41 @@ const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/;
 /** The beginning of every cell that is more than text. */
 const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>)$)/i;
 
-/** A long run of digits stays text, so a large number needs an exponent. */
-function numberText(number: number): string {
-  return Math.abs(number) > Number.MAX_SAFE_INTEGER ? number.toExponential() : String(number);
+/** An exponent needs a point or a sign, because `12e34` may be a hexadecimal id. */
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+(?:e[+-]?\d+)?|e[+-]\d+)?$/i;
+/** A string or another token in a list or map, and a sign that `asInCells` may have to change one. */
+const TOKEN = /"(?:[^"\\]|\\.)*"?(?:\s*:(?![a-z]))?|[^\s,:[\]{}"]+/g;
+const ODD_DIGITS = /"-?\d{16}|[\s,:[{](?:-?0\d|\+\d)|\de\d/i;
+
+function numberOrText(cell: string): Json {
+  return NUMBER.test(cell) ? exactNumber(cell) : cell;
+}
+
+/** Spells a token of a list so that it equals a cell with its digits. Many programs write long ids as strings. */
+function asInCells(token: string): string {
+  if (/^"-?[1-9]\d{15,}"$/.test(token)) return token.slice(1, -1);
+  return /^[+-]?\d[\d.]*(?:e\d+)?$/i.test(token) && !NUMBER.test(token) ? `"${token}"` : token;
 }
 
 /** The value of a cell. Undefined for an empty one. */
 function valueOf(cell: string): Json | undefined {
   if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
-  if (/^[-\d]/.test(cell)) {
-    // pandas writes 7.0 for 7 in a column that has gaps.
-    const digits = cell.endsWith('.0') ? cell.slice(0, -2) : cell;
-    const number = Number(digits);
-    return Number.isFinite(number) && numberText(number) === digits ? number : cell;
-  }
+  if (/^[-\d]/.test(cell)) return numberOrText(cell);
   if (/^[a-z<]/i.test(cell)) return /^[tf]/i.test(cell) ? cell.length === 'true'.length : null;
   // `="007"` keeps Excel from changing a cell.
   if (cell.startsWith('=')) return /^="[^"]*"$/.test(cell) ? valueOf(cell.slice(2, -1)) : cell;
+  const text = !cell.startsWith('"') && ODD_DIGITS.test(cell) ? cell.replaceAll(TOKEN, asInCells) : cell;
   // A failed JSON.parse is slow, so it does not get what is plainly EDN.
-  if (/^(?:#|[[{]+:|\[\w+ [^,])/.test(cell)) return onlyForm(cell) ?? cell;
+  if (/^(?:#|[[{]+:|\[\w+ [^,])/.test(cell)) return onlyForm(text) ?? cell;
   try {
-    return parseExact(cell);
+    return parseExact(text);
   } catch {
-    return onlyForm(cell) ?? cell;
+    return onlyForm(text) ?? cell;
   }
 }
 
 function writeCell(value: Json | undefined): string {
   if (value === undefined) return '';
-  if (typeof value === 'number') return numberText(value);
   const isWord = typeof value === 'string' && /^[a-z][\w-]*$/.test(value) && valueOf(value) === value;
   const text = isWord ? value : JSON.stringify(value);
   return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;

@@ -46,6 +46,12 @@ async function* cutBlocks(pieces: Pieces, name: string, counts: boolean): AsyncG
   yield* cutter.rest();
 }
 
+/** False for standard input and other pipes. */
+export async function canReadTwice(path: string): Promise<boolean> {
+  const found = path === STANDARD_INPUT ? undefined : await stat(path).catch(() => undefined);
+  return found !== undefined && (found.isFile() || found.isDirectory());
+}
+
 function isFile(path: string): Promise<boolean> {
   return stat(path).then(
     (found) => found.isFile(),

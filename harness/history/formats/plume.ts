@@ -1,15 +1,19 @@
 /**
  * Plume's text format for transactions, which PolySI, AWDIT and others also use: `w(key,value,session,txn)` and
- * `r(key,value,session,txn)`, one per line. Adjacent lines with the same session and number are one transaction. The
+ * `r(key,value,session,txn)`, one per line. The lines with the same session and number are one transaction. The
  * number -1 marks aborted transactions. Value 0 is the initial value of a key, so it is read as nil.
  *
  * The format has no times. Each session is sequential, and nothing orders one session against another, so the entries
  * are read in one of the orders that fit the sessions. The format cannot express transactions with an unknown
  * outcome, nor the nemesis. Adjacent aborted transactions of one session are read as one.
+ *
+ * Most files have each transaction in one piece, and are streamed. If sessions take turns within their transactions,
+ * the file is read again and regrouped in memory.
  */
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
+import { OutOfOrder } from './fields/order.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { pairCalls, type Call, type History, type StepSink } from '../operation.ts';
 import { ProcessNumbers } from './process-numbers.ts';
@@ -46,8 +50,8 @@ class Beginnings {
     this.#pairs[this.#length++] = line;
   }
 
-  /** Throws a UsageError if a transaction began twice. */
-  requireDistinct(source: SourceName): void {
+  /** The error for the first transaction that began twice. */
+  findRepeat(source: SourceName): UsageError | undefined {
     const pairs = this.#pairs;
     const sorted = new Float64Array(this.#length / 2).map((_, at) => pairs[2 * at]).sort();
     const repeated = new Set<number>();
@@ -57,7 +61,7 @@ class Beginnings {
       const txn = this.#long.get(at) ?? pairs[at];
       const earlier = begun.get(txn);
       if (earlier !== undefined) {
-        throw source.malformed(
+        return source.malformed(
           pairs[at + 1],
           `transaction ${txn} began on line ${earlier}: expected its lines one after another, in one session`,
         );
@@ -66,7 +70,17 @@ class Beginnings {
     }
     // The check needs the memory before the garbage collector would free it.
     if (this.#length > FIRST_LENGTH) for (const { buffer } of [pairs, sorted]) buffer.transfer(0);
+    return undefined;
   }
+}
+
+type Step = readonly [f: 'r' | 'w', key: Json, value: Json];
+
+interface Transaction {
+  readonly session: Integer;
+  readonly txn: Integer;
+  readonly line: number;
+  readonly steps: Step[];
 }
 
 /** Reads the lines, and gives their steps to a sink. */
@@ -80,11 +94,15 @@ class StepParser implements HistoryParser {
   #session: Integer = -1;
   #txn: Integer = ABORTED;
   readonly #beginnings = new Beginnings();
+  /** If the file is regrouped: all transactions, and the latest committed one of each session. */
+  readonly #held: Transaction[] | undefined;
+  readonly #latest = new Map<Integer, Transaction>();
   line = 0;
 
   constructor(builder: HistoryBuilder, sink: StepSink) {
     this.#builder = builder;
     this.#sink = sink;
+    this.#held = builder.options.order === undefined ? undefined : [];
     const numbers = new ProcessNumbers(() => true);
     this.#processOf = (session) => {
       const process = numbers.of(session);
@@ -102,7 +120,13 @@ class StepParser implements HistoryParser {
   }
 
   end(): void {
-    this.#beginnings.requireDistinct(this.#builder.source);
+    for (const { session, txn, line, steps } of this.#held ?? []) {
+      this.line = line;
+      this.#enter(session, txn);
+      for (const [f, key, value] of steps.splice(0)) this.#sink.step(f === 'w', key, value);
+    }
+    const error = this.#beginnings.findRepeat(this.#builder.source);
+    if (error !== undefined) throw this.#held === undefined ? new OutOfOrder(error) : error;
   }
 
   /** Reads a line of four plain numbers straight from its bytes. Returns where it ends, or NOT_PLAIN. */
@@ -126,8 +150,7 @@ class StepParser implements HistoryParser {
     }
     const isWrite = bytes[start] === LETTER_W;
     if ((!isWrite && bytes[start] !== LETTER_R) || (at < length && bytes[at] !== NEWLINE)) return NOT_PLAIN;
-    this.#enter(fields[2], fields[3]);
-    this.#sink.step(isWrite, fields[0], fields[1] === INITIAL ? null : fields[1]);
+    this.#step(isWrite, fields[0], fields[1], fields[2], fields[3]);
     return at;
   }
 
@@ -144,10 +167,24 @@ class StepParser implements HistoryParser {
         `expected r(key,value,session,txn) or w(key,value,session,txn), got ${text.slice(0, 60)}`,
       );
     }
-    const value = exact(match[3]);
-    this.#enter(exact(match[4]), exact(match[5]));
-    this.#sink.step(match[1] === 'w', exact(match[2]), value === INITIAL ? null : value);
+    this.#step(match[1] === 'w', exact(match[2]), exact(match[3]), exact(match[4]), exact(match[5]));
     return end;
+  }
+
+  #step(isWrite: boolean, key: Integer, given: Integer, session: Integer, txn: Integer): void {
+    const value = given === INITIAL ? null : given;
+    if (this.#held === undefined) {
+      this.#enter(session, txn);
+      this.#sink.step(isWrite, key, value);
+      return;
+    }
+    let transaction = this.#latest.get(session);
+    if (transaction?.txn !== txn) {
+      transaction = { session, txn, line: this.line, steps: [] };
+      this.#held.push(transaction);
+      if (txn !== ABORTED) this.#latest.set(session, transaction);
+    }
+    transaction.steps.push([isWrite ? 'w' : 'r', key, value]);
   }
 
   #enter(session: Integer, txn: Integer): void {
@@ -163,8 +200,6 @@ function exact(digits: string): Integer {
   const number = Number(digits);
   return Number.isSafeInteger(number) ? number : digits;
 }
-
-type Step = readonly [f: 'r' | 'w', key: Json, value: Json];
 
 /** Makes an invocation and a completion of each transaction, for checks that take operations. */
 function entryParser(builder: HistoryBuilder): HistoryParser {

@@ -2,14 +2,13 @@
  * Reads histories in every supported format. The content decides which format it is, and whether it is compressed.
  * This file holds the registry of formats: a new format is one file beside this one, and one line in `formats`.
  */
-import { stat } from 'node:fs/promises';
 import { UsageError, didYouMean } from '../../base/errors.ts';
-import { HistoryBuilder, type BuildOptions } from './builder.ts';
+import { HistoryBuilder, type BuildOptions, type Doubts } from './builder.ts';
 import { csv } from './csv.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { findFrame, FramedParser, unknownPrefix } from './framing.ts';
 import type { FormatOptions } from './independent.ts';
-import { gunzipped, readBlocks, readHead, STANDARD_INPUT } from './input.ts';
+import { canReadTwice, gunzipped, readBlocks, readHead, STANDARD_INPUT } from './input.ts';
 import { jepsenEdn } from './jepsen-edn.ts';
 import { jepsenJson } from './jepsen-json.ts';
 import { etcdLog } from './jepsen-text.ts';
@@ -81,6 +80,8 @@ export interface HistoryStream {
   readonly notes: readonly string[];
   /** The clients that were renumbered: their numbers here, with their names in the file. */
   readonly clients: ReadonlyMap<number, string>;
+  /** Complete after the last operation. */
+  readonly doubts: Doubts;
   readonly isTimed: boolean;
   /** Whether the entries are events with Jepsen's names. Known once the first operation is read. */
   readonly areJepsens: boolean;
@@ -142,6 +143,9 @@ export async function openHistory(path: string, options: ReadOptions = {}): Prom
     get clients() {
       return builder.clients;
     },
+    get doubts() {
+      return builder.doubts;
+    },
     get isTimed() {
       return builder.isTimed;
     },
@@ -176,7 +180,7 @@ export async function withHistory<T>(
     return await use(stream);
   } catch (error) {
     if (!(error instanceof OutOfOrder)) throw error;
-    if (path === STANDARD_INPUT || options.parts !== undefined || !(await stat(path)).isFile()) {
+    if (options.parts !== undefined || !(await canReadTwice(path))) {
       const remedy = 'if entries are only out of order, save them to a file, which can be read twice';
       throw new UsageError(`${error.message}; ${remedy}`, { cause: error });
     }

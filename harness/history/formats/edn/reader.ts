@@ -8,20 +8,14 @@
  *   map                                          object; keys become strings, composite ones as JSON text
  *   tagged `#tag form`, `#ns{…}`                 the form without its tag
  *   unreadable object `#<Object a@1b>`           its text
- *   integer that a number would round            its text, since rounding could make two different values equal
+ *   digits that a number would round             its text, since rounding could make two different values equal
  *   ratio, ##Inf, ##NaN                          their text
  *
  * Comments and `#_` discards are skipped. https://github.com/edn-format/edn
  */
+import { exactNumber } from '../../../base/decimal.ts';
 import { canonical, type Json } from '../../../base/json.ts';
-import {
-  closingQuote,
-  DEPTH_MAX,
-  exactNumber,
-  FormReader,
-  TOO_DEEP,
-  type Malformed,
-} from '../entries/form-reader.ts';
+import { closingQuote, DEPTH_MAX, FormReader, TOO_DEEP, type Malformed } from '../entries/form-reader.ts';
 
 /** Each map that is a key within a key doubles the backslashes in the text of that key. */
 const KEY_TOO_DEEP = '\\'.repeat(255);

@@ -80,10 +80,3 @@ export function closingQuote(text: string, start: number): number {
   }
   return -1;
 }
-
-/** The number, or its text if it overflows or is an integer that would be rounded: two values could become equal. */
-export function exactNumber(text: string): number | string {
-  const number = Number(text);
-  if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
-  return Number.isFinite(number) && (/[.e]/i.test(text) || String(number) === text) ? number : text;
-}

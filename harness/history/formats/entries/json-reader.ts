@@ -1,11 +1,12 @@
 /** Reads JSON values one by one. The reader finds the end of a value by its brackets, and JSON.parse does the rest. */
+import { exactNumber } from '../../../base/decimal.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Json } from '../../../base/json.ts';
-import { closingQuote, DEPTH_MAX, exactNumber, FormReader, TOO_DEEP } from './form-reader.ts';
+import { closingQuote, DEPTH_MAX, FormReader, TOO_DEEP } from './form-reader.ts';
 
 const BETWEEN = /[\s,]*/y;
 const TOKEN = /[^][^\s,\]}]*/y;
-const MAY_BE_INEXACT = /\d{16}|\d[eE]\+?\d{3,}[\s,\]}]/;
+const MAY_BE_INEXACT = /[\d.]{16}|\d[eE][+-]?\d{3,}(?:[\s,\]}]|$)/;
 const SHOWN_MAX = 60;
 
 /** JSON.parse for histories, with `exactNumber`. Throws a SyntaxError if the text is not JSON or nests too deep. */

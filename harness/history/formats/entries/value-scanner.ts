@@ -3,8 +3,8 @@
  * lists, sets and maps of these. For anything else, valid or not, the result is undefined. The complete readers then
  * take over (json-reader.ts, ../edn/reader.ts), so only they report errors.
  */
+import { exactNumber } from '../../../base/decimal.ts';
 import type { Json } from '../../../base/json.ts';
-import { exactNumber } from './form-reader.ts';
 
 const NEWLINE = 0x0a;
 const SPACE = 0x20;

@@ -1,11 +1,6 @@
 /**
  * Turns records of whole calls, each with a start and an end, into invocations and completions. Records come in any
- * order, so they wait in columns until the file ends.
- *
- * Calls of different clients overlap if one ends at the time at which the other starts, as in Porcupine. A client's own
- * calls keep their order. No list of entries can say both if several clients end a call and start the next at one time.
- * Then a check that needs the clients' order keeps that. For any other check, all but one of these clients continue as
- * further processes, so that a coarse clock causes no false alarm.
+ * order, so they wait in columns until the file ends. ties.ts then orders the entries that have the same time.
  */
 import type { Json } from '../../../base/json.ts';
 import { plural } from '../../../base/words.ts';
@@ -136,16 +131,10 @@ export class CallRecords {
       );
     }
     this.#open = new Int32Array(count).fill(NONE);
-    const waiting: number[] = [];
     for (let started = 0, ended = 0; ended < count;) {
       const time = Math.min(started < count ? start[byStart[started]] : Infinity, end[byEnd[ended]]);
       if (time !== Infinity) this.#now = this.#times.convert(time) ?? this.#now;
-      for (; started < count && start[byStart[started]] === time; started++) {
-        const call = byStart[started];
-        if (this.#mustWait(call)) waiting.push(call);
-        else this.#follow(call);
-      }
-      if (waiting.length > 0) this.#goOn(waiting.splice(0));
+      for (; started < count && start[byStart[started]] === time; started++) this.#follow(byStart[started]);
       for (; ended < count && end[byEnd[ended]] === time; ended++) this.#complete(byEnd[ended]);
       if (this.#batch.length < BATCH_LENGTH && ended < count) continue;
       yield this.#batch;
@@ -155,7 +144,7 @@ export class CallRecords {
 
   #clientOf(name: Json | undefined, line: number): Client {
     const { layout, needsClients } = this.#context;
-    const isNamed = typeof name === 'string' ? name !== '' : Number.isSafeInteger(name);
+    const isNamed = typeof name === 'string' ? name !== '' : Number.isInteger(name);
     if (!isNamed && (name !== undefined || (needsClients && layout.paths.process !== undefined))) {
       throw this.#malformed(line, 'process', "a client's number or name", name);
     }
@@ -202,27 +191,6 @@ export class CallRecords {
     for (const client of this.#clients.values()) client.latest = NONE;
   }
 
-  /** Whether the client's latest call succeeds at the very time at which this one starts. */
-  #mustWait(call: number): boolean {
-    const { latest } = this.#client.at(call);
-    return (
-      this.#areSerial && latest !== NONE && this.#open[latest] !== NONE && this.#type.at(latest) === 'ok'
-    );
-  }
-
-  /** Starts the calls that had to wait. */
-  #goOn(waiting: readonly number[]): void {
-    const { needsClients, note } = this.#context;
-    const kept = this.#client.at(waiting[0]);
-    for (const call of waiting) {
-      if (this.#client.at(call) === kept) continue;
-      note(needsClients ? COARSE.ordered : COARSE.overlapping);
-      if (needsClients) this.#follow(call);
-      else this.#invoke(call);
-    }
-    for (const call of waiting) if (this.#client.at(call) === kept) this.#follow(call);
-  }
-
   /** Starts a call after the latest one of its client. */
   #follow(call: number): void {
     const { latest } = this.#client.at(call);
@@ -263,12 +231,6 @@ export class CallRecords {
     return source.malformedField(line, layout.nameOf(field), expected, got);
   }
 }
-
-const TIE = 'times are too coarse: several clients ended a call and began the next at the same time';
-const COARSE = {
-  ordered: `${TIE}; each client kept its order, and a violation of real-time order may come from that`,
-  overlapping: `${TIE}; such calls were taken to overlap, as in Porcupine, which can hide a violation`,
-};
 
 /** Whether the end says that the call never returned. */
 function isNever({ start, end = null }: CallRecord): boolean {

@@ -10,7 +10,7 @@ import type { Draft, Operation, OperationType, ProcessId } from '../../operation
 import type { ProcessNumbers } from '../process-numbers.ts';
 import type { Processes } from '../../processes.ts';
 import type { SourceName } from '../source.ts';
-import { EXPECTED_TIME, Times, unitNamed } from './times.ts';
+import { EXPECTED_TIME, unitNamed, type Times } from './times.ts';
 import { isType } from './vocabulary.ts';
 
 /** An event with Jepsen's names for its fields. */
@@ -23,6 +23,7 @@ interface HistoryContext {
   readonly own: boolean;
   readonly numbers: ProcessNumbers;
   readonly processes: Pick<Processes, 'open'>;
+  readonly times: Times;
   readonly timeless: boolean;
   readonly note: (sentence: string) => void;
 }
@@ -30,7 +31,7 @@ interface HistoryContext {
 export class EntryFields {
   readonly #own: boolean;
   readonly #context: HistoryContext;
-  readonly #times = new Times();
+  readonly #times: Times;
   #processless = false;
   /** Whether the first entry has no time, so that positions serve as times. */
   #timeless = false;
@@ -43,6 +44,7 @@ export class EntryFields {
   constructor(context: HistoryContext) {
     this.#context = context;
     this.#own = context.own;
+    this.#times = context.times;
   }
 
   get areTimed(): boolean {
@@ -51,11 +53,6 @@ export class EntryFields {
 
   get areProcessless(): boolean {
     return this.#processless;
-  }
-
-  /** Whether plain numbers as times mean something other than nanoseconds. */
-  get areConverted(): boolean {
-    return this.#times.areConverted;
   }
 
   /** Reads the operation that follows `latest`. With `independent`, clients' values are tuples of key and value. */
@@ -80,7 +77,7 @@ export class EntryFields {
 
   /**
    * Converts the times of the first operations to nanoseconds: several entries are needed to recognise their unit.
-   * `name` is the name of their field in the file. Returns whether any time changed.
+   * `name` is the name of their field in the file. Returns whether this call converted them.
    */
   settleTimes(operations: readonly Draft[], name: string): boolean {
     if (this.#own || this.#timeless || this.#times.isSettled) return false;
@@ -88,9 +85,8 @@ export class EntryFields {
     const [first, last] = [operations[0].time, operations[count - 1].time];
     const note = this.#times.settle({ first, last, count, unit: unitNamed(name) });
     for (const operation of operations) operation.time = this.#times.convert(operation.time) ?? 0;
-    if (note === undefined) return false;
-    this.#context.note(note);
-    return this.#times.areConverted;
+    if (note !== undefined) this.#context.note(note);
+    return true;
   }
 
   #time({ time }: Entry, line: number, latest: Operation | undefined): number {
@@ -128,7 +124,7 @@ export class EntryFields {
       return 0;
     }
     if (process === ':nemesis') return 'nemesis';
-    const isName = typeof process === 'string' ? process !== '' : Number.isSafeInteger(process);
+    const isName = typeof process === 'string' ? process !== '' : Number.isInteger(process);
     if (isName && !this.#processless) {
       const { numbers, note } = this.#context;
       const isClient = type !== 'info' || typeof process === 'number' || numbers.has(process as string);

@@ -1,10 +1,11 @@
 /**
  * Sorts the entries of files that are out of order. Such files were grouped by process, written when operations
  * completed, or merged from several logs. Indices give the exact order. Times are only as good as the clocks, so they
- * are used only if the user asks for it.
+ * are used if the user asks for it, or for a second check where they contradict the file.
  */
 import { UsageError } from '../../../base/errors.ts';
 import type { Json } from '../../../base/json.ts';
+import type { Operation, ProcessId } from '../../operation.ts';
 import type { Entry } from './entry-fields.ts';
 import { sortedPlaces, Times } from './times.ts';
 
@@ -38,7 +39,7 @@ export function sorted(
   order: EntryOrder,
   note: (sentence: string) => void,
 ): readonly PlacedEntry[] {
-  return order === 'time' ? byTime(entries, note) : byIndex(entries, note);
+  return order === 'time' ? byTime(entries) : byIndex(entries, note);
 }
 
 function byIndex(entries: readonly PlacedEntry[], note: (sentence: string) => void): readonly PlacedEntry[] {
@@ -52,50 +53,47 @@ function byIndex(entries: readonly PlacedEntry[], note: (sentence: string) => vo
   return places.map((place) => entries[place]);
 }
 
-/** Operations with equal times overlap. An invalid time is reported later, with its line. */
-function byTime(entries: readonly PlacedEntry[], note: (sentence: string) => void): readonly PlacedEntry[] {
+/** An invalid time is reported later, with its line. */
+function byTime(entries: readonly PlacedEntry[]): readonly PlacedEntry[] {
   const reader = new Times();
   const times = entries.map(({ entry }) => reader.read(entry['time'] ?? null) ?? 0);
-  const places = sortedPlaces(times);
-  const all = places.map((place) => entries[place]);
-  for (let from = 0, to = 1; from < all.length; from = to++) {
-    while (to < all.length && times[places[to]] === times[places[from]]) to++;
-    if (to - from > 1) for (const placed of overlapping(all.slice(from, to), note)) all[from++] = placed;
-  }
-  return all;
+  return sortedPlaces(times).map((place) => entries[place]);
 }
 
-/** Where an entry belongs among the entries with the same time. */
-const [FIRST, BETWEEN, LAST] = [0, 1, 2];
+/** Finds the first lines on which the times of clients' entries do not confirm their order in the file. */
+export class Disorder {
+  /** An operation began before one above it ended. The file orders more than the times do. */
+  overlapLine: number | undefined;
+  /** An operation began at the very time at which one of another process above it ended. */
+  tiedLine: number | undefined;
+  /** An operation succeeded before one above it began. The times order what the file does not. */
+  reversedLine: number | undefined;
+  /** Whether some time is later than an earlier one. Handwritten histories often have the time 0 throughout. */
+  doesTimePass = false;
+  #invoked = -Infinity;
+  #completed = -Infinity;
+  /** The process that completed last. Undefined if several did so at that time. */
+  #completer: ProcessId | undefined;
 
-/**
- * Orders entries with the same time. Each process keeps its own order; invocations come as early, and completions as
- * late, as that allows. If two processes each end one operation and begin the next at the same time, no order of
- * entries lets all these operations overlap.
- */
-function overlapping(
-  entries: readonly PlacedEntry[],
-  note: (sentence: string) => void,
-): readonly PlacedEntry[] {
-  const ranks = new Map<PlacedEntry, number>();
-  let goingOn = 0;
-  for (const own of Map.groupBy(entries, ({ entry }) => entry['process']).values()) {
-    const last = own.findLastIndex(isInvocation);
-    for (const [place, placed] of own.entries()) {
-      const isFirst = place === 0 && isInvocation(placed);
-      ranks.set(placed, place > last ? LAST : isFirst ? FIRST : BETWEEN);
+  see({ type, time, process }: Operation, line: number): void {
+    if (process === 'nemesis') return;
+    if (type === 'invoke') {
+      if (time < this.#completed) this.overlapLine ??= line;
+      else if (time === this.#completed && process !== this.#completer) this.tiedLine ??= line;
+      if (time > this.#invoked) this.#invoked = time;
+      return;
     }
-    if (own.some((placed) => ranks.get(placed) === BETWEEN)) goingOn += 1;
+    if (type === 'ok' && time < this.#invoked) this.reversedLine ??= line;
+    if (time > this.#completed) {
+      this.doesTimePass ||= time > this.#invoked || this.#completed > -Infinity;
+      this.#completed = time;
+      this.#completer = process;
+    } else if (time === this.#completed && process !== this.#completer) this.#completer = undefined;
   }
-  if (goingOn > 1) {
-    note(
-      'times are too coarse: several processes ended an operation and began the next at the same time; ' +
-        "these entries kept the file's order, and a violation may come from that",
-    );
-  }
-  return entries.toSorted((a, b) => (ranks.get(a) ?? LAST) - (ranks.get(b) ?? LAST));
-}
 
-function isInvocation({ entry }: PlacedEntry): boolean {
-  return entry['type'] === 'invoke';
+  /** Converts the times so far to the unit of those that follow. */
+  convert(convert: (time: number) => number | undefined): void {
+    this.#invoked = convert(this.#invoked) ?? -Infinity;
+    this.#completed = convert(this.#completed) ?? -Infinity;
+  }
 }

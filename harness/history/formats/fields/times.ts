@@ -1,22 +1,21 @@
 /**
  * Converts times of other programs to whole nanoseconds. They may be seconds with a fraction, dates, or clocks that
  * count from 1970 in any unit. Nanoseconds since 1970 are too large for an exact number, so they are counted from the
- * first entry.
+ * first entry. So are seconds since 1970, which leaves room for nine decimals.
  *
  * A single plain number does not show its unit. Python, for example, writes 0.5 seconds and then 1.0, which JSON
  * reads as the integer 1. So the unit is found from the first entries together.
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../../base/time.ts';
 import type { Json } from '../../../base/json.ts';
+import { parseDate } from './dates.ts';
 
 const NUMBER = /^[+-]?\d+(?:\.\d+)?(?:e-\d+)?$/;
 /** An integer that is too large for an exact number, such as nanoseconds since 1970. */
 const LONG = /^[+-]?[1-9]\d{16,22}$/;
-const DATE =
-  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d{1,9})\d*)?\s*(?:(Z|UTC)|([+-]\d\d):?(\d\d))?$/i;
 
 export const EXPECTED_TIME =
-  'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit';
+  'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit and close together (dates in several zones need offsets)';
 
 export interface Unit {
   readonly name: string;
@@ -46,17 +45,27 @@ const [EPOCH_FROM, EPOCH_TO] = [1e18, 4e18];
  */
 const GAP_MIN = 10_000;
 const START_MAX = 1e15;
+/** Below this, a number is exact to nine decimals. */
+const EXACT_MAX = 2 ** 22;
 
 export class Times {
   /** The first of the times that are too large for an exact number. */
   #first: bigint | undefined;
   /** Whether times are plain numbers; undefined before the first one. One history cannot mix both kinds. */
   #arePlain: boolean | undefined;
+  /** The whole number from which plain numbers are counted until they are converted. */
+  #base: number | undefined;
+  /** The zone of the first date. */
+  #zone: string | undefined;
   #hasFractions = false;
   #settled = false;
   /** The plain number at which time begins, and the nanoseconds in one unit. */
   #origin = 0;
   #nanos = 1;
+
+  constructor(base?: number) {
+    this.#base = base;
+  }
 
   /** Whether plain numbers mean something other than nanoseconds since the start of the test. */
   get areConverted(): boolean {
@@ -69,7 +78,9 @@ export class Times {
    */
   read(time: Json): number | undefined {
     const read =
-      typeof time === 'string' && LONG.test(time) ? BigInt(time) : (plainNumber(time) ?? exactNanos(time));
+      typeof time === 'string' && LONG.test(time)
+        ? BigInt(time)
+        : (this.#plain(time) ?? this.#exactNanos(time));
     if (read === undefined) return undefined;
     const isPlain = typeof read === 'number';
     this.#arePlain ??= isPlain;
@@ -84,6 +95,32 @@ export class Times {
     return Number.isSafeInteger(since) ? since : undefined;
   }
 
+  /** The distance of a plain number from the base. Undefined if that would lose a digit. */
+  #plain(time: Json): number | undefined {
+    const number = typeof time === 'string' && NUMBER.test(time) ? Number(time) : time;
+    if (typeof number !== 'number' || !(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) return undefined;
+    const base = (this.#base ??= Math.abs(number) < EXACT_MAX / 4 ? 0 : Math.trunc(number));
+    if (Number.isInteger(time) || (base === 0 && Math.abs(number) < EXACT_MAX)) return number - base;
+    // The digits count, not the binary value, which may be 100 ns away from them.
+    const text = String(time as number | string);
+    const point = text.indexOf('.');
+    if (point === -1 || text.includes('e')) return number - base;
+    const since = Number(text.slice(0, point)) - base + Math.sign(number) * Number(text.slice(point));
+    const decimals = Math.min(text.length - point - 1, 9);
+    return typeof time === 'number' || Math.abs(since) < EXACT_MAX * 10 ** (9 - decimals) ? since : undefined;
+  }
+
+  /** Nanoseconds since the start of the clock, from an integer or a date. */
+  #exactNanos(time: Json): bigint | undefined {
+    // The parsers keep a long integer as a number if that prints the same digits. Its binary value may be another.
+    const text = typeof time === 'number' ? String(time) : time;
+    if (typeof text !== 'string') return undefined;
+    if (/^[+-]?\d{1,23}$/.test(text)) return BigInt(text);
+    const date = parseDate(text);
+    this.#zone ??= date?.zone;
+    return date?.zone === this.#zone ? date?.nanos : undefined;
+  }
+
   get isSettled(): boolean {
     return this.#settled;
   }
@@ -91,11 +128,12 @@ export class Times {
   /** Finds the unit of the times so far, which the caller must then `convert`. Returns a note for the user. */
   settle(sample: Sample): string | undefined {
     this.#settled = true;
-    const { first } = sample;
-    if (this.#first !== undefined) this.#origin = first;
+    const base = this.#base ?? 0;
+    const first = base + sample.first;
+    this.#origin = this.#first === undefined ? -base : sample.first;
     if (this.#first !== undefined || (sample.unit === NANOSECONDS && !this.#hasFractions)) return undefined;
     const epoch = UNITS.find((unit) => isEpoch(first, unit));
-    const isNanos = first < START_MAX && Math.abs(sample.last - first) >= GAP_MIN * sample.count;
+    const isNanos = first < START_MAX && Math.abs(sample.last - sample.first) >= GAP_MIN * sample.count;
     const unit = sample.unit ?? (this.#hasFractions ? (epoch ?? SECONDS) : isNanos ? undefined : epoch);
     if (unit === undefined) {
       return (
@@ -103,7 +141,7 @@ export class Times {
       );
     }
     this.#nanos = unit.nanos;
-    this.#origin = unit === epoch ? first : 0;
+    if (Math.abs(first) * unit.nanos >= START_MAX) this.#origin = sample.first;
     return `times were read as ${unit.name}${unit === epoch ? ' since 1970, and counted from the first entry' : ''}`;
   }
 
@@ -113,25 +151,6 @@ export class Times {
       return Number.isInteger(time) ? time - this.#origin : undefined;
     return Math.round((time - this.#origin) * this.#nanos);
   }
-}
-
-/** The number, if it is exact or has a fraction. */
-function plainNumber(time: Json): number | undefined {
-  const number = typeof time === 'string' && NUMBER.test(time) ? Number(time) : time;
-  if (typeof number !== 'number' || !Number.isFinite(number)) return undefined;
-  return Number.isSafeInteger(number) || !Number.isInteger(number) ? number : undefined;
-}
-
-/** Nanoseconds since the start of the clock, from an integer or a date. */
-function exactNanos(time: Json): bigint | undefined {
-  // The parsers keep a long integer as a number if that prints the same digits. Its binary value may be another.
-  const text = typeof time === 'number' ? String(time) : time;
-  if (typeof text !== 'string') return undefined;
-  if (/^[+-]?\d{1,23}$/.test(text)) return BigInt(text);
-  const parts: readonly (string | undefined)[] = DATE.exec(text) ?? [];
-  const [, date = '', clock = '', fraction = '', , hours, minutes = '00'] = parts;
-  const ms = Date.parse(`${date}T${clock}${hours === undefined ? 'Z' : `${hours}:${minutes}`}`);
-  return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, '0'));
 }
 
 /** The unit with which the name of a field ends, as in `start_ms`, `startMs` and `Start (ms)`. */

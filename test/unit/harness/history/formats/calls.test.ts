@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { parseHistory, type ReadOptions } from '../../../../../harness/history/formats/read.ts';
-import { pairCalls } from '../../../../../harness/history/operation.ts';
+import { pairCalls, precedes } from '../../../../../harness/history/operation.ts';
 import { Processes } from '../../../../../harness/history/processes.ts';
 import { refusal } from '../samples.ts';
 
@@ -128,11 +128,11 @@ describe('records of whole calls', () => {
       for (const one of calls.filter(({ error }) => error === '')) {
         if (needsClients) assert.equal(made[one.value].invoke.process, one.client);
         for (const other of calls) {
-          const precedes = made[one.value].completion.index < made[other.value].invoke.index;
+          const does = precedes(made[one.value].completion, made[other.value].invoke);
           const isOwn = one.client === other.client;
           const should = one.end < other.start || (isOwn && one.value < other.value);
-          const mayDiffer = isCoarse && one.end === other.start && (needsClients ? !isOwn : should);
-          if (!mayDiffer) assert.equal(precedes, should);
+          const mayDiffer = isCoarse && one.end === other.start && !needsClients && should;
+          if (!mayDiffer) assert.equal(does, should);
         }
       }
     });
