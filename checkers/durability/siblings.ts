@@ -46,15 +46,19 @@ export function lossesAmongSiblings(
   last: Read,
 ): readonly LossFound[] {
   const shown = new Set(elementsIn(last).map((sibling) => values.of(sibling)));
+  const writes = writesIn(calls, values);
+  const writers = Map.groupBy(writes, ({ value }) => value);
+  const deleted = writes.flatMap(({ call, replaces }) => (call.invoke.f === 'delete' ? replaces : []));
   /** Values that the read shows, or that were replaced by a write that took effect. */
-  const kept = new Set(shown);
+  const kept = new Set([...shown, ...deleted]);
+  // With a coarse clock, a write may stand before the one that it replaces.
+  for (const value of kept)
+    for (const { replaces } of writers.get(value) ?? []) for (const sibling of replaces) kept.add(sibling);
   const losses: LossFound[] = [];
-  // A client sees a value before it replaces it. So the replacing write begins later, and this loop visits it first.
-  for (const { call, value, replaces } of writesIn(calls, values).toReversed()) {
+  for (const { call, value, replaces } of writes) {
     const old = replaces.find((sibling) => shown.has(sibling));
     const isDue = returnOf(call) < last.invoke.index;
     if (call.invoke.f === 'delete' || kept.has(value)) {
-      for (const sibling of replaces) kept.add(sibling);
       if (isDue && old !== undefined) {
         losses.push({ kind: 'resurrected', value: old.value, write: call, read: last, hasSiblings: true });
       }
@@ -68,5 +72,5 @@ export function lossesAmongSiblings(
       });
     }
   }
-  return losses.toReversed();
+  return losses;
 }

@@ -19,9 +19,10 @@ const COMPUTABLE = /^-?\d{1,1000}(?:\.\d{1,1000})?(?:e-?\d{1,3})?$/;
 /** The value of a number's text, such as `1.50` or `1e-7`. */
 export function exactNumber(text: string): Decimal {
   if (text.length <= DIGITS_MAX && !/e/i.test(text)) return Number(text);
-  if (TOO_LONG.test(text)) return text;
+  if (text.length > 18 && TOO_LONG.test(text)) return text;
   const number = Number(text);
-  if (String(number) === text) return number;
+  // `String` keeps its results in a cache, which makes work for the garbage collector.
+  if (JSON.stringify(number) === text) return number;
   const spelling = respell(text);
   return Number.isFinite(number) && respell(String(number)) === spelling ? number : spelling;
 }

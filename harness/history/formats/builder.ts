@@ -146,9 +146,13 @@ export class HistoryBuilder {
     };
   }
 
-  /** Where the entries keep their fields, if they are whole calls. */
-  get callLayout(): Layout | undefined {
-    return this.#translation.areCalls ? this.#translation.layout : undefined;
+  /** Where the entries keep their fields. Known after the first one. */
+  get paths(): Layout['paths'] {
+    return this.#translation.layout.paths;
+  }
+
+  get areCalls(): boolean {
+    return this.#translation.areCalls;
   }
 
   /** The clients that were renumbered: their numbers here, with their names in the file. */

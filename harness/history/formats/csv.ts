@@ -21,6 +21,8 @@ import type { TextBlock } from './source.ts';
 const SEPARATORS = [',', ';', '\t', '|', ' '];
 /** The most lines above the header, such as a title or Excel's `sep=;`. */
 const TITLE_MAX = 20;
+/** The length of the largest exact integer. */
+const SHORT_MAX = 16;
 const HEADER_LENGTH_MAX = 4096;
 /** The fields that say what a call asked for. */
 const REQUEST = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
@@ -125,7 +127,8 @@ class CsvParser implements HistoryParser {
     else if (Number.isNaN(number)) this.#addText(text.slice(start, at).trim());
     else {
       const isExact = number <= Number.MAX_SAFE_INTEGER && (length === 1 || text.charCodeAt(start) !== ZERO);
-      this.#cells[this.#count++] = isExact ? number : numberOrText(text.slice(start, at));
+      const column = this.#count++;
+      this.#cells[column] = isExact ? number : this.#typed(text.slice(start, at), column);
     }
     return at;
   }
@@ -165,7 +168,17 @@ class CsvParser implements HistoryParser {
     }
     // Spreadsheets separate by semicolons where the comma is the decimal mark.
     const hasComma = this.#separator === SEMICOLON && /^-?\d+,\d+$/.test(cell);
-    this.#cells[this.#count++] = valueOf(hasComma ? cell.replace(',', '.') : cell);
+    const column = this.#count++;
+    this.#cells[column] = this.#typed(hasComma ? cell.replace(',', '.') : cell, column);
+  }
+
+  /** A long time stays text, which is faster, and keeps all its digits. */
+  #typed(cell: string, column: number): Json | undefined {
+    if (cell.length <= SHORT_MAX) return valueOf(cell);
+    const { time, start, end } = this.#builder.paths;
+    const name = this.#names.at(column);
+    const isTime = name === start?.[0] || name === end?.[0] || name === time?.[0];
+    return isTime && /^\d[^e]*$/i.test(cell) ? cell : valueOf(cell);
   }
 
   #row(): void {
@@ -217,9 +230,13 @@ class CsvParser implements HistoryParser {
 
   /** Reads a row of which only some cells are whole. Other clients may have seen the effect of its call. */
   #cutRow(whole: number): void {
-    const paths = this.#builder.callLayout?.paths;
+    const { paths, areCalls } = this.#builder;
     const lost = this.#names.slice(whole);
-    if (paths?.end?.length !== 1 || REQUEST.some((field) => lost.includes(paths[field]?.[0] ?? ''))) {
+    if (
+      !areCalls ||
+      paths.end?.length !== 1 ||
+      REQUEST.some((field) => lost.includes(paths[field]?.[0] ?? ''))
+    ) {
       this.#builder.noteTorn(this.#rowLine);
       return;
     }

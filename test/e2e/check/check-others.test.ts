@@ -215,7 +215,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [
       json(...timed([...TWICE, ...done(1, 'read', null), ...done(1, 'read', null)], Array<Json>(8).fill(5))),
       '--model register --order time',
-      1,
+      0,
       /times are too coarse/,
     ],
   ],

@@ -12,6 +12,7 @@ const QUOTE = 0x22;
 const HASH = 0x23;
 const COMMA = 0x2c;
 const MINUS = 0x2d;
+const POINT = 0x2e;
 const ZERO = 0x30;
 const NINE = 0x39;
 const COLON = 0x3a;
@@ -174,9 +175,20 @@ export class ValueScanner {
     for (; code >= ZERO && code <= NINE; code = bytes[++at]) number = 10 * number + (code - ZERO);
     const digits = at - position;
     const isPadded = digits > 1 && bytes[position] === ZERO;
-    if ((CLASSES[code] & ENDS_TOKEN) === 0 || digits > DIGITS_MAX || isPadded) return this.#otherNumber();
+    if ((CLASSES[code] & ENDS_TOKEN) === 0 || digits > DIGITS_MAX || isPadded)
+      return code === POINT && !isPadded ? this.#fraction(at) : this.#otherNumber();
     this.position = at;
     return digits <= SMALL_DIGITS ? number | 0 : number;
+  }
+
+  /** Most numbers with a point are times, which would only fill the cache of tokens. */
+  #fraction(point: number): Json | undefined {
+    const { bytes, position } = this;
+    let at = point + 1;
+    while (bytes[at] >= ZERO && bytes[at] <= NINE) at++;
+    if (at === point + 1 || (CLASSES[bytes[at]] & ENDS_TOKEN) === 0) return this.#otherNumber();
+    this.position = at;
+    return exactNumber(bytes.toString('latin1', position, at));
   }
 
   #otherNumber(): Json | undefined {

@@ -8,7 +8,7 @@
  */
 
 const DATE = new RegExp(
-  String.raw`^(\d{4})[-/](\d\d)[-/](\d\d)[T ](\d\d:\d\d)(?:(:\d\d)(?:[.,](\d{1,9})\d*)?)?\s*` +
+  String.raw`^(\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d)(?::([0-5]\d)(?:[.,](\d{1,9})\d*)?)?\s*` +
     String.raw`(?:([+-]\d\d)(?::?(\d\d))?(?: (?:[A-Z]+|[+-]\d+))?|(Z|[A-Z]{3,5}))?(?:\[[\w/+:-]+\]| m=[+-][\d.]+)?$`,
   'i',
 );
@@ -22,25 +22,21 @@ export interface Moment {
   readonly zone: string;
 }
 
+/** The minute of the latest date, which most dates share with the one before. */
+let latest = { minute: '', offset: '', nanos: 0n };
+
 export function parseDate(text: string): Moment | undefined {
   const parts: readonly (string | undefined)[] | null = DATE.exec(text) ?? DATE.exec(inDigits(text));
   if (parts === null) return undefined;
-  const [
-    ,
-    year = '',
-    month = '',
-    day = '',
-    clock = '',
-    seconds = '',
-    fraction = '',
-    hours = '+00',
-    minutes = '00',
-    zone = 'Z',
-  ] = parts;
-  const ms = Date.parse(`${year}-${month}-${day}T${clock}${seconds}${hours}:${minutes}`);
-  if (Number.isNaN(ms)) return undefined;
+  const [, minute = '', seconds = '0', fraction = '', hours = '+00', minutes = '00', zone = 'Z'] = parts;
+  const offset = `${hours}:${minutes}`;
+  if (minute !== latest.minute || offset !== latest.offset) {
+    const ms = Date.parse(minute.replaceAll('/', '-').replace(' ', 'T') + offset);
+    if (Number.isNaN(ms)) return undefined;
+    latest = { minute, offset, nanos: BigInt(ms) * 1_000_000n };
+  }
   return {
-    nanos: BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, '0')),
+    nanos: latest.nanos + BigInt(Number(seconds) * 1e9 + Number(fraction.padEnd(9, '0'))),
     zone: /^(?:Z|UTC|GMT)$/i.test(zone) ? 'UTC' : zone,
   };
 }

@@ -23,9 +23,8 @@ interface Client {
   readonly process: number;
   /** The process under which its operations are listed at present. */
   listed: number;
-  /** Its other processes: those that are free, and those whose operations end with the current tie. */
+  /** Its other processes that have no open operation. */
   readonly idle: number[];
-  readonly busy: number[];
   /** The first index of the tie in which its entries must wait for one of its successes. */
   waitsAt: number;
   /** The indices of its latest invocation and success, and of the last success before that invocation. */
@@ -35,68 +34,83 @@ interface Client {
 }
 
 const NONE = -1;
+const EARLY = 0;
+const MIDDLE = 1;
+const LATE = 2;
 
 export class Ties {
   /** The processes that lost some of their own order. */
   readonly unordered = new Set<number>();
   readonly #context: Context;
   readonly #clients = new Map<number, Client>();
+  /** The entries of the current tie, with their clients and ranks. New lists for each tie would cost much time. */
+  readonly #tied: Draft[] = [];
+  readonly #owners: (Client | undefined)[] = [];
+  readonly #ranks: number[] = [];
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  /** Reorders and renumbers the next entries in place. They are sorted by time, and no later entry has one of their times. */
+  /** Reorders and renumbers the next entries in place. They are sorted by time, and hold whole ties. */
   arrange(entries: Draft[]): Draft[] {
     for (let from = 0, to = 1; from < entries.length; from = to++) {
       while (to < entries.length && entries[to].time === entries[from].time) to++;
-      if (to - from === 1 && this.unordered.size === 0) continue;
-      let { index } = entries[from];
-      for (const entry of this.#order(entries.slice(from, to))) {
-        entry.index = index++;
-        entries[from++] = entry;
-      }
+      if (to - from > 1 || this.unordered.size > 0) this.#order(entries, from, to);
     }
     return entries;
   }
 
-  #order(tied: readonly Draft[]): readonly Draft[] {
-    const { needsClients } = this.#context;
-    const start = tied[0].index;
-    const clients = tied.map((entry) => this.#see(entry));
-    const kept = this.#choose(clients, start);
-    const early: Draft[] = [];
-    const middle: Draft[] = [];
-    const late: Draft[] = [];
-    for (let at = 0; at < tied.length; at++) {
-      const entry = tied[at];
-      const client = clients[at];
-      if (client === undefined) early.push(entry);
-      else if (entry.type === 'invoke') {
-        entry.process = client.listed;
-        if (client.listed !== client.process) entry.ownProcess = client.process;
-        (client.waitsAt === start ? middle : early).push(entry);
-      } else {
-        entry.process = client.listed;
-        if (entry.index > client.invoked) late.push(entry);
-        else if (needsClients || client === kept || client.followed < start) {
-          // An operation that did not succeed precedes nothing, wherever its completion stands.
-          if (entry.type === 'ok') client.waitsAt = start;
-          (client.waitsAt === start ? middle : early).push(entry);
-        } else {
-          this.unordered.add(client.process);
-          late.push(entry);
-          client.busy.push(client.listed);
-          client.listed = client.idle.pop() ?? this.#context.numbers.another(client.process);
-        }
+  #order(entries: Draft[], from: number, to: number): void {
+    const { needsClients, keptProcess = NONE } = this.#context;
+    const start = entries[from].index;
+    const count = to - from;
+    const tied = this.#tied;
+    const owners = this.#owners;
+    const ranks = this.#ranks;
+    /** The client that keeps its order, of those that go on after a success. */
+    let kept: Client | undefined;
+    let areSeveral = false;
+    for (let at = 0; at < count; at++) {
+      tied[at] = entries[from + at];
+      const client = (owners[at] = this.#see(tied[at]));
+      if (client === undefined || client === kept || client.followed < start) continue;
+      areSeveral = kept !== undefined;
+      if (kept === undefined || client.process === keptProcess) kept = client;
+    }
+    for (let at = 0; at < count; at++) {
+      const client = owners[at];
+      ranks[at] =
+        client === undefined ? EARLY : this.#rank(tied[at], client, start, needsClients || client === kept);
+    }
+    for (let rank = EARLY, next = 0; rank <= LATE; rank++) {
+      const first = start + next;
+      for (let at = 0; at < count; at++) {
+        if (ranks[at] !== rank) continue;
+        const entry = tied[at];
+        const client = owners[at];
+        entry.index = start + next;
+        entries[from + next++] = entry;
+        if (rank === MIDDLE && needsClients && areSeveral && entry.type === 'invoke') entry.tiedFrom = first;
+        if (rank === LATE && entry.process !== client?.listed) client?.idle.push(entry.process as number);
       }
     }
-    for (const client of clients)
-      if (client !== undefined && client.busy.length > 0)
-        for (const process of client.busy.splice(0)) client.idle.push(process);
-    if (needsClients && middle.some(({ process }) => process !== middle[0].process))
-      for (const entry of middle) if (entry.type === 'invoke') entry.tiedFrom = start + early.length;
-    return early.concat(middle, late);
+  }
+
+  /** Says where the entry belongs in the tie that begins at index `start`, and gives it its process. */
+  #rank(entry: Draft, client: Client, start: number, keepsOrder: boolean): number {
+    entry.process = client.listed;
+    if (entry.index > client.invoked) return LATE;
+    if (entry.type === 'invoke') {
+      if (client.listed !== client.process) entry.ownProcess = client.process;
+    } else if (!keepsOrder && client.followed >= start) {
+      this.unordered.add(client.process);
+      client.listed = client.idle.pop() ?? this.#context.numbers.another(client.process);
+      return LATE;
+    }
+    // An operation that did not succeed precedes nothing, wherever its completion stands.
+    if (entry.type === 'ok') client.waitsAt = start;
+    return client.waitsAt === start ? MIDDLE : EARLY;
   }
 
   #see({ process, type, index }: Draft): Client | undefined {
@@ -107,7 +121,6 @@ export class Ties {
         process,
         listed: process,
         idle: [],
-        busy: [],
         invoked: NONE,
         succeeded: NONE,
         followed: NONE,
@@ -121,12 +134,5 @@ export class Ties {
       client.followed = client.succeeded;
     }
     return client;
-  }
-
-  /** The client that keeps its order, of those that go on after a success in this tie. */
-  #choose(clients: readonly (Client | undefined)[], start: number): Client | undefined {
-    const goesOn = (client: Client | undefined): boolean => client !== undefined && client.followed >= start;
-    const wanted = this.#clients.get(this.#context.keptProcess ?? NONE);
-    return goesOn(wanted) ? wanted : clients.find(goesOn);
   }
 }

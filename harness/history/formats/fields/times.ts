@@ -101,13 +101,12 @@ export class Times {
     if (typeof number !== 'number' || !(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) return undefined;
     const base = (this.#base ??= Math.abs(number) < EXACT_MAX / 4 ? 0 : Math.trunc(number));
     if (Number.isInteger(time) || (base === 0 && Math.abs(number) < EXACT_MAX)) return number - base;
-    // The digits count, not the binary value, which may be 100 ns away from them.
-    const text = String(time as number | string);
-    const point = text.indexOf('.');
-    if (point === -1 || text.includes('e')) return number - base;
-    const since = Number(text.slice(0, point)) - base + Math.sign(number) * Number(text.slice(point));
-    const decimals = Math.min(text.length - point - 1, 9);
-    return typeof time === 'number' || Math.abs(since) < EXACT_MAX * 10 ** (9 - decimals) ? since : undefined;
+    if (typeof time !== 'string') return Math.trunc(number) - base + printedFraction(number);
+    const point = time.indexOf('.');
+    if (point === -1 || time.includes('e')) return number - base;
+    const since = Number(time.slice(0, point)) - base + Math.sign(number) * Number(time.slice(point));
+    const decimals = Math.min(time.length - point - 1, 9);
+    return Math.abs(since) < EXACT_MAX * 10 ** (9 - decimals) ? since : undefined;
   }
 
   /** Nanoseconds since the start of the clock, from an integer or a date. */
@@ -151,6 +150,18 @@ export class Times {
       return Number.isInteger(time) ? time - this.#origin : undefined;
     return Math.round((time - this.#origin) * this.#nanos);
   }
+}
+
+/** The fraction that the number prints. Its binary value may be 100 ns away from that. */
+function printedFraction(number: number): number {
+  const whole = Math.trunc(number);
+  for (let scale = 10; scale <= NANOS_PER_SECOND; scale *= 10) {
+    const scaled = (number - whole) * scale;
+    // Of two digits that are equally close, the even one is printed.
+    const digits = scaled - Math.floor(scaled) === 0.5 ? 2 * Math.round(scaled / 2) : Math.round(scaled);
+    if (whole + digits / scale === number) return digits / scale;
+  }
+  return number - whole;
 }
 
 /** The unit with which the name of a field ends, as in `start_ms`, `startMs` and `Start (ms)`. */

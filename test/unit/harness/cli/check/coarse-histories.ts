@@ -54,11 +54,11 @@ const log = (): System => {
   return (writes, id, isLast) => {
     if (id % 2 === 0 && !isLast && held.length > 0)
       return writes
-        ? ['commit', (committed = { k: held.length - 1 }), null]
-        : ['list-committed', ['k'], committed];
+        ? ['commit', (committed = { a: held.length - 1 }), null]
+        : ['list-committed', ['a'], committed];
     return writes && held.push([held.length, id])
-      ? ['send', id, held.at(-1), 'k']
-      : ['poll', { k: 0 }, { k: [...held] }];
+      ? ['send', id, held.at(-1), 'a']
+      : ['poll', { a: 0 }, { a: [...held] }];
   };
 };
 const transactions = (f: string) => (): System => {

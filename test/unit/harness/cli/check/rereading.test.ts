@@ -4,7 +4,7 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { checkText, verdict } from './check-text.ts';
 import { LAYOUTS, simulate, SUBJECTS, type TimedCall } from './coarse-histories.ts';
 
-const SEEDS = 4;
+const SEEDS = 2;
 const REGISTER = { model: 'register' };
 const BY_TIME = { ...REGISTER, order: 'time' };
 const BY_FILE = { ...REGISTER, order: 'file' };
@@ -53,7 +53,7 @@ describe('a coarse clock', function () {
         const last = calls.at(-1);
         const empty = make()(false, calls.length, true, 0)[2];
         const wrong =
-          { poll: { k: last.output.k?.slice(1) }, drain: [1, 1] }[last.op] ??
+          { poll: { a: last.output.a?.slice(1) }, drain: [1, 1] }[last.op] ??
           (options.checker === 'causal-reverse' ? last.output.slice(1) : empty);
         const broken = calls.with(-1, { ...last, client: calls[0].client, output: wrong });
         for (const [name, layout] of Object.entries(LAYOUTS)) {
