@@ -44,7 +44,7 @@ export interface Operation {
   readonly node?: string;
 }
 
-/** An entry of a file that was sorted by a coarse clock (formats/fields/ties.ts). Only invocations have these fields. */
+/** An entry of a file sorted by a coarse clock (formats/fields/ties.ts). Only invocations have these fields. */
 export interface TiedOperation extends Operation {
   /** The completions from this index on have the same time, so only those of its own process precede it. */
   readonly tiedFrom?: number;

@@ -132,7 +132,7 @@ export function checkCommand(): Command {
     .addOption(
       new Option(
         '--order <by>',
-        'order the entries by their place in the file, or by their time (default: the file; both if they contradict each other)',
+        'order the entries by their place in the file, or by their time (default: both, if they conflict)',
       ).choices(['file', 'time']),
     )
     .option('--format <name>', `format of the files: ${names} (default: recognised by content)`)

@@ -15,7 +15,7 @@ type Found = Answer & ReadFile;
 /** Checks the file with these options changed. Undefined if it cannot be read again, or not in that way. */
 type Recheck<Result> = (changes: Partial<CheckOptions>) => Promise<Result | undefined>;
 
-/** The most entries, in all, of the checks that give each client its turn. In a longer history, a bug shows at many ties. */
+/** The most entries of all clients' turns together. In a longer history, a bug shows at many ties. */
 const TURN_ENTRIES_MAX = 50_000;
 /** The time for a check that the first verdict can do without: a multiple of the first check's, and a minimum. */
 const BRIEF = { factor: 3, minMs: 5000 };

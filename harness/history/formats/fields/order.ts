@@ -17,7 +17,7 @@ export interface PlacedEntry {
 
 export type EntryOrder = 'index' | 'time';
 
-/** An entry is in the wrong place. Reading the whole file and sorting it by index may help. */
+/** An entry is in the wrong place. Reading the whole file, to sort it by index or to regroup it, may help. */
 export class OutOfOrder extends UsageError {
   constructor(cause: UsageError) {
     super(cause.message, { cause });

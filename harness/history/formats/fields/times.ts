@@ -15,7 +15,8 @@ const NUMBER = /^[+-]?\d+(?:\.\d+)?(?:e-\d+)?$/;
 const LONG = /^[+-]?[1-9]\d{16,22}$/;
 
 export const EXPECTED_TIME =
-  'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit and close together (dates in several zones need offsets)';
+  'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit ' +
+  'and close together (dates in several zones need offsets)';
 
 export interface Unit {
   readonly name: string;

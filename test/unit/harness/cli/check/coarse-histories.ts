@@ -1,4 +1,4 @@
-/** Histories of correct systems whose clock ticks less often than their clients act, in the layouts that people write. */
+/** Histories of correct systems whose clock ticks less often than their clients act, in several layouts. */
 import type { Random } from '../../../../../harness/base/random.ts';
 
 export interface TimedCall {

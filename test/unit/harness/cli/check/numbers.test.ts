@@ -55,8 +55,25 @@ describe('numbers in histories', function () {
   for (const [a, b, sum, less] of SUMS) {
     it(`should add ${a} and ${b} exactly`, async () => {
       for (const options of [{ checker: 'counter' }, { model: 'counter' }]) {
-        await tellApart(options, (read) => [['add', a], ['add', b], ['read', 'null', read]], sum, less); // prettier-ignore
-        await tellApart({ ...options, init: sum }, (read) => [['add', `-${b}`], ['read', 'null', read]], a, sum); // prettier-ignore
+        await tellApart(
+          options,
+          (read) => [
+            ['add', a],
+            ['add', b],
+            ['read', 'null', read],
+          ],
+          sum,
+          less,
+        );
+        await tellApart(
+          { ...options, init: sum },
+          (read) => [
+            ['add', `-${b}`],
+            ['read', 'null', read],
+          ],
+          a,
+          sum,
+        );
       }
       const transfer = (read: string): Call[] => [
         ['read', 'null', `[${a},${b}]`],
@@ -69,8 +86,20 @@ describe('numbers in histories', function () {
     });
 
     it(`should tell ${sum} from ${less}`, async () => {
-      for (const [model, put, get] of [['register', 'write', 'read'], ['priority-queue', 'insert', 'poll']])
-        await tellApart({ model }, (got) => [[put, less], [put, sum], [get, 'null', got]], sum, less); // prettier-ignore
+      for (const [model, put, get] of [
+        ['register', 'write', 'read'],
+        ['priority-queue', 'insert', 'poll'],
+      ])
+        await tellApart(
+          { model },
+          (got) => [
+            [put, less],
+            [put, sum],
+            [get, 'null', got],
+          ],
+          sum,
+          less,
+        );
       const locks = (token: string): Call[] => [
         ['acquire', 'null', less],
         ['release', 'null'],
@@ -120,7 +149,14 @@ describe('numbers in histories', function () {
       '+5',
       `1${'0'.repeat(21)}`,
     ];
-    const set = (cell: string, list: string) => verdict(FORMATS.csv([['add', cell], ['read', '', list]]), { checker: 'set' }); // prettier-ignore
+    const set = (cell: string, list: string) =>
+      verdict(
+        FORMATS.csv([
+          ['add', cell],
+          ['read', '', list],
+        ]),
+        { checker: 'set' },
+      );
     for (const cell of cells) {
       for (const list of [`[${cell}]`, `#{${cell}}`]) assert.equal(await set(cell, list), true, list);
       assert.equal(await set(cell, `[${cell}1]`), false, cell);

@@ -172,7 +172,8 @@ describe('a table without a final line end', () => {
     'client,op,start,end,value\n1,write,10,20,12\n1,read,30,40,12\n2,read,50,60,12',
     'client,op,start,end,value\n1,write,10,20,"[1,2]"\n1,read,30,40,"[1,2]"\n2,read,50,60,"[1,2]"',
     'client,op,value,start,end,status\n1,write,12,10,20,success\n1,read,12,30,40,success\n2,read,12,50,60,success',
-    'process,f,value,type\n1,write,12,invoke\n1,write,12,ok\n1,read,,invoke\n1,read,12,ok\n2,read,,invoke\n2,read,12,ok',
+    'process,f,value,type\n1,write,12,invoke\n1,write,12,ok\n1,read,,invoke\n1,read,12,ok\n' +
+      '2,read,,invoke\n2,read,12,ok',
     LAYOUTS.table([write(1, 12, 1, 2), read(1, 12, 3, 4), read(2, 12, 5, 6)]).trim(),
   ];
 
