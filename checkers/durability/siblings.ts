@@ -8,7 +8,7 @@
  *
  * A delete is a write without a value. No read shows whether it took effect, so each one that did not fail may have.
  */
-import type { Call } from '../../harness/history/operation.ts';
+import { caller, type Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { elementsIn, returnOf, type Elements } from '../common/elements.ts';
 import { isRead, type LossFound, type Read, type Value } from './values.ts';
@@ -26,16 +26,15 @@ function writesIn(calls: readonly Call[], values: Elements<Value>): readonly Wri
   const writes: Written[] = [];
   for (const call of calls) {
     const { invoke, completion } = call;
+    const client = caller(invoke);
     if (isRead(call)) {
-      seen.set(invoke.process, valuesOf(elementsIn(call)));
+      seen.set(client, valuesOf(elementsIn(call)));
     } else if (invoke.f !== 'read' && completion?.type !== 'fail') {
       const value = values.of(invoke.value);
       const told = completion?.type === 'ok' ? completion.value : null;
-      const replaces = Array.isArray(told)
-        ? valuesOf(told as readonly Json[])
-        : (seen.get(invoke.process) ?? []);
+      const replaces = Array.isArray(told) ? valuesOf(told as readonly Json[]) : (seen.get(client) ?? []);
       writes.push({ call, value, replaces });
-      seen.set(invoke.process, invoke.f === 'delete' ? [] : [value]);
+      seen.set(client, invoke.f === 'delete' ? [] : [value]);
     }
   }
   return writes;
@@ -47,15 +46,19 @@ export function lossesAmongSiblings(
   last: Read,
 ): readonly LossFound[] {
   const shown = new Set(elementsIn(last).map((sibling) => values.of(sibling)));
+  const writes = writesIn(calls, values);
+  const writers = Map.groupBy(writes, ({ value }) => value);
+  const deleted = writes.flatMap(({ call, replaces }) => (call.invoke.f === 'delete' ? replaces : []));
   /** Values that the read shows, or that were replaced by a write that took effect. */
-  const kept = new Set(shown);
+  const kept = new Set([...shown, ...deleted]);
+  // With a coarse clock, a write may stand before the one that it replaces.
+  for (const value of kept)
+    for (const { replaces } of writers.get(value) ?? []) for (const sibling of replaces) kept.add(sibling);
   const losses: LossFound[] = [];
-  // A client sees a value before it replaces it. So the replacing write begins later, and this loop visits it first.
-  for (const { call, value, replaces } of writesIn(calls, values).toReversed()) {
+  for (const { call, value, replaces } of writes) {
     const old = replaces.find((sibling) => shown.has(sibling));
     const isDue = returnOf(call) < last.invoke.index;
     if (call.invoke.f === 'delete' || kept.has(value)) {
-      for (const sibling of replaces) kept.add(sibling);
       if (isDue && old !== undefined) {
         losses.push({ kind: 'resurrected', value: old.value, write: call, read: last, hasSiblings: true });
       }
@@ -69,5 +72,5 @@ export function lossesAmongSiblings(
       });
     }
   }
-  return losses.toReversed();
+  return losses;
 }

@@ -112,6 +112,12 @@ class SerialSearch {
     });
   }
 
+  /** With a coarse clock, an earlier transaction of the same process may still be open. */
+  #mustWait(candidate: number, open: readonly number[]): boolean {
+    const { process } = this.#recorded.transactions;
+    return open.some((other) => other < candidate && process.at(other) === process.at(candidate));
+  }
+
   run(remainingMs: () => number): number | undefined {
     const { returned } = this.#recorded.transactions;
     const store = this.#store;
@@ -132,7 +138,7 @@ class SerialSearch {
         frames.pop();
         store.undo(last);
         this.#isPlaced[last] = 0;
-      } else if (store.run(candidate)) {
+      } else if (!this.#mustWait(candidate, open) && store.run(candidate)) {
         if (seen.has(store.hash)) {
           store.undo(candidate);
           continue;
@@ -152,9 +158,10 @@ class SerialSearch {
   }
 
   #makeFrame(open: number[], from: number): Frame {
-    const { invoked, returned, length } = this.#recorded.transactions;
+    const { transactions } = this.#recorded;
+    const { returned, length } = transactions;
     let next = from;
-    for (; next < length && (open.length === 0 || invoked.at(next) < returned.at(open[0])); next++) {
+    for (; next < length && (open.length === 0 || transactions.began(next) < returned.at(open[0])); next++) {
       const end = returned.at(next);
       if (end !== ABORTED && end !== NEVER)
         open.splice(open.findLastIndex((other) => returned.at(other) < end) + 1, 0, next);

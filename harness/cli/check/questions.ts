@@ -39,8 +39,9 @@ import { Outcomes } from './maelstrom-outcomes.ts';
 import { findRule } from './maelstrom-runs.ts';
 import { checkWithResponses } from './responses.ts';
 import { JEPSENS } from './readings.ts';
+import { withReadings } from './rereading.ts';
 import { nameHints, withNameHint } from './function-names.ts';
-import { modelOf, withSource, type CheckSource } from './source.ts';
+import { modelOf, type CheckSource } from './source.ts';
 import { isolationQuestion } from './isolation-question.ts';
 import { workloadQuestions } from './workload-questions.ts';
 
@@ -243,7 +244,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
     asked === undefined && [model, algorithm, witness].every((one) => one === undefined);
   const mayLackInvocations = mayBeTransactions || asked === 'isolation';
   const { isTimeless = false, needsClients = isTimeless } = QUESTIONS[asked ?? 'linearizable'];
-  return withSource(path, { ...options, mayLackInvocations, needsClients }, async (source) => {
+  return withReadings(path, { ...options, mayLackInvocations, needsClients }, async (source, reading) => {
     const isTransactional = mayBeTransactions && (await source.holdsTransactions());
     const name = isTransactional ? 'isolation' : (asked ?? 'linearizable');
     const question = QUESTIONS[name];
@@ -255,11 +256,11 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
       );
     }
     const check = (from: CheckSource): ReturnType<Question['check']> =>
-      question.check(observeEntries(from, listener.onEntry), options, listener).catch(withNameHint);
+      question.check(observeEntries(from, listener.onEntry), reading, listener).catch(withNameHint);
     // The check of isolation compares responses itself.
     const { notes = [], ...found } = await (name === 'isolation'
       ? check(source)
-      : checkWithResponses(source, options, check));
+      : checkWithResponses(source, reading, check));
     const answer = weighedAnswer(found, source.leftOut());
     const hints = 'summary' in answer ? nameHints(String(answer.summary)) : [];
     const all = [...notes, ...hints, ...source.notes(answer, question.isAboutTransactions)];
