@@ -14,10 +14,13 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 30 }}
     env:
-      BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+      # A pull request is checked out as a merge commit. Its base is the first parent; the event's can lag behind.
+      BASE: ${{ github.event_name == 'pull_request' && 'HEAD^1' || github.event.merge_group.base_sha }}
       PROFILE: ${{ github.event_name == 'schedule' && 'night' || '' }}
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 2
       - uses: actions/setup-node@v5
         with:
           node-version: 24
@@ -25,7 +28,7 @@ jobs:
       - name: Build the base image
         run: sudo env "PATH=$PATH" npx --no-install splitbrain doctor --fix
       - name: Fetch the base, to tell new failures from old ones
-        if: env.BASE != ''
+        if: github.event_name == 'merge_group'
         run: git fetch --no-tags --depth 1 origin "$BASE"
       - name: Run the suite
         run: npx --no-install splitbrain suite --base "$BASE" ${PROFILE:+--profile "$PROFILE"}

@@ -43,16 +43,19 @@ jobs:
         shard: [1, 2, 3, 4]
     env:
       SHARD: \${{ matrix.shard }}/\${{ strategy.job-total }}
-      BASE: \${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+      # A pull request is checked out as a merge commit. Its base is the first parent; the event's can lag behind.
+      BASE: \${{ github.event_name == 'pull_request' && 'HEAD^1' || github.event.merge_group.base_sha }}
       PROFILE: \${{ github.event_name == 'schedule' && 'night' || '' }}
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 2
       - uses: actions/setup-node@v5
         with:
           node-version: 24
       - run: ${INSTALL}
       - name: Fetch the base, to tell new failures from old ones
-        if: env.BASE != ''
+        if: github.event_name == 'merge_group'
         run: git fetch --no-tags --depth 1 origin "$BASE"
       # "Re-run all jobs" drops the artifacts of earlier attempts. The cache keeps their journals.
       - uses: actions/cache/restore@v5

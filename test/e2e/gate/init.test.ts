@@ -84,6 +84,17 @@ describe('splitbrain init', () => {
     });
   }
 
+  it("should take the first parent of a pull request's merge commit as the base, and fetch it", () => {
+    const top = repository();
+    init(top, 'github');
+    const { shard } = parse(read(top, '.github/workflows/splitbrain.yml')).jobs;
+    const { gate } = parse(read(ROOT, '.github/workflows/gate.yml')).jobs;
+    for (const { env, steps } of [shard, gate]) {
+      assert.match(env.BASE, /'pull_request' && 'HEAD\^1' \|\| github\.event\.merge_group\.base_sha/);
+      assert.equal(steps[0].with['fetch-depth'], 2);
+    }
+  });
+
   it('should not bring back the example for a project with its own configuration', () => {
     const top = repository({ 'splitbrain.config.ts': 'profiles: { night: {} }' });
     assert.match(init(top, 'github'), /^kept splitbrain\.config\.ts\nwrote \.github/);
