@@ -3,6 +3,7 @@ import { AssertionError } from 'node:assert';
 import { fileURLToPath } from 'node:url';
 import { requireNodeProgram } from '../run/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
+import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere, type Outcome } from '../explore/evaluate/evaluate.ts';
 import { testbedFor } from './testbed.ts';
@@ -23,7 +24,7 @@ export async function assertMended(file: string | URL): Promise<void> {
   const testbed = await testbedFor(earlier);
   requireNodeProgram(testbed.target, 'a test of a repro');
   const checker = earlier.failure?.kind ?? '';
-  const { outcome } = await repeatFailure(scenario, checker, evaluatorHere(testbed));
+  const { outcome } = await guardExit(() => repeatFailure(scenario, checker, evaluatorHere(testbed)));
   const why = whyNotMended(outcome, checker);
   if (why === undefined) return;
   const more = `To see more: npx splitbrain replay ${quoted(fromHere(path))}`;

@@ -11,10 +11,13 @@ import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { importUserModule } from '../base/entry-points.ts';
 import { LIMITS, within } from '../base/limits.ts';
 import { UsageError } from '../base/errors.ts';
+import { checkFields, listFields } from '../base/loading/unknown-fields.ts';
+import { guardExit, guardExitSync } from '../base/threads/exit-guard.ts';
 import { rate, timeLimit } from '../generator/index.ts';
 import { perfectOutcomes, simulate } from '../generator/simulate.ts';
 import { findWorkload, loadTargetNow, requireFamilies, requireNodeProgram } from '../run/load-target.ts';
 import type { Target } from '../run/target.ts';
+import { checkTargetFields } from '../run/target-fields.ts';
 import { generatorOf, operationsOf } from '../run/operations.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
@@ -52,6 +55,12 @@ export interface ClusterPropertyOptions {
   /** The store in which `repro.json` is written; default: `store`. */
   readonly out?: string;
 }
+
+// prettier-ignore
+const OPTIONS = listFields<ClusterPropertyOptions>()(
+  'variant', 'workload', 'nodes', 'concurrency', 'rate', 'faults', 'timeLimit', 'operationTimeout', 'shrinkBudget',
+  'out',
+);
 
 interface Found {
   readonly failure: Failure;
@@ -99,8 +108,10 @@ class ClusterRuns {
   #first: (FirstFailure & { readonly time: number; readonly directory: string }) | undefined;
 
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
+    checkFields(options, OPTIONS, 'clusterProperty');
     this.#module = moduleOf(target);
     this.#target = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
+    if (this.#module === undefined) checkTargetFields(this.#target, `clusterProperty: ${this.#target.name}`);
     requireNodeProgram(this.#target, 'clusterProperty');
     // Claims may also name families that this property does not use.
     requireFamilies(this.#target, [...stockFaults, ...(options.faults ?? [])]);
@@ -116,7 +127,7 @@ class ClusterRuns {
     const draw = (seed: number): Scenario => {
       // A property may be asserted again, and then every kind of failure counts.
       this.#first = undefined;
-      return this.#draw(seed);
+      return guardExitSync(() => this.#draw(seed));
     };
     const scenarios = new ScenarioArbitrary(draw, rulesOf(testbed), goesOn);
     return fc.asyncProperty(
@@ -139,7 +150,8 @@ class ClusterRuns {
   async #outcomeOf(scenario: Scenario): Promise<Outcome> {
     this.#testbed ??= await this.#loadTestbed();
     const digest = digestOf(scenario);
-    const outcome = this.#outcomes.get(digest) ?? (await evaluatorHere(this.#testbed).evaluate(scenario));
+    const evaluator = evaluatorHere(this.#testbed);
+    const outcome = this.#outcomes.get(digest) ?? (await guardExit(() => evaluator.evaluate(scenario)));
     this.#outcomes.set(digest, outcome);
     return outcome;
   }

@@ -3,12 +3,15 @@
  * it is, `import … from 'splitbrain'` loads the splitbrain that runs it, from its sources or as published. So user
  * code and engine share every class, and `instanceof` works. The same table of names is `exports` in package.json.
  */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import module, { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { UsageError, didYouMean } from './errors.ts';
+import { recordLoadedFile } from './loading/loaded-files.ts';
 import { thrownWords } from './mistake.ts';
 import { moduleBeside } from './module-url.ts';
+import { guardExit, guardExitSync } from './threads/exit-guard.ts';
 
 // The command's launcher finds a newer Node. A program that imports splitbrain skips the launcher, so check here too.
 if (!('registerHooks' in module))
@@ -47,7 +50,9 @@ export function leadNamesHere(): void {
       return resolved(specifier, context.parentURL, () => {
         // Without this error, Node.js would report that the package splitbrain does not exist.
         if (/^splitbrain\/(?!package\.json$)/.test(specifier)) throw new Error(unknownPart(specifier));
-        return next(specifier, context);
+        const found = next(specifier, context);
+        if (found.url.startsWith('file:')) recordLoadedFile(fileURLToPath(found.url));
+        return found;
       });
     },
     load(url, context, next) {
@@ -87,17 +92,20 @@ function lineOf(specifier: string, importer: string): number {
 
 /**
  * Imports a user's module, with `splitbrain` and `splitbrain/…` redirected to this installation. Rejects like
- * `import`.
+ * `import`, and also if the module calls `process.exit()` or never finishes loading.
  */
 export async function importUserModule(url: string): Promise<Readonly<Record<string, unknown>>> {
   leadNamesHere();
-  return (await import(url)) as Readonly<Record<string, unknown>>;
+  // An import cannot be aborted, and has nothing to clean up.
+  const loaded = guardExit<unknown>((refused) => Promise.race([once(refused, 'abort'), import(url)]));
+  return (await loaded) as Readonly<Record<string, unknown>>;
 }
 
 /** Loads a user's module synchronously, which works if it has no top-level await. Throws like `require`. */
 export function requireUserModule(url: string): Readonly<Record<string, unknown>> {
   leadNamesHere();
-  return createRequire(import.meta.url)(fileURLToPath(url)) as Readonly<Record<string, unknown>>;
+  const require = createRequire(import.meta.url);
+  return guardExitSync(() => require(fileURLToPath(url)) as Readonly<Record<string, unknown>>);
 }
 
 /** Explains why a module could not be loaded, with file and line. */

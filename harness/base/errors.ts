@@ -28,19 +28,23 @@ export function messageOf(error: unknown): string {
   }
 }
 
-/**
- * Returns ` (did you mean raft?)` if a known name is similar to the typed one, and an empty text otherwise. Ignores
- * case, `-` and `_`, and allows one typing error for every three letters: a letter that is missing, wrong, added or
- * swapped.
- */
+/** Returns ` (did you mean raft?)` if a known name is similar to the typed one, and an empty text otherwise. */
 export function didYouMean(typed: string, known: readonly string[]): string {
+  const meant = findSimilarName(typed, known);
+  return meant === undefined ? '' : ` (did you mean ${meant}?)`;
+}
+
+/**
+ * Ignores case, `-` and `_`, and allows one typing error for every three letters: a letter that is missing, wrong,
+ * added or swapped.
+ */
+export function findSimilarName(typed: string, known: readonly string[]): string | undefined {
   const plain = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, '');
   const distances = known.map((name) => editDistance(plain(typed), plain(name)));
   const least = Math.min(...distances);
   const nearest = known[distances.indexOf(least)];
   const { length } = plain(typed);
-  if (least >= length || least > Math.max(1, Math.floor(length / 3))) return '';
-  return ` (did you mean ${nearest}?)`;
+  return least >= length || least > Math.max(1, Math.floor(length / 3)) ? undefined : nearest;
 }
 
 /**

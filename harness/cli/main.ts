@@ -1,6 +1,7 @@
 /** The command line. Mounts all commands, and turns their errors into messages and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
+import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
 
@@ -77,9 +78,10 @@ function throwOnMistakes(command: Command, path: string): void {
 export async function main(argv: readonly string[]): Promise<void> {
   endWell();
   try {
-    await (await program(argv[2])).parseAsync(argv);
+    await guardCommand(async () => (await program(argv[2])).parseAsync(argv));
+    setFinalExitCode(Number(process.exitCode ?? EXIT.valid));
   } catch (error) {
-    process.exitCode = report(error);
+    setFinalExitCode(report(error));
   }
   // An abandoned request to an engine that does not answer would keep the process alive until its timeout.
   setTimeout(() => process.stdout.write('', () => process.exit()), ABANDONED_MS).unref();
@@ -91,7 +93,7 @@ export async function main(argv: readonly string[]): Promise<void> {
  * stands.
  */
 function endWell(): void {
-  process.on('uncaughtException', (error) => process.exit(report(error)));
+  process.on('uncaughtException', (error) => exitNow(report(error)));
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error;

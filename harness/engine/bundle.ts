@@ -12,6 +12,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildFailure, BuildOptions, Message, OnResolveResult, Plugin } from 'esbuild';
 import { ENTRY_POINTS, unknownPart } from '../base/entry-points.ts';
 import { messageOf, UsageError } from '../base/errors.ts';
+import { recordLoadedFile } from '../base/loading/loaded-files.ts';
 import { moduleBeside } from '../base/module-url.ts';
 
 /** Root of this installation. Everything under it except its node_modules belongs to splitbrain. */
@@ -66,6 +67,7 @@ async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints'>): Promi
     absWorkingDir: ROOT,
     bundle: true,
     write: false,
+    metafile: true,
     platform: 'node',
     format: 'esm',
     target: 'node22',
@@ -79,6 +81,7 @@ async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints'>): Promi
     banner: { js: BANNER },
     plugins: [thisInstallation],
   });
+  for (const input of Object.keys(result.metafile.inputs)) recordLoadedFile(resolve(ROOT, input));
   return result.outputFiles.map(({ text }) => text).join('');
 }
 

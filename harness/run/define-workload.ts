@@ -57,5 +57,6 @@ export function defineWorkload<
 /** Undefined unless `defineWorkload` has made both the generator and the checkers of the workload. */
 export function signaturesOf(workload: Workload): Signatures | undefined {
   const declared = declarations.get(workload.checkers);
-  return declared?.generator === workload.generator ? declared.signatures : undefined;
+  if (declared === undefined) return undefined;
+  return declared.generator === workload.generator ? declared.signatures : undefined;
 }

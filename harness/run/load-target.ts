@@ -16,6 +16,7 @@ import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
 import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
 import { optionRangesShape } from './search-options.ts';
+import { checkTargetFields } from './target-fields.ts';
 import type { Target, Variant, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
@@ -70,6 +71,9 @@ function unloadable(url: string, error: unknown): UsageError {
 
 function targetIn(module: Readonly<Record<string, unknown>>, url: string): Target {
   const target = module['default'];
+  // This comes first, because a misspelt name explains why a field is missing.
+  if (typeof target === 'object' && target !== null && 'name' in target)
+    checkTargetFields(target as Partial<Target>, fileURLToPath(url));
   requireTarget(target, url);
   return target;
 }

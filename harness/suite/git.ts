@@ -76,3 +76,17 @@ export function changedSince({ root, commit }: Base, names: readonly string[]): 
     throw new HarnessError(`git cannot compare the files with ${commit.slice(0, 10)}`);
   return changed.split('\n').filter((line) => line !== '');
 }
+
+/** The absolute paths of the working tree's files of this name, in any directory, unless git ignores them. */
+export function findFiles({ root }: Base, name: string): string[] {
+  const found = git(root, [
+    'ls-files',
+    '-z',
+    '--cached',
+    '--others',
+    '--exclude-standard',
+    `:(glob)**/${name}`,
+  ]);
+  if (found === undefined) throw new HarnessError(`git cannot list the files of ${root}`);
+  return found.split('\0').flatMap((path) => (path === '' ? [] : join(root, path)));
+}

@@ -26,9 +26,13 @@ export function memoryLimit(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 
-/** Bytes that this process can still take. `process.availableMemory` would count a container's cached files as used. */
-export function memoryLeft(): number {
+/**
+ * Bytes that this process can still take. `process.availableMemory` would count a container's cached files as used.
+ *
+ * @param othersBytes what other processes of the container are known to use
+ */
+export function memoryLeft(othersBytes = 0): number {
   // Other systems than Linux do not count their caches as free.
   const free = process.platform === 'linux' ? freemem() : Infinity;
-  return Math.min(free, memoryLimit() - process.memoryUsage.rss());
+  return Math.min(free, memoryLimit() - othersBytes - process.memoryUsage.rss());
 }

@@ -19,5 +19,9 @@ process.on('message', (message) => {
   if (thread === undefined) thread = start(message as HostStart);
   else thread.post(message);
 });
+// Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
+process.on('SIGINT', () => undefined);
+// The parent may have died while this module was loading.
+if (!process.connected) process.exit();
 // `process.exit` would wait for a thread that is blocked on its input.
 process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));

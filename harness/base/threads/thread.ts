@@ -9,6 +9,7 @@
 import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import { messageOf } from '../errors.ts';
+import { onUserExit } from './exit-guard.ts';
 import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, tellsOfMemory } from './memory.ts';
 import { moduleBeside } from '../module-url.ts';
 
@@ -21,6 +22,8 @@ export interface ThreadOptions<Answer> {
   readonly youngMib?: number;
   /** Leaves `heapMib` to V8, and does not end the thread when the machine's memory runs short. */
   readonly isUnwatched?: boolean;
+  /** The memory of the process that has started this one. Both count towards a container's limit. */
+  readonly parentBytes?: number;
   /** Whether the thread reads the standard input of the process. */
   readonly stdin?: boolean;
   readonly onMessage: (message: Answer) => void;
@@ -38,10 +41,22 @@ export interface Thread<Question> {
   unref(): void;
 }
 
+/** The only field of a thread's last message, if a user's code ends it. */
+const EXITED = 'splitbrainExited';
+
 /** Starts a thread that runs this module, given by its URL. */
 export function startThread<Question, Answer>(
   module: string,
-  { data, heapMib, youngMib, isUnwatched = false, stdin = false, onMessage, onEnded }: ThreadOptions<Answer>,
+  {
+    data,
+    heapMib,
+    youngMib,
+    isUnwatched = false,
+    parentBytes,
+    stdin = false,
+    onMessage,
+    onEnded,
+  }: ThreadOptions<Answer>,
 ): Thread<Question> {
   // Most checks start no thread, and need not load this module.
   const { Worker } = process.getBuiltinModule('node:worker_threads');
@@ -60,13 +75,14 @@ export function startThread<Question, Answer>(
   };
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
   if (!isUnwatched) {
-    watchMemory(worker, () => {
+    watchMemory(worker, parentBytes, () => {
       void worker.terminate();
       ended(OUT_OF_MEMORY);
     });
   }
   worker.on('message', (message: Answer) => {
-    if (!over) onMessage(message);
+    if (typeof message === 'object' && message !== null && EXITED in message) ended(String(message[EXITED]));
+    else if (!over) onMessage(message);
   });
   worker.on('error', (error) =>
     ended(!isUnwatched && tellsOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
@@ -88,12 +104,12 @@ const HEAP_SHARE = 0.75;
 /** Memory that stays free for what a thread takes between two looks: a share of all, up to a size. */
 const RESERVE = { share: 0.15, bytes: 512 * MIB };
 
-function watchMemory(worker: Worker, onShort: () => void): void {
+function watchMemory(worker: Worker, parentBytes: number | undefined, onShort: () => void): void {
   const reserve = Math.min(RESERVE.share * memoryLimit(), RESERVE.bytes);
   const before = process.memoryUsage.rss();
   const timer = setInterval(() => {
     // A thread that has taken little is not to blame for a full machine.
-    if (memoryLeft() < Math.min(reserve, process.memoryUsage.rss() - before)) onShort();
+    if (memoryLeft(parentBytes) < Math.min(reserve, process.memoryUsage.rss() - before)) onShort();
     worker.getHeapStatistics().then(
       (heap) => {
         if (heap.used_heap_size > HEAP_SHARE * heap.heap_size_limit) onShort();
@@ -123,10 +139,13 @@ export function startThreadApart<Question extends object, Answer>(
   descriptor = 0,
 ): Pick<Thread<Question>, 'post' | 'end'> {
   const { fork } = process.getBuiltinModule('node:child_process');
+  process.getBuiltinModule('node:module').flushCompileCache();
   const files = Array.from({ length: descriptor + 1 }, (_, at) => (at === descriptor ? at : 'ignore'));
   const host = fork(fileURLToPath(moduleBeside(import.meta.url, './thread-host')), {
     stdio: [0, 1, 'pipe', ...files.slice(3), 'ipc'],
     serialization: 'advanced',
+    // The debugger's port is taken.
+    execArgv: process.execArgv.filter((flag) => !flag.startsWith('--inspect')),
   });
   const closed = new Promise((resolve) => host.on('close', resolve));
   let [over, lastWords] = [false, ''];
@@ -148,7 +167,7 @@ export function startThreadApart<Question extends object, Answer>(
   });
   // The event `close` reports a process that takes no messages.
   const post = (message: Question | HostStart): void => void host.send(message, () => undefined);
-  post({ module, ...options });
+  post({ module, ...options, parentBytes: process.memoryUsage.rss() });
   return {
     post,
     async end() {
@@ -172,6 +191,7 @@ export function insideThread<Data, Question = never, Answer = never>(): InsideTh
   const threads = process.getBuiltinModule('node:worker_threads');
   const port = threads.parentPort;
   if (port === null) throw new Error('this module runs only in a thread that startThread started');
+  onUserExit((why) => port.postMessage({ [EXITED]: why }));
   return {
     data: threads.workerData as Data,
     post: (message, moved) => port.postMessage(message, moved),

@@ -9,6 +9,7 @@ import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
 import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT } from '../../base/errors.ts';
+import { exitNow } from '../../base/threads/exit-guard.ts';
 import { printableLines } from '../../base/words.ts';
 import { MORE_TIME, tellsOfTime } from '../../history/time-up.ts';
 import { knownWidth } from '../../base/shell.ts';
@@ -181,7 +182,7 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   const all: FileVerdict[] = [];
   const adjectives = new Set<string>();
   // A reader such as `head` may close the output early. The command must then not exit with success.
-  process.stdout.once('error', () => process.exit(EXIT.harness));
+  process.stdout.once('error', () => exitNow(EXIT.harness));
   const progress = new CheckProgress(jobs.length, timeoutMs);
   let late = 0;
   const onOutcome = (outcome: CheckOutcome): void => {

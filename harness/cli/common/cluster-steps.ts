@@ -4,6 +4,7 @@
  */
 import type { Runtime } from '../../cluster/cluster.ts';
 import { EXIT, HarnessError } from '../../base/errors.ts';
+import { exitNow, exitRefused } from '../../base/threads/exit-guard.ts';
 import { formatDuration } from '../../base/time.ts';
 import { runtimes } from './registry.ts';
 import type { TerminalObserver } from './terminal.ts';
@@ -36,18 +37,20 @@ const SAME_INTERRUPT_MS = 500;
 
 /**
  * Does the work with a signal that aborts at the first SIGINT or SIGTERM, so that a run shuts down cleanly. A second
- * one ends the process at once. `consequence` tells the user what the first one does.
+ * one ends the process at once. `consequence` tells the user what the first one does. The signal also aborts if a
+ * user's code calls `process.exit()`.
  */
 export async function interruptibly<T>(
   say: (line: string) => void,
   work: (signal: AbortSignal) => Promise<T>,
   consequence = 'stopping the cluster (once more to stop at once; the next start cleans up)',
 ): Promise<T> {
+  exitRefused.throwIfAborted();
   const controller = new AbortController();
   let endsAtOnce = false;
   const interrupt = (): void => {
     if (controller.signal.aborted) {
-      if (endsAtOnce) process.exit(EXIT.harness);
+      if (endsAtOnce) exitNow(EXIT.harness);
       return;
     }
     // A busy process may receive the copy of a signal long after it was sent. `setImmediate` lets Node deliver the
@@ -58,7 +61,7 @@ export async function interruptibly<T>(
   };
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
   try {
-    return await work(controller.signal);
+    return await work(AbortSignal.any([controller.signal, exitRefused]));
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   }

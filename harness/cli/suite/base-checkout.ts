@@ -1,16 +1,21 @@
 /**
  * A checkout of the base commit in which runs can be made. The base must not run any code of the change, or a new bug
- * would show there too and look like an old one. So the base uses the project's `node_modules` only if the change has
- * left the dependencies alone, and if none of them is a link into the project. Otherwise `baseSetup` must install its
- * own.
+ * would show there too and look like an old one. So the base borrows the project's installed packages only if the
+ * change has left the dependencies alone, and links to workspaces lead to the base's own. Otherwise `baseSetup` must
+ * install them.
+ *
+ * Too many ways lead back into the working tree to close them all: an absolute path, NODE_PATH, an installed package
+ * that imports a workspace. So each run lists the files that it loads, and does not count if one belongs to the change.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, realpathSync, symlinkSync } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import { join, relative, sep } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
+import { LOADED_FILES } from '../../base/loading/loaded-files.ts';
 import { entriesOf } from '../../store/list.ts';
-import { type Base, changedSince, checkOut } from '../../suite/git.ts';
+import { type Base, changedSince, checkOut, findFiles } from '../../suite/git.ts';
+import { type Launched, type Launching, launch } from './launch.ts';
 
 export interface BaseSettings extends Base {
   /** The directory of the configuration, in which `setup` runs. */
@@ -21,8 +26,13 @@ export interface BaseSettings extends Base {
 /** Maps a path to the base's checkout. Undefined if the base lacks the file, or if it lies outside the repository. */
 export type InBase = (path: string) => string | undefined;
 
-const LOCK_FILES = ['package-lock.json', 'npm-shrinkwrap.json', 'pnpm-lock.yaml', 'yarn.lock', 'bun.lock'];
-const REMEDY = "give the configuration a baseSetup, such as 'npm ci'";
+const LOCK_FILES = ['package-lock.json', 'npm-shrinkwrap.json', 'pnpm-lock.yaml', 'yarn.lock', 'bun.lock*'];
+/** patch-package changes installed packages, and leaves the lock file as it is. */
+const PATCHES = 'patches/**/*.patch';
+const MODULES = 'node_modules';
+/** The directory and the name of the innermost installed package in a path. */
+const INSTALLED = /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)/;
+const REMEDY = "give the configuration a baseSetup, such as 'npm ci && npm run build'";
 const OUTPUT_MAX = 300;
 
 /** Rejects with a HarnessError that says why there is no usable copy. */
@@ -32,36 +42,90 @@ export async function prepareBase(base: BaseSettings, scratch: string, signal: A
     const within = existsSync(path) ? relative(base.root, realpathSync(path)) : '..';
     return within.split(sep)[0] !== '..' && existsSync(join(copy, within)) ? join(copy, within) : undefined;
   };
-  if (base.setup === undefined) lendModules(base, inBase);
+  if (base.setup === undefined) lendModules(base, copy);
   else await setUp(base.setup, inBase(base.home) ?? copy, signal);
   return inBase;
 }
 
-function lendModules(base: BaseSettings, inBase: InBase): void {
-  const changed = changedSince(base, LOCK_FILES).at(0);
+function lendModules(base: BaseSettings, copy: string): void {
+  const changed = changedSince(base, [...LOCK_FILES, PATCHES]).at(0);
   if (changed !== undefined) throw new HarnessError(`${changed} has changed; ${REMEDY}`);
-  for (let directory = resolve(base.home); ; directory = dirname(directory)) {
-    const [modules, there] = [join(directory, 'node_modules'), inBase(directory)];
-    if (there !== undefined && existsSync(modules) && inBase(modules) === undefined) {
-      const linked = packagesIn(modules).find((path) => isOwnCode(path, base, inBase));
-      if (linked !== undefined) throw new HarnessError(`${linked} is a link into the project; ${REMEDY}`);
-      symlinkSync(modules, join(there, 'node_modules'));
+  const visit = (directory: string): void => {
+    for (const entry of entriesOf(join(copy, directory)))
+      if (entry.isDirectory() && entry.name !== MODULES) visit(join(directory, entry.name));
+    linkPackages(join(directory, MODULES), base.root, copy);
+  };
+  visit('.');
+}
+
+/** Gives the copy a link for each package in this directory of the working tree, unless the directory is committed. */
+function linkPackages(directory: string, root: string, copy: string): void {
+  if (!existsSync(join(root, directory)) || existsSync(join(copy, directory))) return;
+  mkdirSync(join(copy, directory));
+  for (const { name } of entriesOf(join(root, directory))) {
+    const path = join(directory, name);
+    if (name.startsWith('@')) linkPackages(path, root, copy);
+    else if (existsSync(join(root, path))) {
+      const real = realpathSync(join(root, path));
+      const isWorkspace = isInside(root, real) && !INSTALLED.test(relative(root, real));
+      symlinkSync(isWorkspace ? join(copy, relative(root, real)) : real, join(copy, path));
     }
-    if (directory === dirname(directory) || realpathSync(directory) === base.root) return;
   }
 }
 
-function packagesIn(modules: string): string[] {
-  const names = entriesOf(modules).map(({ name }) => name);
-  return names.flatMap((name) =>
-    name.startsWith('@') ? packagesIn(join(modules, name)) : join(modules, name),
-  );
+function isInside(directory: string, path: string): boolean {
+  return relative(directory, path).split(sep)[0] !== '..';
 }
 
-/** A linked workspace counts as code of the change only if one of its files has changed. */
-function isOwnCode(path: string, base: BaseSettings, inBase: InBase): boolean {
-  if (inBase(path) === undefined) return false;
-  return changedSince(base, [join(relative(base.root, realpathSync(path)), '**')]).length > 0;
+/** Like `launch`, but rejects with a HarnessError if the run has loaded code that may belong to the change. */
+export async function launchOnBase(
+  words: readonly string[],
+  launching: Launching,
+  { base, scratch }: { readonly base: BaseSettings; readonly scratch: string },
+): Promise<Launched> {
+  const list = join(mkdtempSync(join(scratch, 'loaded-')), 'files');
+  const launched = await launch(words, { ...launching, env: { [LOADED_FILES]: list } });
+  const loaded = [...new Set(existsSync(list) ? readFileSync(list, 'utf8').trimEnd().split('\n') : [])];
+  const borrowed = loaded.filter((path) => isInside(base.root, path) && !isInside(scratch, path));
+  const own = findProjectCode(
+    borrowed.map((path) => relative(base.root, path)),
+    base,
+  );
+  if (own !== undefined) {
+    const remedy = base.setup === undefined ? REMEDY : 'let baseSetup install or build it';
+    throw new HarnessError(`the base loads ${own} from the working tree; use relative paths, or ${remedy}`);
+  }
+  const lacksBuild = base.setup === undefined && /Cannot find|Could not resolve/.test(launched.error);
+  return lacksBuild ? { ...launched, error: `${launched.error}; ${REMEDY}` } : launched;
+}
+
+/**
+ * The first of these files of the working tree that is not from a third party. `node_modules` can hold the project's
+ * code too: copies of its packages (`file:`, pnpm's `injected`), and generated code such as `.prisma`.
+ */
+function findProjectCode(paths: readonly string[], base: Base): string | undefined {
+  const manifests = findFiles(base, 'package.json').filter(
+    (file) => !INSTALLED.test(relative(base.root, file)),
+  );
+  const own = new Set(manifests.map(readPackageId));
+  return paths.find((path) => {
+    const installed = INSTALLED.exec(path);
+    if (installed === null || installed[1].startsWith('.')) return true;
+    const id = readPackageId(join(base.root, installed[0], 'package.json'));
+    return id !== undefined && own.has(id);
+  });
+}
+
+/** `name@version`. Undefined for a manifest that cannot be read, such as one in an archive of Yarn. */
+function readPackageId(manifest: string): string | undefined {
+  try {
+    const { name = '', version = '' } = JSON.parse(readFileSync(manifest, 'utf8').trim()) as Partial<
+      Record<string, string>
+    >;
+    return `${name}@${version}`;
+  } catch {
+    return undefined;
+  }
 }
 
 async function setUp(command: string, cwd: string, signal: AbortSignal): Promise<void> {

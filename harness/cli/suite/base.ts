@@ -16,9 +16,9 @@ import { type FailedRuns, groupFailures } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalWriter, RunLine } from '../../suite/journal.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
-import { type BaseSettings, type InBase, prepareBase } from './base-checkout.ts';
+import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';
 import type { PlannedEntry } from './entry.ts';
-import { LAUNCHER, launch } from './launch.ts';
+import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */
@@ -108,7 +108,7 @@ async function tryRun(
   const seen: string[] = [];
   for (const words of commandsOf(entry, run, trying)) {
     signal.throwIfAborted();
-    const { run: made, code, error } = await launch(words, { ...there, cwd });
+    const { run: made, code, error } = await launchOnBase(words, { ...there, cwd }, trying);
     if (made === undefined && code !== EXIT.invalid) throw new HarnessError(error);
     seen.push(...(made === undefined ? [RUN_AWAY] : (symptomsOf(made.results)?.kinds ?? [])));
     if (seen.includes(failure)) break;

@@ -38,15 +38,16 @@ export interface Launching {
   readonly signal: AbortSignal;
   readonly cwd?: string;
   readonly launcher?: string;
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 /** Never rejects. */
 export async function launch(words: readonly string[], launching: Launching): Promise<Launched> {
-  const { store, signal, cwd, launcher = LAUNCHER } = launching;
+  const { store, signal, cwd, env, launcher = LAUNCHER } = launching;
   const child = spawn(process.execPath, [launcher, ...words, '--json', `--out=${store}`], {
     cwd,
     // A suite shrinks within a budget of its own. The launcher of a base may be too old for the option.
-    env: { ...process.env, SPLITBRAIN_NO_SHRINK: '1' },
+    env: { ...process.env, ...env, SPLITBRAIN_NO_SHRINK: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const interrupt = (): void => void child.kill('SIGINT');
@@ -62,7 +63,8 @@ export async function launch(words: readonly string[], launching: Launching): Pr
     const ended = `the process of the run ended with ${killedBy ?? `exit code ${String(code)}`}`;
     const error =
       said < 0 ? `${ended} ${errors}`.trim() : errors.slice(said).replace('splitbrain: ', '').trim();
-    if (at < 0) return { code, error };
+    // A run that a user's `process.exit()` has cut short is printed too, but only the error explains it.
+    if (at < 0 || code === EXIT.usage) return { code, error };
     return { code, error, run: JSON.parse(output.slice(at).split('\n')[0]) as NonNullable<Launched['run']> };
   } catch (error) {
     return { code: EXIT.harness, error: `the process of the run gave no result: ${String(error)}` };

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, within } from '../../base/limits.ts';
+import { guardExit } from '../../base/threads/exit-guard.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { joinAttempts } from '../../suite/attempts.ts';
 import { type Place, requireConfig } from '../../suite/config-shape.ts';
@@ -67,8 +68,19 @@ export function verificationOf(reference: string | URL, options: VerifyOptions):
 }
 
 /** Runs the entries of the verification, or only some of them. */
-export async function assertGreen(
-  { source, store, check, signal = new AbortController().signal }: Verification,
+export function assertGreen(
+  verification: Verification,
+  simulators: Simulators,
+  only?: Selection['only'],
+): Promise<Gate> {
+  return guardExit((refused) => {
+    const signal = AbortSignal.any([refused, verification.signal ?? refused]);
+    return runAndJudge({ ...verification, signal }, simulators, only);
+  });
+}
+
+async function runAndJudge(
+  { source, store, check, signal }: Verification & { readonly signal: AbortSignal },
   simulators: Simulators,
   only?: Selection['only'],
 ): Promise<Gate> {

@@ -199,8 +199,8 @@ function whyUnknown({ checks, claims, problems, doubts }: Judgement): string | u
   return problem === undefined ? undecided.summary : `${problem.title}: ${undecided.summary}`;
 }
 
-/** Evaluates in this thread, one scenario at a time. */
-export function evaluatorHere(testbed: Testbed): Evaluator {
+/** Evaluates in this thread, one scenario at a time. `onChecking` is called between a run and its checks. */
+export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evaluator {
   return {
     width: 1,
     async evaluate(scenario, extras = {}) {
@@ -210,6 +210,7 @@ export function evaluatorHere(testbed: Testbed): Evaluator {
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
       const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future }));
+      onChecking?.();
       const judgement = await judge(run, testbed, extras.checkMs ?? CHECK_MS);
       const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
       return sent === undefined ? outcome : { ...outcome, messageTypes: [...sent.types] };

@@ -5,6 +5,7 @@
 import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
+import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
@@ -12,7 +13,8 @@ import type { Answer, Question } from './pool.ts';
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
 process.on('SIGINT', () => undefined);
-process.on('disconnect', () => process.exit());
+process.on('disconnect', () => exitNow(0));
+onUserExit((why) => send({ kind: 'exited', why }));
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there. Messages wait until they have a listener.
 const { evaluatorHere } = await import('./evaluate.ts');
@@ -50,7 +52,7 @@ async function answerTo(question: Question): Promise<Answer> {
 }
 
 async function evaluatorFor(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
-  if (written === undefined) return evaluatorHere(loaded);
+  if (written === undefined) return evaluatorHere(loaded, () => send({ kind: 'checking' }));
   const { evaluatorOn } = await import('./real-evaluator.ts');
   return evaluatorOn(loaded, { ...written, reporters: [] });
 }

@@ -1,17 +1,19 @@
 /**
  * An evaluator that works in other processes, one per core. A scenario that kills its process, hangs or uses up all
- * memory is recorded as a failure of that scenario; the process is replaced, and the search goes on.
+ * memory is recorded as a failure of that scenario; the process is replaced, and the search goes on. A checker that
+ * runs out of memory and a call of `process.exit()` say nothing about the system, so they are not such failures.
  *
  * Processes rather than threads: a simulation needs the event loop of a main thread, a heap that overflows takes all
  * threads with it, and only a process can be ended whatever it does.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { availableParallelism, totalmem } from 'node:os';
+import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { processorMsOf } from '../../engine/process-table.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
+import { MIB, OUT_OF_MEMORY, memoryLimit, tellsOfMemory } from '../../base/threads/memory.ts';
 import { timerMs, formatDuration } from '../../base/time.ts';
 import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
 import type { TestbedModules } from '../testbed.ts';
@@ -27,7 +29,7 @@ export function isFatal(kind: string): boolean {
 }
 
 export interface PoolOptions {
-  /** Number of processes; default: one per core. */
+  /** Number of processes; default: one per core. Fewer start if the memory is too small for them. */
   readonly jobs?: number;
   /** Processes that start at once; default: all. The others start when there is work for them. */
   readonly warm?: number;
@@ -45,9 +47,12 @@ const LOAD_MS = 60_000;
 /** A process that uses `usedMs` of processor time within `withinMs` is still computing, rather than blocked. */
 const BUSY = { usedMs: 20, withinMs: 2000 } as const;
 const HEAP_MIB = 2048;
+const HEAP_MIB_MIN = 128;
+/** What a process needs besides its heap: Node.js itself, compiled code and new objects. */
+const OVERHEAD_MIB = 160;
 /** A later Node.js may have dropped one of `v8Flags`, and would then refuse to start. */
 const NEWEST_TUNED_NODE = 24;
-/** Share of the machine's memory for all processes together. */
+/** Share of the machine's or container's memory for all processes together. */
 const MEMORY_SHARE = 0.75;
 /** Time that a process gets to exit after its channel was closed. */
 const LEAVE_MS = 500;
@@ -70,6 +75,10 @@ export type Answer =
   /** Also sent when something could not be loaded: the first scenario then gets the error. */
   | { readonly kind: 'loaded' }
   | { readonly kind: 'outcome'; readonly outcome: Outcome }
+  /** The run is over, and its checks begin. */
+  | { readonly kind: 'checking' }
+  /** A user's code is ending the process. */
+  | { readonly kind: 'exited'; readonly why: string }
   /** A node never yields, and the process is about to end. */
   | { readonly kind: 'run-away'; readonly summary: string }
   /** The scenario cannot be run, or the harness failed. The process goes on. */
@@ -78,6 +87,14 @@ export type Answer =
 /** Starts the processes. They load target, faults and checkers from these modules. */
 export function poolEvaluator(modules: TestbedModules, options: PoolOptions = {}): Evaluator {
   return new Pool(modules, options);
+}
+
+/** As many of the processes as fit into the memory, and the heap of each. */
+function fitIntoMemory(jobs: number): { readonly width: number; readonly heapMib: number } {
+  const totalMib = (MEMORY_SHARE * memoryLimit()) / MIB;
+  const width = Math.min(jobs, Math.max(1, Math.floor(totalMib / (HEAP_MIB_MIN + OVERHEAD_MIB))));
+  const heapMib = Math.max(HEAP_MIB_MIN, Math.floor(totalMib / width) - OVERHEAD_MIB);
+  return { width, heapMib: Math.min(HEAP_MIB, heapMib) };
 }
 
 interface Task {
@@ -110,12 +127,13 @@ class Pool implements Evaluator {
       coverage = false,
     }: PoolOptions,
   ) {
-    this.width = jobs;
+    const fitting = fitIntoMemory(jobs);
+    this.width = fitting.width;
     this.#modules = modules;
     this.#stallMs = stallMs;
     this.#coverage = coverage;
-    this.#heapMib = heapMib ?? Math.min(HEAP_MIB, Math.floor((totalmem() * MEMORY_SHARE) / jobs / 2 ** 20));
-    for (let index = 0; index < warm; index++) this.#start();
+    this.#heapMib = heapMib ?? fitting.heapMib;
+    for (let index = 0; index < Math.min(warm, this.width); index++) this.#start();
   }
 
   evaluate(scenario: Scenario, extras: Extras = {}): Promise<Outcome> {
@@ -161,15 +179,15 @@ class Pool implements Evaluator {
     }
   }
 
-  /** Handles a process that has ended without answering this task. */
-  #lost(member: Member, task: Task | undefined, failure: Failure): void {
+  /** Handles a process that has ended without answering this task. There is no failure if a checker is to blame. */
+  #lost(member: Member, task: Task | undefined, failure: Failure | undefined): void {
     this.#members.delete(member);
     if (this.#closed) {
       task?.reject(closedError());
       return;
     }
     // The process may have died for another reason: a crash counts when it happens twice.
-    if (task !== undefined && failure.kind === CRASH && !task.again)
+    if (task !== undefined && failure?.kind !== RUN_AWAY && !task.again)
       this.#waiting.unshift({ ...task, again: true });
     else task?.resolve(lostOutcome(task.scenario, failure));
     this.#feed();
@@ -178,7 +196,7 @@ class Pool implements Evaluator {
 
 interface MemberEvents {
   readonly free: () => void;
-  readonly gone: (task: Task | undefined, failure: Failure) => void;
+  readonly gone: (task: Task | undefined, failure: Failure | undefined) => void;
 }
 
 class Member {
@@ -191,6 +209,8 @@ class Member {
   #loaded = false;
   /** Why the process was ended or is about to end. */
   #ranAway: string | undefined;
+  #exited: string | undefined;
+  #isChecking = false;
   #words = '';
   #gone = false;
 
@@ -217,6 +237,7 @@ class Member {
 
   take(task: Task, limitMs: number): void {
     this.#task = task;
+    this.#isChecking = false;
     this.#limitMs = limitMs;
     this.#endAfter(this.#loaded ? limitMs : LOAD_MS + limitMs);
     const { modules, scenario, extras } = task;
@@ -267,12 +288,13 @@ class Member {
     if (answer.kind === 'loaded') {
       this.#loaded = true;
       if (this.#task !== undefined) this.#endAfter(this.#limitMs);
-      return;
-    }
-    if (answer.kind === 'run-away') {
-      this.#ranAway = answer.summary;
-      return;
-    }
+    } else if (answer.kind === 'checking') this.#isChecking = true;
+    else if (answer.kind === 'exited') this.#exited = answer.why;
+    else if (answer.kind === 'run-away') this.#ranAway = answer.summary;
+    else this.#finish(answer);
+  }
+
+  #finish(answer: Extract<Answer, { kind: 'outcome' | 'error' }>): void {
     const task = this.#task;
     this.#task = undefined;
     clearTimeout(this.#deadline);
@@ -298,12 +320,14 @@ class Member {
     clearTimeout(this.#deadline);
     const task = this.#task;
     this.#task = undefined;
-    this.#events.gone(task, this.#failure(how));
+    if (this.#exited !== undefined) task?.reject(new UsageError(this.#exited));
+    this.#events.gone(this.#exited === undefined ? task : undefined, this.#failure(how));
   }
 
-  #failure(how: string): Failure {
+  #failure(how: string): Failure | undefined {
     if (this.#ranAway !== undefined) return { kind: RUN_AWAY, summary: this.#ranAway };
     const words = this.#words.trim();
+    if (this.#isChecking && (how === 'SIGKILL' || tellsOfMemory(words))) return undefined;
     return {
       kind: CRASH,
       summary: `the process that ran it died (${how})${words === '' ? '' : `: ${words}`}`,
@@ -336,10 +360,12 @@ function closedError(): Error {
 }
 
 /** The outcome of a scenario whose process did not survive. */
-function lostOutcome(scenario: Scenario, failure: Failure): Outcome {
+function lostOutcome(scenario: Scenario, failure: Failure | undefined): Outcome {
+  const unknown = `the check ended early: ${OUT_OF_MEMORY}`;
   return {
-    valid: false,
-    failure,
+    ...(failure === undefined
+      ? { valid: 'unknown', unknown, harnessFailed: true }
+      : { valid: false, failure }),
     operations: 0,
     faults: scenario.faults.map(({ plan }) => `${plan.family} ${plan.kind}`),
     simulatedMs: 0,

@@ -1,11 +1,14 @@
 /**
  * Checks a run's history. The checkers work in a thread of their own (check-worker.ts), so that the time and memory
  * limits hold whatever a checker does: at the deadline the thread is ended from outside, and every check that it had
- * not finished is `unknown`. A checker that throws is `unknown` as well, never a pass.
+ * not finished is `unknown`. A checker that throws is `unknown` as well, never a pass. The thread has its own
+ * process, because V8 aborts the whole process if one large allocation overflows a heap.
  *
  * One checker must not hide another's violation. So when a checker ends its thread or takes long, a further thread goes
  * on with the checkers after it. The slow one keeps all of its time, and the deadline stays as it is.
  */
+import { serialize } from 'node:v8';
+import { SILENT_EXIT } from '../../cluster/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
@@ -14,7 +17,7 @@ import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
 import { thrownWords } from '../../base/mistake.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { startThread, type Thread } from '../../base/threads/thread.ts';
+import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, wellFormed } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 import { withTimeUp } from '../../history/time-up.ts';
@@ -38,10 +41,15 @@ export interface CheckRequest {
   readonly timeoutMs: number;
 }
 
-export interface CheckWork extends CheckRequest {
-  /** Shared by all threads. Its only element is the index of the next checker to take. */
-  readonly next: Int32Array;
+export interface CheckWork {
+  /** The serialized CheckRequest. The process around the thread passes it on without decoding it. */
+  readonly request: Uint8Array;
+  /** The index of the first checker to run. */
+  readonly first: number;
+  readonly timeoutMs: number;
 }
+
+type CheckThread = Pick<Thread<never>, 'end'>;
 
 /** Messages from a thread. Each result is sent as it comes, so that it is not lost at the deadline. */
 export type CheckMessage =
@@ -79,17 +87,22 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
 
 /** The threads that check one run, and their results so far. */
 class Checks {
-  readonly #work: CheckWork;
+  readonly #request: Uint8Array;
+  readonly #timeoutMs: number;
   readonly #end: (why: string) => void;
   readonly #begun = performance.now();
-  readonly #threads = new Set<Thread<never>>();
+  readonly #threads = new Set<CheckThread>();
   readonly #results = new Map<string, CheckResult | undefined>();
   #planned: readonly string[] = [ALL_CHECKERS];
+  /** The thread that goes on to further checkers, and the index of the first one that has not begun. */
+  #newest: CheckThread | undefined;
+  #next = 0;
   #waiting: NodeJS.Timeout | undefined;
 
   /** Calls `end` when no further result can come. */
   constructor(request: CheckRequest, end: (why: string) => void) {
-    this.#work = { ...request, next: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)) };
+    this.#request = serialize(request);
+    this.#timeoutMs = request.timeoutMs;
     this.#end = end;
     this.#addThread();
   }
@@ -108,23 +121,25 @@ class Checks {
   }
 
   get #leftMs(): number {
-    return Math.max(1, this.#work.timeoutMs - this.#tookMs);
+    return Math.max(1, this.#timeoutMs - this.#tookMs);
   }
 
   /** Starts a thread, unless every checker is taken. */
   #addThread(): void {
     clearTimeout(this.#waiting);
-    if (Atomics.load(this.#work.next, 0) >= this.#planned.length) return;
+    if (this.#next >= this.#planned.length) return;
     let last: string | undefined;
     const lost = (why: string): void => this.#lost(thread, last, `the check ended early: ${why}`);
-    const thread = startThread<never, CheckMessage>(moduleBeside(import.meta.url, './check-worker'), {
-      data: { ...this.#work, timeoutMs: this.#leftMs * OWN_SHARE },
+    const thread = startThreadApart<never, CheckMessage>(moduleBeside(import.meta.url, './check-worker'), {
+      data: { request: this.#request, first: this.#next, timeoutMs: this.#leftMs * OWN_SHARE },
       heapMib: HEAP_MIB,
       onMessage: (message) => {
         if (message.kind === 'plan') this.#planned = message.checkers;
         else if (message.kind === 'result') this.#take(message.checker, message.result);
         else if (message.kind === 'crashed') lost(message.why);
+        else if (thread !== this.#newest) this.#lost(thread, undefined, 'the check could not begin');
         else {
+          this.#next++;
           last = message.checker;
           clearTimeout(this.#waiting);
           this.#waiting = setTimeout(() => this.#addThread(), timerMs(this.#leftMs * WAIT_SHARE));
@@ -133,6 +148,7 @@ class Checks {
       onEnded: lost,
     });
     this.#threads.add(thread);
+    this.#newest = thread;
   }
 
   #take(checker: string, result: CheckResult | undefined): void {
@@ -140,13 +156,13 @@ class Checks {
     if (this.#results.size === this.#planned.length) this.#end('');
   }
 
-  /** Handles a thread that died. One that began no check is not replaced: the next would fail to load too. */
-  #lost(thread: Thread<never>, last: string | undefined, why: string): void {
+  /** Drops a thread that died or was overtaken. One that began no check is not replaced: the next would fail too. */
+  #lost(thread: CheckThread, last: string | undefined, why: string): void {
     void thread.end();
     this.#threads.delete(thread);
     if (last !== undefined) {
       this.#take(last, unfinished(last, why, this.#tookMs));
-      this.#addThread();
+      if (thread === this.#newest) this.#addThread();
     }
     if (this.#threads.size === 0) this.#end(why);
   }
@@ -232,5 +248,7 @@ export function withErrorsExplained(
 function explained(entry: LogEntry, texts: readonly string[]): LogEntry {
   if (entry.level !== 'error') return entry;
   const line = canonical(entry);
-  return texts.some((text) => line.includes(text)) ? { ...entry, level: 'warn' } : entry;
+  // A silent exit has no text to compare.
+  const isExplained = entry.event === SILENT_EXIT || texts.some((text) => line.includes(text));
+  return isExplained ? { ...entry, level: 'warn' } : entry;
 }

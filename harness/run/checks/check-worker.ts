@@ -1,22 +1,25 @@
 /**
  * A thread in which a run's checkers work (see check-run.ts). It loads target and checkers by their URLs, and takes one
- * checker after another from the list that all threads share.
+ * checker after another until it is ended.
  */
+import { deserialize } from 'node:v8';
 import { messageOf } from '../../base/errors.ts';
 import type { Checker } from '../../history/checker.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
+import { exitNow } from '../../base/threads/exit-guard.ts';
 import { insideThread } from '../../base/threads/thread.ts';
-import type { CheckMessage, CheckWork } from './check-run.ts';
+import type { CheckMessage, CheckRequest, CheckWork } from './check-run.ts';
 import type { CheckResult } from '../../store/results.ts';
 
-const { data: work, post } = insideThread<CheckWork, never, CheckMessage>();
+const { data, post } = insideThread<CheckWork, never, CheckMessage>();
 // Sent as a message, because a thread's `error` event could overtake results that are still on their way.
 process.on('uncaughtException', (error) => {
   post({ kind: 'crashed', why: messageOf(error) });
-  process.exit(1);
+  exitNow(1);
 });
+const work = deserialize(data.request) as CheckRequest;
 const { history, startedMs, watched, gaps = [] } = work;
-const deadline = performance.now() + work.timeoutMs;
+const deadline = performance.now() + data.timeoutMs;
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there.
 const { applicable, runChecker } = await import('./check-run.ts');
@@ -30,14 +33,20 @@ const { standardCheckers } = (await import(work.standardModule)) as {
 };
 const checkers = checkersOfRun(target, workload, standardCheckers);
 post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
-for (const [place, checker] of checkers.entries()) {
-  if (Atomics.compareExchange(work.next, 0, place, place + 1) !== place) continue;
+for (const checker of checkers.slice(data.first)) {
   post({ kind: 'begun', checker: checker.name });
   const result =
     applicable([checker], history, work.logs, watched).length === 0
       ? undefined
       : asJson(await check(checker));
+  await flushOutput();
   post({ kind: 'result', checker: checker.name, result });
+}
+
+/** The last result ends the process, and with it what a checker has printed but not yet delivered. */
+async function flushOutput(): Promise<void> {
+  for (const stream of [process.stdout, process.stderr])
+    if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
 }
 
 /** The checker's result, or `unknown` if a gap in the record may have caused it. */

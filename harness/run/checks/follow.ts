@@ -14,7 +14,7 @@ import type { Checker } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { timerMs } from '../../base/time.ts';
-import { startThread, type Thread } from '../../base/threads/thread.ts';
+import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { type Found, OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
 
@@ -86,7 +86,7 @@ export async function followHere(
   };
 }
 
-/** Follows in a thread of its own. `history` is the list that the recorder appends to. */
+/** Follows in another process, where a full heap cannot abort the run. The recorder appends to `history`. */
 export function followInThread(task: FollowTask, history: History, say: Say = () => undefined): Follower {
   return new ThreadFollower(task, history, say);
 }
@@ -99,7 +99,7 @@ class ThreadFollower implements Follower {
   readonly #task: FollowTask;
   readonly #history: History;
   readonly #say: Say;
-  readonly #thread: Thread<readonly Operation[]>;
+  readonly #thread: Pick<Thread<readonly Operation[]>, 'post' | 'end'>;
   /** Number of entries that were sent, and of those that the thread says it has seen. */
   #sent = 0;
   #seen = 0;
@@ -119,7 +119,7 @@ class ThreadFollower implements Follower {
     this.#task = task;
     this.#history = history;
     this.signal = this.#violated.signal;
-    this.#thread = startThread<readonly Operation[], FollowMessage>(
+    this.#thread = startThreadApart<readonly Operation[], FollowMessage>(
       moduleBeside(import.meta.url, './follow-worker'),
       {
         data: task,

@@ -9,6 +9,7 @@ import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 import { mistakeInLog } from '../../cluster/not-started.ts';
+import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { demultiplex, tarOf, unpack } from '../../engine/docker/archive.ts';
 import { lastLines } from '../../engine/docker/command.ts';
@@ -61,6 +62,9 @@ export class DockerNode {
   #hostPort: number | undefined;
   #incarnation = 0;
   #isPaused = false;
+  #wasKilled = false;
+  /** Lines for the end of the log. Nothing can write to the log of a container that is down. */
+  #silentExits = '';
   #restarts = 0;
   #processorShare = 1;
   /** The change to the limit of descriptors that is still to be applied. */
@@ -104,6 +108,7 @@ export class DockerNode {
   kill(): Promise<void> {
     return this.#serially(async () => {
       await this.#made.kill();
+      this.#wasKilled = true;
       this.#isPaused = false;
     });
   }
@@ -121,8 +126,10 @@ export class DockerNode {
       const isShared = version === undefined && this.#restarts > restartsBefore;
       if (isShared && (await this.state()) !== 'down') return;
       if (this.isMade) {
+        if (!this.#wasKilled) await this.#recordExit();
         await this.#putFiles(this.#filesOfNextStart());
         await this.#startAgain();
+        this.#wasKilled = false;
         this.#isPaused = false;
         await Promise.all([this.#options.network.started(this.#place), this.#untilReady(signal)]);
       } else {
@@ -198,7 +205,7 @@ export class DockerNode {
         }),
       read: () => this.log(),
     });
-    await writeFile(join(directory, 'node.log'), text);
+    await writeFile(join(directory, 'node.log'), text + this.#silentExits);
     if (doubt !== undefined) throw this.#error(`the end of its log may be missing. ${doubt}`);
   }
 
@@ -285,6 +292,11 @@ export class DockerNode {
       container.putArchive(tarOf(changed), { path: '/' }),
     );
     for (const [path, text] of changed) this.#written.set(path, text);
+  }
+
+  async #recordExit(): Promise<void> {
+    const state = await this.#made.inspect();
+    if (!state.Running) this.#silentExits += silentExitLine(await this.log(), endWords(state));
   }
 
   async #startAgain(): Promise<void> {

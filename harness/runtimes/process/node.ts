@@ -1,6 +1,7 @@
 /** One node of a process cluster, across restarts: its ports, its disk, its log, and its current process, if any. */
 import type { Agent } from 'node:http';
 import {
+  appendFileSync,
   closeSync,
   existsSync,
   mkdirSync,
@@ -21,6 +22,7 @@ import { sleep } from '../../base/time.ts';
 import { callNode } from '../../cluster/call.ts';
 import type { ClusterPlan, NodeState } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
+import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { limitDescriptors } from './descriptors.ts';
 import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
@@ -131,6 +133,12 @@ export class ProcessNode {
     if (this.#incarnation === 0) {
       await this.start();
       return;
+    }
+    const last = this.#process;
+    if (last?.wasKilled === false) {
+      await last.ended;
+      requireDown(this.#options.id, this.state(), 'restarts');
+      appendFileSync(this.#logFile, silentExitLine(this.log(), last.end));
     }
     const starts = async (): Promise<boolean> => (await this.#run()) === 'up';
     if (!(await eventually(starts, { withinMs: PORT_MS_MAX, everyMs: POLL_MS })))

@@ -89,9 +89,35 @@ describe('a pool of evaluating processes', function () {
 
   it('should count it as a failure if a process exceeds its memory limit', async () => {
     start({ heapMib: 64 });
-    const { failure } = await pool.evaluate(scenario('hoarding'));
+    const { failure } = await pool.evaluate(scenario('hoarding-in-run'));
     assert.equal(failure?.kind, CRASH);
     assert.match(failure.summary, /heap/);
+  });
+
+  it('should give no verdict if it is a checker that exceeds the memory limit', async () => {
+    start({ heapMib: 64 });
+    const { valid, failure, unknown } = await pool.evaluate(scenario('hoarding'));
+    assert.deepEqual([valid, failure], ['unknown', undefined]);
+    assert.match(unknown, /ran out of memory\. Use a machine/);
+  });
+
+  it("should fit its processes and their heaps into a container's memory", () => {
+    const real = Reflect.get(process, 'constrainedMemory');
+    process.constrainedMemory = () => 2 ** 30;
+    try {
+      start({ jobs: 8 });
+    } finally {
+      process.constrainedMemory = real;
+    }
+    const heaps = children().map((line) => /max-old-space-size=(\d+)/.exec(line)[1]);
+    assert.deepEqual(heaps, ['224', '224']);
+  });
+
+  it('should name a call of process.exit(), and continue', async () => {
+    start();
+    const message = /fatal-target\.ts:\d+ calls process\.exit/;
+    await assert.rejects(pool.evaluate(scenario('exiting')), { name: 'UsageError', message });
+    assert.equal((await pool.evaluate(scenario('fine'))).valid, true);
   });
 
   it('should end a process that does not answer', async () => {

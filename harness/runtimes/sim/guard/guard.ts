@@ -10,6 +10,7 @@
  */
 import { syncBuiltinESMExports } from 'node:module';
 import { UsageError } from '../../../base/errors.ts';
+import { interceptExit } from '../../../base/threads/exit-guard.ts';
 import { culpritNow, type Culprit } from './blame.ts';
 import { forbidden, type Forbidden } from './forbidden.ts';
 import { supervisor } from './supervisor.ts';
@@ -37,6 +38,8 @@ let replacements: Replacement[] | undefined;
 export function holdGuard(): void {
   holders++;
   if (holders > 1) return;
+  // Otherwise `releaseGuard` could put back a `process.exit` that is not intercepted.
+  interceptExit();
   replacements ??= forbidden().map(replacementOf);
   for (const { holder, name, guarded } of replacements) Object.defineProperty(holder, name, guarded);
   syncBuiltinESMExports();

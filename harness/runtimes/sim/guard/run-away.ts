@@ -17,6 +17,7 @@ import { moduleBeside } from '../../../base/module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../../base/time.ts';
 import { beginEvent, culpritNow, pulse } from './blame.ts';
 import { isOfHarness, isOfNode, sourceOf, placeName, type ScriptLocation } from '../../../base/stack.ts';
+import { exitNow } from '../../../base/threads/exit-guard.ts';
 import { startThread } from '../../../base/threads/thread.ts';
 
 export interface RunAway {
@@ -125,7 +126,7 @@ function ended(stack: readonly PausedFrame[]): void {
     writeSync(STDERR, `splitbrain: ${node} does not give way; ${messageOf(error)}\n`);
   }
   process.once('exit', muteStderr);
-  process.exit(EXIT.invalid);
+  exitNow(EXIT.invalid);
 }
 
 /** Silences stderr. On exit, Node.js would print a misleading "Waiting for the debugger to disconnect". */

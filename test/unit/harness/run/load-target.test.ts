@@ -78,6 +78,7 @@ describe('loadTarget', () => {
 
   const mistakes: readonly (readonly [string, Partial<typeof GOOD>, RegExp])[] = [
     ['a name that could not be a directory', { name: `'../mine'` }, /name: expected letters/],
+    ['a misspelt field', { invariant: '{}' }, /\.ts: there is no field "invariant"/],
     ['no nodes', { nodes: '0' }, /nodes: /],
     ['half a node', { nodes: '1.5' }, /nodes: /],
     ['no workload', { workloads: '[]' }, /workloads: /],

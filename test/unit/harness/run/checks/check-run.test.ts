@@ -50,14 +50,17 @@ describe('checkRun', () => {
   it('should keep earlier verdicts if a checker ends the thread, and give later checkers their turn', async () => {
     const [fine, leaving, timed] = await check('fine+leaving+timed');
     assert.equal(fine, 'fine true: fine');
-    assert.equal(leaving, 'leaving unknown: the check ended early: its thread exited with code 0');
+    assert.match(
+      leaving,
+      /^leaving unknown: the check ended early: .*checked-target\.ts:\d+ calls process\.exit/,
+    );
     assert.match(timed, /^timed true/);
   });
 
   it('should not wait for a verdict that never comes', async () => {
     const [fine, waiting] = await check('fine+waiting');
     assert.equal(fine, 'fine true: fine');
-    assert.match(waiting ?? '', /^waiting unknown: the check ended early/);
+    assert.match(waiting ?? '', /^waiting unknown: the check ended early: a promise never settles/);
   });
 
   it('should end a checker at the deadline, and keep earlier verdicts', async () => {

@@ -82,9 +82,8 @@ describe('online checks in a thread', () => {
     await follower.close();
     record(follower, recorder, WRONG_FROM);
     assert.equal(follower.found, undefined);
-    assert.deepEqual(follower.notes, [
-      'The run was followed by "leaving" for its first 0 entries only: its thread exited with code 0.',
-    ]);
+    assert.equal(follower.notes.length, 1);
+    assert.match(follower.notes[0], /"leaving" for its first 0 entries only: .*\.ts:\d+ calls process\.exit/);
   });
 
   it('should survive a thread that cannot start', async () => {
