@@ -154,7 +154,8 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
     return await interruptibly(interrupted, (signal) => {
       // Stop the runs in progress, so that the user need not wait for them.
       signal.addEventListener('abort', () => void evaluator.close(), { once: true });
-      return searchAndTell({ prepared, options, evaluator, watch: { observer, signal } });
+      const fitted = { ...prepared, jobs: evaluator.width };
+      return searchAndTell({ prepared: fitted, options, evaluator, watch: { observer, signal } });
     });
   } finally {
     observer.end();

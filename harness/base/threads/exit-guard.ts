@@ -81,6 +81,7 @@ export function guardExitSync<T>(work: () => T): T {
 /** Like `guardExit`, for a command of splitbrain. The process is its own, so not even a package may end it. */
 export function guardCommand<T>(work: () => Promise<T>): Promise<T> {
   isCommand = true;
+  finalCode = undefined;
   return guardExit((refused) => {
     refused.addEventListener('abort', () => {
       // An error that follows from the refusal must not cut the clean-up short, nor reach a listener that exits again.

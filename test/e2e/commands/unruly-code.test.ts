@@ -10,7 +10,7 @@ import { newestRun } from '../../support/e2e/troubled.ts';
 const CALL = /unruly\.mts:6\s+calls\s+process\.exit\(\)/;
 const SIM = 'test ./unruly.mts --runtime sim --time-limit 1s --no-shrink';
 const REAL = 'test ./unruly.mts --runtime process --no-shrink';
-const ENTRY = "runtime: 'sim', runs: 1, timeLimit: '1s'";
+const ENTRY = "runtime: 'sim', nemesis: 'none', seed: 1, runs: 1, timeLimit: '1s'";
 const FILES = {
   // The end of a pool's process must not count as this known failure.
   'splitbrain.config.mts': `export default { tests: [{ target: './unruly.mts', ${ENTRY} }],

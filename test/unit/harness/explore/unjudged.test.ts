@@ -1,8 +1,9 @@
 /** Runs without a verdict: each reason is listed once, with its first seeds and the parts that were never tested. */
 import assert from 'node:assert/strict';
+import { OUT_OF_MEMORY } from '../../../../harness/base/threads/memory.ts';
 import type { Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
-import { type Unjudged, UnjudgedRuns } from '../../../../harness/explore/unjudged.ts';
+import { type Unjudged, UnjudgedRuns, areEnoughJudged } from '../../../../harness/explore/unjudged.ts';
 import { madeUp, outcomeOf } from './scenarios.ts';
 
 const SCENARIO = madeUp('1');
@@ -28,6 +29,11 @@ describe('runs without a verdict', () => {
     const { runs, reasons } = after([[1, RIGHT], [2, unknown('out of time')], [3, WRONG]]); // prettier-ignore
     assert.equal(runs, 1);
     assert.deepEqual(reasons, [{ reason: 'out of time', runs: 1, seeds: ['2'] }]);
+  });
+
+  it('should leave a search without a pass if a single check ran out of memory', () => {
+    assert.equal(areEnoughJudged(100, after([[1, unknown('nothing succeeded')]])), true);
+    assert.equal(areEnoughJudged(100, after([[1, unknown(OUT_OF_MEMORY)]])), false);
   });
 
   it('should be counted by reason', () => {
