@@ -2,12 +2,12 @@
  * A node program that throws logs its crash, which fails the run. One that calls `process.exit()`, aborts or fills its
  * heap logs nothing, and a restart by the harness would hide that it was ever down. So the runtime logs it.
  */
-import { DIED_AT_MOMENT } from '../node/fault-state.ts';
+import { DIED_AT_MOMENT, DYING_OF_FAULT } from '../node/fault-state.ts';
 
 export const SILENT_EXIT = 'exited-by-itself';
 
 /** The events with which a node explains its own end (harness/node/main.ts). */
-const LAST_EVENTS = ['crashed', 'port-taken', 'died-at-fail-point', DIED_AT_MOMENT];
+const LAST_EVENTS = ['crashed', 'port-taken', 'died-at-fail-point', DIED_AT_MOMENT, DYING_OF_FAULT];
 
 /**
  * The line to append to the log of a node that the harness did not kill. Empty if the log explains the exit.

@@ -85,6 +85,8 @@ export interface Ambush {
 
 /** The event in the log of a node that died in an ambush, with the fields `moment` and `ambush` (the id). */
 export const DIED_AT_MOMENT = 'died-at-moment';
+/** A node logs this event when the harness tells it to cut its power or to use up its memory. */
+export const DYING_OF_FAULT = 'dying-of-fault';
 
 const DISK_OPERATIONS: readonly DiskOperation[] = ['read', 'write', 'sync'];
 

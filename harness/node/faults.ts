@@ -47,6 +47,7 @@ export class NodeFaults {
   readonly #random: Random;
   readonly #points = new FailPoints({ die: (crash) => this.#dieAt(crash) });
   readonly #onDeath: (place: string, ambush?: number) => void;
+  readonly #onFatalFault: ((family: string) => void) | undefined;
   #disk: OpenDisk | undefined;
   #state: FaultState = { revision: -1 };
   /** Identifies the version of the file that was read last. */
@@ -56,13 +57,16 @@ export class NodeFaults {
    * Reads the file with the fault state, if there is one. Throws an Error that names the file if it is malformed.
    *
    * @param onDeath called just before the node dies: with the name of the fail point, or the moment and its ambush
+   * @param onFatalFault called when the harness asks for a fault that ends the node
    */
   constructor(
     { troubleFile, seed }: Pick<NodeConfig, 'troubleFile' | 'seed'>,
     onDeath: (place: string, ambush?: number) => void,
+    onFatalFault?: (family: string) => void,
   ) {
     this.#file = troubleFile;
     this.#onDeath = onDeath;
+    this.#onFatalFault = onFatalFault;
     this.#random = createRandom(seed).fork('faults');
     const beforeEvent = (): void => this.beforeEvent();
     this.gate = new DiskGate({ trouble: () => this.#state.disk ?? {}, random: this.#random, beforeEvent });
@@ -93,10 +97,14 @@ export class NodeFaults {
     return {
       '_/trouble': (body) => this.#obey(body),
       '_/power-cut': async () => {
+        this.#onFatalFault?.('power');
         await disk.cutPower(this.#random);
         return dieNow();
       },
-      '_/eat': ({ limitMiB }) => eat(limitMiB),
+      '_/eat': ({ limitMiB }) => {
+        this.#onFatalFault?.('memory');
+        return eat(limitMiB);
+      },
       '_/points': () => this.#points.passes,
       '_/descriptors': () => openSome(),
       '_/processor': ({ cpuMs }) => burn(cpuMs),

@@ -11,7 +11,7 @@ import { hostAssertions, NodeAssertions, type AssertionsPlan } from './assertion
 import { realClock } from './clock.ts';
 import { EXIT_PORT_TAKEN, readNodeConfig, type NodeConfig } from './config.ts';
 import { openNode } from './embedded.ts';
-import { DIED_AT_MOMENT } from './fault-state.ts';
+import { DIED_AT_MOMENT, DYING_OF_FAULT } from './fault-state.ts';
 import { NodeFaults } from './faults.ts';
 import { FunctionThread, serveFunctions } from './function-thread.ts';
 import { createLog } from './log.ts';
@@ -50,10 +50,14 @@ export async function runNode(program: NodeProgram): Promise<void> {
   try {
     const config = readNodeConfig(process.env);
     givenPorts = [config.peerPort, config.clientPort];
-    const faults = new NodeFaults(config, (place, ambush) => {
-      if (ambush === undefined) log.info('died-at-fail-point', { point: place });
-      else log.info(DIED_AT_MOMENT, { ambush, moment: place });
-    });
+    const faults = new NodeFaults(
+      config,
+      (place, ambush) => {
+        if (ambush === undefined) log.info('died-at-fail-point', { point: place });
+        else log.info(DIED_AT_MOMENT, { ambush, moment: place });
+      },
+      (family) => log.info(DYING_OF_FAULT, { family }),
+    );
     log = logOf(config.id, faults.clock);
     if (config.exitWithParent === true) exitWithStandardInput();
     const late = setTimeout(() => log.warn('unstarted', { message: unstartedWords(program) }), UNSTARTED_MS);

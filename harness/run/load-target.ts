@@ -12,6 +12,7 @@ import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../base/entry-points.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
+import { pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
 import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
@@ -73,7 +74,7 @@ function targetIn(module: Readonly<Record<string, unknown>>, url: string): Targe
   const target = module['default'];
   // This comes first, because a misspelt name explains why a field is missing.
   if (typeof target === 'object' && target !== null && 'name' in target)
-    checkTargetFields(target as Partial<Target>, fileURLToPath(url));
+    checkTargetFields(target as Partial<Target>, pathOf(url));
   requireTarget(target, url);
   return target;
 }

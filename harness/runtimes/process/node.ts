@@ -134,15 +134,13 @@ export class ProcessNode {
       await this.start();
       return;
     }
-    const last = this.#process;
-    if (last?.wasKilled === false) {
-      await last.ended;
-      requireDown(this.#options.id, this.state(), 'restarts');
-      appendFileSync(this.#logFile, silentExitLine(this.log(), last.end));
-    }
     const starts = async (): Promise<boolean> => (await this.#run()) === 'up';
-    if (!(await eventually(starts, { withinMs: PORT_MS_MAX, everyMs: POLL_MS })))
-      throw this.#portTaken(`for ${PORT_MS_MAX} ms`);
+    // The start does not wait, because another fault could find the node down meanwhile and start it too.
+    const [, isUp] = await Promise.all([
+      this.#recordExit(),
+      eventually(starts, { withinMs: PORT_MS_MAX, everyMs: POLL_MS }),
+    ]);
+    if (!isUp) throw this.#portTaken(`for ${PORT_MS_MAX} ms`);
   }
 
   async kill(): Promise<void> {
@@ -209,6 +207,14 @@ export class ProcessNode {
   async #settleIn(): Promise<void> {
     if (this.#share < 1) await this.throttle(this.#share);
     if (this.#descriptorsLimited) await this.limitDescriptors(true);
+  }
+
+  async #recordExit(): Promise<void> {
+    const last = this.#process;
+    if (last === undefined || last.wasKilled) return;
+    const log = this.log();
+    await last.ended;
+    appendFileSync(this.#logFile, silentExitLine(log, last.end));
   }
 
   async #choosePorts(): Promise<void> {

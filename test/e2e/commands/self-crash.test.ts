@@ -27,7 +27,7 @@ describe('a node that goes down by itself', () => {
   after(() => project.remove());
 
   async function run(target: string, options: string) {
-    const line = `${options} --nemesis none --interval 100ms --operation-timeout 500ms --seed 1 --no-shrink`;
+    const line = `--nemesis none --interval 100ms --operation-timeout 500ms --seed 1 --no-shrink ${options}`;
     const result = await splitbrain(['test', target, ...line.split(' ')], { cwd: project.path });
     return { ...result, ...newestRun(project.path) };
   }
@@ -55,6 +55,15 @@ describe('a node that goes down by itself', () => {
   it('should pass if it stays up', async () => {
     assert.equal((await run(PROGRAM, '--runtime sim --workload stay --time-limit 10s')).code, 0);
   });
+
+  for (const family of ['kill', 'power', 'memory']) {
+    it(`should not be blamed if the fault ${family} ends it`, async () => {
+      const options = `--runtime process --workload stay --time-limit 1s --recovery-limit 0 --nemesis ${family}:all`;
+      const log = (await run(PROGRAM, options)).read('nodes/n1/node.log');
+      assert.match(log, /"started"[^]*"started"/);
+      assert.doesNotMatch(log, /exited-by-itself/);
+    });
+  }
 
   it('should fail in an external system, although it exits with 0', async () => {
     writeFileSync(join(project.path, 'external.mts'), EXTERNAL);
