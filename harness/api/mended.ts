@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireNodeProgram } from '../run/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
+import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere } from '../explore/evaluate/evaluate.ts';
 import { testbedFor } from './testbed.ts';
@@ -26,7 +27,7 @@ export async function assertMended(file: string | URL): Promise<void> {
   const testbed = await testbedFor(earlier);
   requireNodeProgram(testbed.target, 'a test of a repro');
   const regression = { ...earlier.repro, ...earlier };
-  const notFixed = await runRegression(regression, evaluatorHere(testbed));
+  const notFixed = await guardExit(() => runRegression(regression, evaluatorHere(testbed)));
   if (notFixed === undefined) return;
   const { scenario = earlier.scenario, outcome } = notFixed.run ?? {};
   // A failing neighbour has no file yet, and the given one would not show its failure.

@@ -12,10 +12,12 @@ import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../base/entry-points.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
+import { pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';
 import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
 import { optionRangesShape } from './search-options.ts';
+import { checkTargetFields } from './target-fields.ts';
 import type { Target, Variant, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
@@ -70,6 +72,9 @@ function unloadable(url: string, error: unknown): UsageError {
 
 function targetIn(module: Readonly<Record<string, unknown>>, url: string): Target {
   const target = module['default'];
+  // This comes first, because a misspelt name explains why a field is missing.
+  if (typeof target === 'object' && target !== null && 'name' in target)
+    checkTargetFields(target as Partial<Target>, pathOf(url));
   requireTarget(target, url);
   return target;
 }

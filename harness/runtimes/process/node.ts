@@ -1,6 +1,7 @@
 /** One node of a process cluster, across restarts: its ports, its disk, its log, and its current process, if any. */
 import type { Agent } from 'node:http';
 import {
+  appendFileSync,
   closeSync,
   existsSync,
   mkdirSync,
@@ -21,6 +22,7 @@ import { sleep } from '../../base/time.ts';
 import { callNode } from '../../cluster/call.ts';
 import type { ClusterPlan, NodeState } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
+import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { limitDescriptors } from './descriptors.ts';
 import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
@@ -133,8 +135,12 @@ export class ProcessNode {
       return;
     }
     const starts = async (): Promise<boolean> => (await this.#run()) === 'up';
-    if (!(await eventually(starts, { withinMs: PORT_MS_MAX, everyMs: POLL_MS })))
-      throw this.#portTaken(`for ${PORT_MS_MAX} ms`);
+    // The start does not wait, because another fault could find the node down meanwhile and start it too.
+    const [, isUp] = await Promise.all([
+      this.#recordExit(),
+      eventually(starts, { withinMs: PORT_MS_MAX, everyMs: POLL_MS }),
+    ]);
+    if (!isUp) throw this.#portTaken(`for ${PORT_MS_MAX} ms`);
   }
 
   async kill(): Promise<void> {
@@ -201,6 +207,14 @@ export class ProcessNode {
   async #settleIn(): Promise<void> {
     if (this.#share < 1) await this.throttle(this.#share);
     if (this.#descriptorsLimited) await this.limitDescriptors(true);
+  }
+
+  async #recordExit(): Promise<void> {
+    const last = this.#process;
+    if (last === undefined || last.wasKilled) return;
+    const log = this.log();
+    await last.ended;
+    appendFileSync(this.#logFile, silentExitLine(log, last.end));
   }
 
   async #choosePorts(): Promise<void> {
