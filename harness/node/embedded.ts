@@ -10,10 +10,11 @@ import type { NodeAssertions } from './assertions.ts';
 import { openClientPort } from './client-port.ts';
 import { realClock, realTimers } from './clock.ts';
 import { parseAddress, type NodeConfig } from './config.ts';
+import { lockDirectory } from './directory-lock.ts';
 import { DiskGate } from './disk-gate.ts';
 import { openDisk } from './disk.ts';
 import type { NodeFaults } from './faults.ts';
-import { createLog } from './log.ts';
+import { createEntryLog, createLog } from './log.ts';
 import { startNetwork } from './network/network.ts';
 import type { NodeContext, NodeFunctions, NodeId, NodeLog, NodeProgram, NodeTimers } from './program.ts';
 import { hasFunctions, isProgram, startProgram } from './start.ts';
@@ -25,13 +26,13 @@ export interface NodeSettings {
   readonly nodes: Readonly<Record<NodeId, string>>;
   /** The port for clients, on the same host. Neither port has authentication or encryption. */
   readonly clientPort: number;
-  /** Holds the node's durable files. Give each node its own. */
+  /** Holds the node's durable files. It is locked while the node runs, so give each node its own. */
   readonly directory: string;
   /** The nodes that are not members at first. */
   readonly spares?: readonly NodeId[];
   /** The program's options. They must be the same on all nodes. */
   readonly options?: JsonObject;
-  /** Receives each line of the node's log. Default: the log is dropped. */
+  /** Receives each line of the node's log. Default: errors become process warnings, and the rest is dropped. */
   readonly log?: (line: string) => void;
 }
 
@@ -57,12 +58,24 @@ export async function startNode(program: NodeProgram, settings: NodeSettings): P
   const seed = randomUUID();
   const nothing = (): void => undefined;
   const gate = new DiskGate({ trouble: () => ({}), random: createRandom(seed), beforeEvent: nothing });
-  const stop = await openNode(program, {
+  const unlock = await lockDirectory(directory);
+  const close = await openNode(program, {
     config: { id, peers, spares, host, peerPort, clientPort, dataDirectory: directory, seed, options },
-    log: createLog(id, realClock, settings.log ?? nothing),
+    log: settings.log ? createLog(id, realClock, settings.log) : createEntryLog(id, realClock, warnOfError),
     faults: { clock: realClock, gate, handlers: () => ({}), beforeEvent: nothing, failPoint: nothing },
+  }).catch((error: unknown) => {
+    unlock();
+    throw error;
   });
-  return { address: `http://${host}:${clientPort}`, stop };
+  // A second `stop` must not touch the files, which another node may have by then.
+  let stopped: Promise<void> | undefined;
+  return { address: `http://${host}:${clientPort}`, stop: () => (stopped ??= close().finally(unlock)) };
+}
+
+function warnOfError({ level, time: _time, node, event, ...fields }: JsonObject): void {
+  if (level !== 'error') return;
+  const text = typeof fields['message'] === 'string' ? fields['message'] : JSON.stringify(fields);
+  process.emitWarning(`splitbrain node ${node as string}: ${event as string}: ${text}`);
 }
 
 interface Surroundings {

@@ -1,5 +1,6 @@
 /** What `splitbrain/primitives` adds to the targets: nodes inside a program, and locks that renew themselves. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   acquireLock,
@@ -36,6 +37,23 @@ describe('a cluster inside a program', () => {
     await assert.rejects(startCluster('scheduler'), /needs a process of its own/);
   });
 
+  it('should turn an error in the log into a warning', async () => {
+    const warnings = [];
+    const listener = ({ message }) => warnings.push(message);
+    const start = ({ log }) => {
+      log.warn('slow');
+      log.error('full', { message: 'No room.' });
+      return { status: () => ({}) };
+    };
+    process.on('warning', listener);
+    await (await startCluster({ start }, { nodes: 1 })).stop();
+    process.off('warning', listener);
+    assert.deepEqual(
+      warnings.filter((text) => text.includes('n1')),
+      ['splitbrain node n1: full: No room.'],
+    );
+  });
+
   it('should refuse a client port that its address could not name', async () => {
     await assert.rejects(
       startNode({ start() {} }, { id: 'n1', nodes: { n1: '' }, clientPort: 0 }),
@@ -58,6 +76,47 @@ describe('a cluster inside a program', () => {
     const reply = await ask(cluster, 'acquire', { key: 1, owner: 'me', ttlMs: 1000, waitMs: 0 });
     await cluster.stop();
     assert.deepEqual(reply, { kind: 'answer', body: { token: 1, waitedMs: 0 } });
+  });
+});
+
+describe('a data directory', () => {
+  const inUse = { name: 'UsageError', message: /another node is using .*n1; stop that node/ };
+  let folder;
+  const start = (options = {}) => startCluster('raft', { nodes: 1, directory: folder.path, options });
+  beforeEach(() => (folder = temporaryDirectory()));
+  afterEach(() => folder.remove());
+
+  it('should admit one of several nodes, and be free after a stop or a failed start', async () => {
+    await assert.rejects(start({ maxBatch: 0 }), /maxBatch/);
+    const starts = await Promise.allSettled([start(), start(), start()]);
+    for (const { value } of starts) await value?.stop();
+    assert.equal(starts.filter(({ reason }) => inUse.message.test(reason?.message)).length, 2);
+    await (await start()).stop();
+  });
+
+  it('should be locked by another process, even a paused one, until that is killed', async () => {
+    // Neither a refused start in the same process nor the garbage collector may release the lock.
+    const script = `
+      import { startCluster } from '${import.meta.resolve('../../../harness/api/primitives.ts')}';
+      const start = () => startCluster('raft', { nodes: 1, directory: process.argv[1] });
+      await start();
+      await start().catch(() => undefined);
+      gc();
+      console.log('up');`;
+    const child = spawn(process.execPath, ['--expose-gc', '--input-type=module', '-e', script, folder.path]);
+    const exited = once(child, 'exit');
+    try {
+      await Promise.race([once(child.stdout, 'data'), exited]);
+      child.kill('SIGSTOP');
+      await assert.rejects(
+        start().then(({ stop }) => stop()),
+        inUse,
+      );
+    } finally {
+      child.kill('SIGKILL');
+      await exited;
+    }
+    await (await start()).stop();
   });
 });
 
