@@ -153,16 +153,23 @@ export abstract class Replica {
     else if (unsaved >= least && rarely('compact the whole log early')) this.takeSnapshot(0);
   }
 
-  /** @param trailing how many applied entries stay in the log */
-  protected takeSnapshot(trailing: number): void {
+  /** The state for a snapshot, or undefined if there can be none now. */
+  protected saveMachine(): string | undefined {
+    return this.machine.save();
+  }
+
+  /** Returns whether it took one. @param trailing how many applied entries stay in the log */
+  protected takeSnapshot(trailing: number): boolean {
     const { index, term } = this.applied;
-    const state = this.machine.save();
+    const state = this.saveMachine();
+    if (state === undefined) return false;
     this.storage.saveSnapshot({ index, term, members: this.log.membersAt(index), state }, trailing);
     this.context.log.info('snapshot-taken', { index, term });
     // Whatever a snapshot lacks then shows without a restart.
-    if (this.role === 'leader' || !rarely('go on from the snapshot')) return;
+    if (this.role === 'leader' || !rarely('go on from the snapshot')) return true;
     this.restoreSnapshot();
     always(this.machine.save() === state, 'a restored state equals the saved one');
+    return true;
   }
 
   /** Loads the latest snapshot. Everything in a snapshot is committed. */

@@ -5,14 +5,15 @@ import { Refusal } from '../../../harness/node/program.ts';
 import type { Service } from '../../lib/replicated-log/sessions.ts';
 import type { Outcome } from '../../lib/replicated-log/state-machine.ts';
 import { fits, VALUE_BYTES_MAX } from '../../lib/sizes.ts';
-import { nonJsonPart } from '../../lib/user-values.ts';
+import { nonJsonPart, shortened } from '../../lib/user-values.ts';
+import { restoreState, saveState } from './saved-state.ts';
 
 /** Gets the state, and the `value` and `key` of a request. It returns JSON or nothing, or throws a `Refusal`. */
 export type MachineFunction<State> = (state: State, value: never, key: never) => unknown;
 
 /** A state machine for `raftNode`. Its functions are synchronous, and use no clock, randomness, file or network. */
 export interface Machine<State = unknown> {
-  /** The state before the first command. The state must always be JSON, because snapshots hold it. */
+  /** The state before the first command, as JSON. Commands may add other data, but no functions or own classes. */
   readonly initial: State;
   /** Each changes the state in place. One that refuses must do so before it changes anything. */
   readonly commands: Readonly<Record<string, MachineFunction<State>>>;
@@ -26,8 +27,8 @@ export const FAILED = 'function-failed';
 /** The requests that every group serves. `then` would make a client look like a promise. */
 const TAKEN = ['open-session', 'members', 'transfer', 'then'];
 
-/** The state can have this many levels more than a client's value, which a command may store deep inside it. */
-const DEEPER = 448;
+/** The most characters of an error. Sessions keep it, and it must fit into a response. */
+const ERROR_LENGTH_MAX = 65_536;
 
 /** Throws a UsageError that names the first mistake. */
 export function requireMachine<State>({ initial, commands, queries = {} }: Machine<State>): void {
@@ -64,27 +65,26 @@ export class MachineService<State> implements Service {
     const failed = (why: string): Outcome => ({ ok: false, error: `${FAILED}: ${f} ${why}` });
     try {
       const result = run(this.#state, received(value) as never, received(key) as never) ?? null;
+      // An unhandled rejection would end the process, and again whenever it applies the log.
+      if (result instanceof Promise) result.catch(() => undefined);
       const flaw = nonJsonPart(result);
-      if (flaw !== undefined) return failed(`returned ${flaw}, which is no JSON`);
+      if (flaw !== undefined) return failed(`returned ${flaw}, which is not JSON`);
       if (!fits(result as Json)) return failed(`returned more than ${VALUE_BYTES_MAX} bytes`);
       return { ok: true, value: received(result as Json) };
     } catch (error) {
-      if (!(error instanceof Refusal)) return failed(`threw: ${messageOf(error)}`);
+      const message = shortened(messageOf(error), ERROR_LENGTH_MAX);
+      if (!(error instanceof Refusal)) return failed(`threw: ${message}`);
       // The bare words would make the client open one session after another.
-      const prefix = error.message === 'session-expired' ? `${f} refused: ` : '';
-      return { ok: false, error: prefix + error.message };
+      const prefix = message === 'session-expired' ? `${f} refused: ` : '';
+      return { ok: false, error: prefix + message };
     }
   }
 
-  /** Ends the node rather than write a snapshot that has lost a part of the state. */
   save(): Json {
-    const flaw = nonJsonPart(this.#state);
-    if (flaw !== undefined && nonJsonPart(this.#state, -DEEPER) !== undefined)
-      throw new Error(`the machine's state must be JSON, and holds ${flaw}`);
-    return this.#state as Json;
+    return saveState(this.#state);
   }
 
   restore(saved: Json): void {
-    this.#state = saved as State;
+    this.#state = restoreState(saved) as State;
   }
 }

@@ -2,6 +2,7 @@
  * A Raft group over a user's state machine. Its requests have the form of the store's, so the store's client and
  * workloads can test it.
  */
+import { messageOf } from '../../../harness/base/errors.ts';
 import type { NodeProgram, RequestHandler } from '../../../harness/node/program.ts';
 import { isOnce } from '../../lib/replicated-log/operations.ts';
 import { SessionMachine } from '../../lib/replicated-log/sessions.ts';
@@ -15,8 +16,26 @@ export function raftNode<State>(machine: Machine<State>): NodeProgram {
   requireMachine(machine);
 
   class GroupNode extends StoreNode {
+    /** After a failed snapshot, the index at which to try again. Each attempt reads the whole state. */
+    #retryIndex = 0;
+
     protected override createMachine(): StateMachine {
       return new SessionMachine(this.options.maxSessions, new MachineService(machine));
+    }
+
+    /** The log rebuilds any state. A node that ended here would apply the same log at each start, and end again. */
+    protected override saveMachine(): string | undefined {
+      if (this.applied.index < this.#retryIndex) return undefined;
+      try {
+        return super.saveMachine();
+      } catch (error) {
+        this.#retryIndex = this.applied.index + this.options.snapshotThreshold;
+        const remedy = 'The log grows until a command removes that from the state.';
+        this.context.log.error('snapshot-failed', {
+          message: `The machine's state cannot be saved: ${messageOf(error)}. ${remedy}`,
+        });
+        return undefined;
+      }
     }
 
     protected override clientHandlers(): Readonly<Record<string, RequestHandler>> {

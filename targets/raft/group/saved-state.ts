@@ -1,0 +1,138 @@
+/**
+ * A user's state as JSON, without loss. Commands are acknowledged long before a snapshot looks at the state, so it is
+ * too late to refuse what they stored. And a node that starts from the snapshot must not differ from one that applied
+ * the log, as it would if NaN became null, or one object in two places became two.
+ *
+ * A state that JSON preserves is saved as it is. Any other becomes a flat table of objects that refer to each other by
+ * their rows, so that neither cycles nor depth are a problem.
+ */
+import { isJsonObject, type Json } from '../../../harness/base/json.ts';
+
+/** The only field of a saved table. */
+const TABLE = 'splitbrain:objects';
+/** `JSON.stringify` is recursive. */
+const DEPTH_MAX = 512;
+
+type Scalar = null | boolean | number | string;
+type Cell = Scalar | ['undefined'] | ['number' | 'bigint', string] | ['row', number];
+type Row = [kind: string, entries: [Cell, Cell][]];
+
+interface Kind<T extends object = object> {
+  create(): T;
+  list(object: T): Iterable<readonly [unknown, unknown]>;
+  put(object: T, key: unknown, value: unknown): unknown;
+}
+
+const FIELDS: Omit<Kind, 'create'> = {
+  list: Object.entries,
+  // An assignment to `__proto__` would set the prototype.
+  put: (object, key: string, value) =>
+    Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true }),
+};
+
+const KINDS: Readonly<Record<string, Kind>> = {
+  object: { ...FIELDS, create: () => ({}) },
+  dictionary: { ...FIELDS, create: () => Object.create(null) as object },
+  array: {
+    create: () => [],
+    list: (array: unknown[]) => [...Object.entries(array), ['length', array.length]],
+    put: Reflect.set,
+  },
+  map: {
+    create: () => new Map(),
+    list: (map: Map<unknown, unknown>) => map,
+    put: (map: Map<unknown, unknown>, key, value) => map.set(key, value),
+  },
+  set: {
+    create: () => new Set(),
+    list: (set: Set<unknown>) => Array.from(set, (item) => [item, null]),
+    put: (set: Set<unknown>, item) => set.add(item),
+  },
+  date: {
+    create: () => new Date(0),
+    list: (date: Date) => [[date.getTime(), null]],
+    put: (date: Date, time: number) => date.setTime(time),
+  },
+};
+
+const KIND_NAMES = new Map<unknown, string>(
+  Object.entries(KINDS).map(([name, kind]) => [Object.getPrototypeOf(kind.create()), name]),
+);
+
+/** Throws an Error if the state holds code: a function, a getter, a symbol, or an instance of another class. */
+export function saveState(state: unknown): Json {
+  if (isJsonTree(state, new Set(), 0) && !isTable(state as Json)) return state as Json;
+  const objects: object[] = [{ state }];
+  const rows = new Map<unknown, number>();
+  const encode = (value: unknown, key: unknown): Cell => {
+    if (isScalar(value)) return value;
+    if (value === undefined) return ['undefined'];
+    if (typeof value === 'number') return ['number', Object.is(value, -0) ? '-0' : String(value)];
+    if (typeof value === 'bigint') return ['bigint', String(value)];
+    let row = rows.get(value);
+    if (row === undefined) {
+      const code = describeCode(value);
+      if (code !== undefined) throw new Error(`it holds ${code}${isScalar(key) ? ` in "${key}"` : ''}`);
+      row = objects.push(value) - 1;
+      rows.set(value, row);
+    }
+    return ['row', row];
+  };
+  const table: Row[] = [];
+  // The loop also visits the objects that `encode` adds.
+  for (const object of objects) {
+    const kind = KIND_NAMES.get(Object.getPrototypeOf(object)) as string;
+    table.push([
+      kind,
+      Array.from(KINDS[kind].list(object), ([key, value]) => [encode(key, key), encode(value, key)]),
+    ]);
+  }
+  return { [TABLE]: table };
+}
+
+export function restoreState(saved: Json): unknown {
+  if (!isTable(saved)) return saved;
+  const objects = saved[TABLE].map(([kind]) => KINDS[kind].create());
+  const decode = (cell: Cell): unknown => {
+    if (!Array.isArray(cell)) return cell;
+    if (cell[0] === 'undefined') return undefined;
+    if (cell[0] === 'row') return objects[cell[1]];
+    return cell[0] === 'bigint' ? BigInt(cell[1]) : Number(cell[1]);
+  };
+  for (const [row, [kind, entries]] of saved[TABLE].entries())
+    for (const [key, value] of entries) KINDS[kind].put(objects[row], decode(key), decode(value));
+  return (objects[0] as { state: unknown }).state;
+}
+
+function isTable(saved: Json): saved is { [TABLE]: Row[] } {
+  return isJsonObject(saved) && Object.hasOwn(saved, TABLE);
+}
+
+function isScalar(value: unknown): value is Scalar {
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
+  return value === null || typeof value === 'string' || typeof value === 'boolean';
+}
+
+function isJsonTree(value: unknown, seen: Set<object>, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return isScalar(value);
+  if (depth === DEPTH_MAX || seen.has(value) || describeCode(value) !== undefined) return false;
+  seen.add(value);
+  const parts = Object.values(value);
+  const isPlain = Array.isArray(value)
+    ? parts.length === value.length && !value.includes(undefined)
+    : Object.getPrototypeOf(value) === Object.prototype;
+  return isPlain && parts.every((part) => isJsonTree(part, seen, depth + 1));
+}
+
+/** Why no row can hold this value, whatever its fields hold. Undefined if one can. */
+function describeCode(value: NonNullable<unknown>): string | undefined {
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  if (!KIND_NAMES.has(Object.getPrototypeOf(value))) return `an instance of ${value.constructor.name}`;
+  if (Array.isArray(value)) return undefined;
+  for (const key of Reflect.ownKeys(value)) {
+    const field = Object.getOwnPropertyDescriptor(value, key);
+    if (typeof key === 'symbol' || field?.enumerable !== true || !('value' in field))
+      return `the getter or hidden field "${String(key)}"`;
+  }
+  return undefined;
+}
