@@ -7,11 +7,12 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { Election } from './election.ts';
 import type { Entry } from './log.ts';
 import type { AppendRequest, SnapshotChunk } from './messages.ts';
+import { SnapshotReceiver } from './snapshot-transfer.ts';
 import type { Snapshot } from './storage.ts';
 
 export abstract class Follower extends Election {
-  /** A partly received snapshot: which one it is, and its text so far. */
-  private incoming: { readonly id: string; text: string } | null = null;
+  /** A partly received snapshot. */
+  private incoming: SnapshotReceiver | null = null;
   /** The most that this server has acknowledged in its latest term. Only an assertion reads it. */
   private acknowledged = { term: 0, index: 0 };
 
@@ -116,15 +117,12 @@ export abstract class Follower extends Election {
       return;
     }
     const id = `${from}/${chunk.term}/${snapshotIndex}`;
-    if (this.incoming?.id !== id) this.incoming = { id, text: '' };
-    if (chunk.offset === this.incoming.text.length) {
-      this.incoming.text += chunk.text;
-      if (chunk.last) {
-        sometimes(chunk.offset > 0, 'a snapshot arrives in pieces');
-        this.install({ index: snapshotIndex, term: snapshotTerm, members, state: this.incoming.text });
-        this.acknowledge(from, snapshotIndex, 0);
-        return;
-      }
+    if (this.incoming?.id !== id) this.incoming = new SnapshotReceiver(id);
+    if (this.incoming.add(chunk)) {
+      sometimes(chunk.text.length < this.incoming.text.length, 'a snapshot arrives in pieces');
+      this.install({ index: snapshotIndex, term: snapshotTerm, members, state: this.incoming.text });
+      this.acknowledge(from, snapshotIndex, 0);
+      return;
     }
     const offset = this.incoming.text.length;
     this.reply(from, { type: 'snapshot-reply', term: this.term, snapshotIndex, offset });

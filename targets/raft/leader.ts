@@ -11,6 +11,7 @@ import type { Entry } from './log.ts';
 import type { AppendReject, AppendReply, SnapshotReply } from './messages.ts';
 import { Progress } from './progress.ts';
 import { mostVoters } from './rules.ts';
+import { SnapshotSender, type Chunk } from './snapshot-transfer.ts';
 
 /**
  * A leader steps down when no majority has answered for this many of the longest election timeouts. Safety
@@ -83,11 +84,12 @@ export abstract class Leader extends Follower {
       this.becomeFollower(this.term, null);
       return;
     }
-    const unanswered = this.context.clock.monotonic() - this.options.heartbeatMs;
+    const now = this.context.clock.monotonic();
     for (const [peer, progress] of this.progress) {
       progress.tick();
-      if (progress.installing !== null && progress.installing.sentAt <= unanswered)
-        this.sendChunk(peer, progress);
+      const { installing } = progress;
+      if (installing !== null && installing.activeAt <= now - this.options.heartbeatMs)
+        this.sendChunk(peer, installing, installing.probe(now));
     }
     this.beginRound();
     this.leaderTicked();
@@ -135,11 +137,14 @@ export abstract class Leader extends Follower {
   private replicate(peer: NodeId, progress: Progress): void {
     while (progress.mayAppend(this.log.lastIndex, this.context.clock.monotonic())) {
       if (this.log.termAt(progress.next - 1) === undefined) this.beginInstalling(peer, progress);
-      else if (progress.next <= this.applied.index && rarely('send a snapshot in place of entries')) {
-        if (this.storage.snapshot?.index !== this.applied.index)
-          this.takeSnapshot(this.options.snapshotTrailing);
+      else if (
+        progress.next <= this.applied.index &&
+        rarely('send a snapshot in place of entries') &&
+        (this.storage.snapshot?.index === this.applied.index ||
+          this.takeSnapshot(this.options.snapshotTrailing))
+      )
         this.beginInstalling(peer, progress, true);
-      } else this.sendNext(peer, progress);
+      else this.sendNext(peer, progress);
     }
     if (progress.gathers(this.log.lastIndex)) this.gather();
   }
@@ -224,10 +229,8 @@ export abstract class Leader extends Follower {
   protected onSnapshotReply(from: NodeId, { term, snapshotIndex, offset }: SnapshotReply): void {
     const progress = this.answered(from, term, 0);
     if (progress?.installing?.snapshot.index !== snapshotIndex) return;
-    // If each copy of an answer got a chunk, a network that duplicates messages would multiply them with every chunk.
-    const isFurther = offset > progress.installing.offset;
-    progress.installing.offset = offset;
-    if (isFurther) this.sendChunk(from, progress);
+    for (const chunk of progress.installing.acknowledge(offset, this.context.clock.monotonic()))
+      this.sendChunk(from, progress.installing, chunk);
   }
 
   /** Records an answer and returns the follower's progress. Undefined unless this server leads in the answer's term. */
@@ -300,25 +303,19 @@ export abstract class Leader extends Follower {
       this.options.snapshotChunk,
       Math.ceil(snapshot.state.length / (isSplit ? RARE_CHUNKS : 1)),
     );
-    progress.installing = { snapshot, size, offset: 0, sentAt: 0 };
+    progress.installing = new SnapshotSender(snapshot, size);
     this.context.log.info('snapshot-sent', { to: peer, index: snapshot.index });
-    this.sendChunk(peer, progress);
+    this.sendChunk(peer, progress.installing, progress.installing.probe(this.context.clock.monotonic()));
   }
 
-  private sendChunk(to: NodeId, { installing }: Progress): void {
-    if (installing === null) return;
-    installing.sentAt = this.context.clock.monotonic();
-    const { snapshot, size, offset } = installing;
-    const end = offset + size;
+  private sendChunk(to: NodeId, { snapshot }: SnapshotSender, chunk: Chunk): void {
     this.send(to, {
       type: 'snapshot-chunk',
       term: this.term,
       snapshotIndex: snapshot.index,
       snapshotTerm: snapshot.term,
       members: snapshot.members,
-      offset,
-      text: snapshot.state.slice(offset, end),
-      last: end >= snapshot.state.length,
+      ...chunk,
     });
   }
 }

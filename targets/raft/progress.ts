@@ -6,7 +6,7 @@
  */
 import type { LogOptions } from '../lib/replicated-log/options.ts';
 import { mayFollow, type Pipeline } from '../lib/replicated-log/pipeline.ts';
-import type { Snapshot } from './storage.ts';
+import type { SnapshotSender } from './snapshot-transfer.ts';
 
 export class Progress {
   /** matchIndex: the follower has the leader's log up to here on disk. */
@@ -17,12 +17,8 @@ export class Progress {
   round = 0;
   /** When the follower last answered, on the monotonic clock. */
   heardAt: number;
-  /**
-   * The snapshot being sent, the length of its chunks and of the text that the follower has, and when the last chunk
-   * was sent.
-   */
-  installing: { readonly snapshot: Snapshot; readonly size: number; offset: number; sentAt: number } | null =
-    null;
+  /** The snapshot being sent. */
+  installing: SnapshotSender | null = null;
   readonly #limits: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>;
   #probing = true;
   #inflight = 0;

@@ -35,6 +35,23 @@ describe('raft snapshots', () => {
     }
   });
 
+  for (const loss of [0, 0.05])
+    it(`should send 200 chunks in far fewer round trips, out of order and with a loss of ${loss}`, async () => {
+      const [lagging] = fabric.others(leader);
+      fabric.crash(lagging);
+      await fabric.ask(leader, 'write', {
+        key: 'long',
+        value: Array.from({ length: 4000 }, (_, at) => 1000 + at),
+      });
+      await append(30);
+      await fabric.run(200);
+      fabric.delay = [5, 35];
+      fabric.loss = loss;
+      await fabric.start(lagging);
+      await fabric.until(() => fabric.status(lagging).snapshotIndex > 0, 3000, 'the snapshot');
+      assert.equal(fabric.status(lagging).snapshotChecksum, fabric.status(leader).snapshotChecksum);
+    });
+
   it('should carry sessions, so that a retry after the snapshot is still a retry', async () => {
     const { value: session = null } = await fabric.ask(leader, 'open-session', {});
     const command = { key: 'once', value: 'a', session, sequence: 1 };
