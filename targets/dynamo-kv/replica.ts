@@ -165,7 +165,10 @@ export class Replica {
     void this.durable().then(() => this.learn({ ...this.#view, changes }));
   }
 
-  /** Merges a view into this node's own. */
+  /**
+   * Merges a view into this node's own. Gossip passes it on before it is durable here. That is safe for a change of
+   * members, which the node that decided it has on disk.
+   */
   learn(other: View): void {
     // Every message brings a view, and nearly always the same one.
     if (equal(other, this.#view)) return;

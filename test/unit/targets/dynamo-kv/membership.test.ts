@@ -1,8 +1,10 @@
-/** What a nemesis learns about the members when a newcomer dies before the change has ended. */
+/** Changes of members during which a node dies. */
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
+import { node as program } from '../../../../targets/dynamo-kv/node.ts';
 import target from '../../../../targets/dynamo-kv/target.ts';
+import { Fabric } from '../../../support/targets/fabric.ts';
 
 describe('the members of dynamo-kv', () => {
   let cluster;
@@ -26,5 +28,43 @@ describe('the members of dynamo-kv', () => {
       epoch: 2,
     });
     assert.equal(await cluster.state('n4'), 'running');
+  });
+});
+
+describe('an add in dynamo-kv', () => {
+  const hasAdded = (fabric, node) => fabric.status(node).members.includes('n4');
+
+  it('should reach no other node unless it survives a crash of the member that took it', async () => {
+    const outcomes = new Set();
+    for (let crashMs = 0; crashMs < 6; crashMs += 0.25) {
+      const fabric = await Fabric.up({ nodes: 4, spares: 1, program });
+      void fabric.call('n1', 'members', { add: 'n4' });
+      await fabric.run(crashMs);
+      fabric.crash('n1');
+      await fabric.run(10);
+      fabric.isolate('n1');
+      await fabric.start('n1');
+      const isKept = hasAdded(fabric, 'n1');
+      outcomes.add(isKept);
+      fabric.heal();
+      await fabric.run(1000);
+      for (const node of fabric.ids) assert.equal(hasAdded(fabric, node), isKept, `${node}, ${crashMs} ms`);
+    }
+    assert.deepEqual([...outcomes], [false, true]);
+  });
+
+  it('should complete although the nodes that passed it on forget it in a crash', async () => {
+    const fabric = await Fabric.up({ nodes: 4, spares: 1, program });
+    void fabric.call('n1', 'members', { add: 'n4' });
+    await fabric.until(() => hasAdded(fabric, 'n2'), 100);
+    for (const node of fabric.ids) fabric.crash(node);
+    await fabric.run(10);
+    await fabric.start('n2');
+    assert.equal(hasAdded(fabric, 'n2'), false);
+    for (const node of fabric.others('n2')) await fabric.start(node);
+    await fabric.until(
+      () => fabric.ids.every((node) => hasAdded(fabric, node) && !fabric.status(node).pending),
+      5000,
+    );
   });
 });
