@@ -227,6 +227,7 @@ async function search(
   const { explorationLine } = await import('../../reports/index.ts');
   const { Explorer } = await import('../explore/explore.ts');
   const { drawScenario } = await import('../explore/swarm.ts');
+  const { awaitedChecker } = await import('../explore/testbed.ts');
   const { stateOf } = await import('./search/words.ts');
   const { runs, budgetMs, firstSeed, space, jobs, coverage } = prepared;
   const explorer = new Explorer({
@@ -239,6 +240,7 @@ async function search(
     ...(space.real &&
       budgetMs !== undefined && { budgetMs: Math.max(FIRST_RUN_MS, budgetMs - space.timeLimitMs) }),
     keepGoing: options.keepGoing === true,
+    caughtBy: awaitedChecker(prepared.testbed, space),
     signal,
     counted: coverage?.program.counted,
     ended(scenario, outcome, ms) {

@@ -17,6 +17,8 @@ export interface ExploreRequest {
   /** Budget in real time. Runs in progress still finish. */
   readonly budgetMs?: number;
   readonly keepGoing: boolean;
+  /** The checker that a broken variant exists to test. Failures of other checks count, but do not end the search. */
+  readonly caughtBy?: string | undefined;
   /** The search gives up if the harness fails in all of its first runs, this many of them. Default: 10. */
   readonly hopeless?: number;
   /** The program whose coverage each outcome has. */
@@ -33,6 +35,8 @@ export interface Found {
   /** Number of runs up to and including this one. */
   readonly after: number;
   readonly count: number;
+  /** The request's `caughtBy` failed in this run. */
+  readonly isCaught?: boolean;
 }
 
 /** Progress of a search. All counts grow. */
@@ -46,7 +50,7 @@ export interface Exploration {
   readonly elapsedMs: number;
   /** Number of different behaviours. */
   readonly behaviours: number;
-  /** By kind, in the order in which they were found. */
+  /** By kind, in the order in which they were found, but one that `isCaught` comes first. */
   readonly found: readonly Found[];
   /** For each claim, the number of valid runs that have tested it. */
   readonly tested?: ReadonlyMap<string, number>;
@@ -104,7 +108,7 @@ export class Explorer {
       simulatedMs: this.#simulatedMs,
       elapsedMs: performance.now() - this.#begun,
       behaviours: this.#behaviours.size,
-      found: [...this.#found.values()],
+      found: [...this.#found.values()].sort((a, b) => Number(b.isCaught ?? 0) - Number(a.isCaught ?? 0)),
       tested: new Map(this.#tested),
       unjudged: this.#unjudged.state,
       interrupted: this.#request.signal.aborted,
@@ -155,17 +159,21 @@ export class Explorer {
     this.#operations += outcome.operations;
     this.#simulatedMs += outcome.simulatedMs;
     for (const behaviour of outcome.features) this.#behaviours.add(behaviour);
-    if (outcome.failure !== undefined) this.#fail(scenario, outcome.failure);
+    if (outcome.failure !== undefined) this.#fail(scenario, outcome.failure, outcome);
     for (const claim of outcome.tested ?? []) this.#tested.set(claim, (this.#tested.get(claim) ?? 0) + 1);
     this.#unjudged.see(scenario, outcome);
     const { hopeless = HOPELESS } = this.#request;
     if (this.#runs === hopeless && this.#unjudged.state.harnessFailures === hopeless) this.#over = true;
   }
 
-  #fail(scenario: Scenario, failure: Failure): void {
+  #fail(scenario: Scenario, failure: Failure, { symptoms }: Outcome): void {
+    const { keepGoing, caughtBy } = this.#request;
+    const isCaught =
+      caughtBy !== undefined && symptoms?.kinds.some((kind) => kind.startsWith(`${caughtBy}: `)) === true;
     const before = this.#found.get(failure.kind);
-    const first = before ?? { scenario, failure, after: this.#runs };
+    const own = { scenario, failure, after: this.#runs };
+    const first = isCaught && before?.isCaught !== true ? { ...own, isCaught } : (before ?? own);
     this.#found.set(failure.kind, { ...first, count: (before?.count ?? 0) + 1 });
-    if (!this.#request.keepGoing) this.#over = true;
+    if (!keepGoing && (caughtBy === undefined || isCaught)) this.#over = true;
   }
 }

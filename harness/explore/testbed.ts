@@ -8,6 +8,7 @@ import type { Checker } from '../history/checker.ts';
 import { loadTarget, requireClaims } from '../run/load-target.ts';
 import { checkersOfRun } from '../run/checks/checkers.ts';
 import type { Target, Workload } from '../run/target.ts';
+import type { SearchSpace } from './swarm.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
@@ -41,4 +42,20 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
 /** The checkers of the workload and the target and the standard ones, each name once. */
 export function checkersOf(testbed: Testbed, workload: Workload): readonly Checker[] {
   return checkersOfRun(testbed.target, workload, testbed.standardCheckers);
+}
+
+/**
+ * The checker for whose failure a search of a broken variant waits. Undefined if no searched workload has it, and on
+ * real clusters, where each run ends at its first violation and shrinking needs the rest of the budget.
+ */
+export function awaitedChecker(
+  testbed: Testbed,
+  { variant = '', workloads, real }: SearchSpace,
+): string | undefined {
+  if (real !== undefined) return undefined;
+  const { target } = testbed;
+  return target.workloads
+    .filter(({ name }) => workloads.includes(name))
+    .flatMap((workload) => checkersOf(testbed, workload))
+    .find(({ name }) => name === target.variants?.[variant]?.caughtBy)?.name;
 }

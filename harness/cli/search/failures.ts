@@ -76,7 +76,10 @@ export async function keepFailures(
 ): Promise<Kept[]> {
   const { evaluator } = context;
   const { eachMs, allMs } = context.prepared.shrinking;
-  const first = found.slice(0, KEPT_MAX);
+  const first = found.slice(
+    0,
+    found.at(0)?.isCaught === true && context.options.keepGoing !== true ? 1 : KEPT_MAX,
+  );
   const kept: Kept[] = [];
   let leftMs = evaluator instanceof RealRuns ? Math.max(REAL_SEARCH.shrinkMsMin, allMs - elapsedMs) : allMs;
   for (const [index, one] of first.entries()) {

@@ -68,6 +68,28 @@ describe('exploring', () => {
     );
   });
 
+  it("should go on until a variant's own checker fails, and put that run first", async () => {
+    const failing = (...checks) => ({
+      ...WRONG,
+      failure: { kind: checks[0], summary: '' },
+      symptoms: { kinds: checks.map((check) => `${check}: wrong`), sentence: '' },
+    });
+    const outcomes = { 2: failing('assertions'), 3: failing('bank'), 5: failing('bank', 'agreement') };
+    const search = (caughtBy) =>
+      explore(
+        evaluatorOf((seed) => outcomes[seed] ?? RIGHT),
+        { caughtBy },
+      );
+    const { runs, found } = await search('agreement');
+    assert.equal(runs, 5);
+    assert.deepEqual(
+      found.map(({ scenario: { seed }, count }) => `${seed}: ${count}`),
+      ['5: 2', '2: 1'],
+    );
+    const uncaught = await search('agree');
+    assert.deepEqual([uncaught.runs, verdictOf(uncaught)], [20, false]);
+  });
+
   it('should stop at the first failure, and report its time', async () => {
     const evaluator = evaluatorOf((seed) => (seed === 7 ? WRONG : RIGHT));
     const { runs, found } = await explore(evaluator);
