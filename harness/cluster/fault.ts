@@ -152,7 +152,7 @@ export interface FaultFamily {
   readonly spares?: number;
   /**
    * Duration in milliseconds of the kinds that are a sequence of steps. Other faults would disturb the sequence, so a
-   * search also runs these kinds alone (harness/explore/swarm.ts).
+   * search also runs these kinds alone (harness/explore/swarm.ts). With `Infinity`, one fault lasts for the whole run.
    */
   readonly takesMs?: Readonly<Record<string, number>>;
   /** The least share of a search's runs that have this family, if many known bugs need it. Default: far fewer. */

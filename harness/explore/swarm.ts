@@ -4,7 +4,7 @@
  * features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012).
  *
  * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A
- * quarter of the runs has one such sequence and nothing else. Alone, one run in three reproduces figure 8 of the Raft
+ * quarter of the runs has one such sequence and nothing else. Alone, one run in two reproduces figure 8 of the Raft
  * paper; among all families, a hundred runs do not.
  *
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
@@ -71,6 +71,14 @@ const FEW = 4;
 const RARELY = { each: 0.1, all: 0.4 };
 /** Share of the runs with one sequence of faults and nothing else. */
 const ALONE = 0.25;
+/** Long crashes in the middle of a protocol, and their share of the runs without a sequence. */
+const OUTAGES = {
+  family: 'crash-point',
+  kind: 'any',
+  aims: ['leader', 'leader', 'one'],
+  intervalMs: 7000,
+  share: 0.25,
+};
 /** Among runs with partitions, the share whose partitions are chosen to cover a goal (covering.ts). */
 const COVERED = 0.5;
 /** Share of the time limit that stalls may cost before they prolong a run. A new run is worth more than a long one. */
@@ -104,7 +112,8 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const random = createRandom(seed).fork('explore');
   if (space.real !== undefined) return drawReal(space, space.real, seed, random);
   const nodes = nodeNames(sizeOf(space.nodeCounts, random.fork('nodes')));
-  const sequence = drawSequence(space, nodes, random.fork('story'));
+  const sequence =
+    drawSequence(space, nodes, random.fork('story')) ?? drawOutages(space, nodes, random.fork('outages'));
   const faults = sequence ?? drawFaults(space, nodes, random.fork('faults'));
   const workload = random.fork('workload').pick(space.workloads);
   return {
@@ -240,8 +249,29 @@ function drawSequence(
   const { part, takesMs } = random.pick(sequences);
   // A family that cannot be aimed at nodes picks its own victims: one leader after another.
   if (hasNoElections === true && part.family.aimed === undefined) return undefined;
+  if (takesMs === Infinity) {
+    const [first] = drawSchedule([part], nodes, random, { limitMs, intervalMs: limitMs / 10 });
+    return [{ ...first, end: limitMs }];
+  }
   // On average, a fault lasts half of its interval.
   return drawSchedule([part], nodes, random, { limitMs, intervalMs: 2 * takesMs });
+}
+
+/**
+ * A target that needs timely messages takes a long silence for a crash. Its code for that runs only if one node stays
+ * down for seconds while the others stay up, which hardly happens among other faults.
+ */
+function drawOutages(
+  { parts, isTimely, timeLimitMs: limitMs }: SearchSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault[] | undefined {
+  const { kind, aims, intervalMs, share } = OUTAGES;
+  const part = parts.find(({ family, kinds }) => family.name === OUTAGES.family && kinds.includes(kind));
+  if (isTimely !== true || part === undefined || limitMs < intervalMs || !random.chance(share))
+    return undefined;
+  const kinds = aims.map((aim) => `${kind}@${aim}`);
+  return drawSchedule([{ ...part, kinds }], nodes, random, { limitMs, intervalMs });
 }
 
 /** Some families, each with some of its kinds and an interval of its own. */

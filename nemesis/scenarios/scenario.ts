@@ -43,7 +43,8 @@ export const scenario = defineFamily({
   needs: each(({ needs }) => needs),
   // For datacentre-loss, which also cuts clients off.
   uses: ['client-proxy'],
-  takesMs: { 'leaders-in-turn': 4500 },
+  // The first election goes to the probe, and few rounds hit their moment. So it needs many rounds without a break.
+  takesMs: { 'leaders-in-turn': Infinity },
   parameters: (kind) => find(kind).parameters,
   draw: (kind, nodes, random) => find(kind).draw(nodes, random, UPGRADE_TO.exec(kind)?.[2]),
   aim: ({ kind, parameters }, ledger) => find(kind).begin(parameters, ledger),

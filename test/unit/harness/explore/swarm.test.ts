@@ -52,6 +52,25 @@ describe('drawing scenarios', () => {
       assert.ok(distinct(all.map(({ settings }) => settings[field])) > 20, field);
   });
 
+  it('should let a sequence without an end last for the whole run', () => {
+    const alone = drawn({ parts: partsOf('scenario') }).filter(
+      ({ faults: [first] }) => first && !first.keepsLength,
+    );
+    assert.ok(alone.length > 20);
+    for (const {
+      faults: [first, ...more],
+    } of alone)
+      assert.deepEqual([first.start < 2000, first.end, more], [true, 20_000, []]);
+  });
+
+  it('should give long crashes alone to a target that needs timely messages, if the user allows them', () => {
+    const isOutage = ({ plan, keepsLength }) => plan.kind === 'any' && !keepsLength;
+    const count = (changes) => drawn(changes).filter((scenario) => scenario.faults.some(isOutage)).length;
+    const parts = partsOf('crash-point', 'kill');
+    assert.ok(count({ parts, isTimely: true }) > 20);
+    assert.deepEqual([count({ parts }), count({ isTimely: true })], [0, 0]);
+  });
+
   it('should keep everything that the user set', () => {
     for (const scenario of drawn({ workloads: ['kv'], nodeCounts: [4], concurrency: 7, rate: 33 })) {
       assert.equal(scenario.workload, 'kv');
