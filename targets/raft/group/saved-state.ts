@@ -125,8 +125,8 @@ function isJsonTree(value: unknown, seen: Set<object>, depth: number): boolean {
 }
 
 /** Why no row can hold this value, whatever its fields hold. Undefined if one can. */
-function describeCode(value: NonNullable<unknown>): string | undefined {
-  if (typeof value !== 'object') return `a ${typeof value}`;
+function describeCode(value: unknown): string | undefined {
+  if (typeof value !== 'object' || value === null) return `a ${typeof value}`;
   if (!KIND_NAMES.has(Object.getPrototypeOf(value))) return `an instance of ${value.constructor.name}`;
   if (Array.isArray(value)) return undefined;
   for (const key of Reflect.ownKeys(value)) {
