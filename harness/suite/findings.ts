@@ -137,6 +137,7 @@ export function findingsOf(
   const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [keyOf(line), line]));
   const sizeOf = (run: RunLine): number => {
     const { shrunk, hasReport = false } = kept.get(keyOf(run)) ?? {};
+    if (hasReport && run.seed === entries[run.entry].kept?.seed) return 0;
     if (shrunk !== undefined) return shrunk.operations + shrunk.faults;
     return Number.MAX_SAFE_INTEGER - (hasReport ? 2 : run.directory === undefined ? 0 : 1);
   };

@@ -156,7 +156,8 @@ class ShardRun {
     const facts = simulatedFacts(about, scenario, outcome);
     const { failure } = outcome;
     const lead = leadOf(this.#plan.header, { entry: place, ...facts });
-    const key = `${place} ${lead.failure}`;
+    // The replay of a regression is its best example, even if a neighbour has ended first.
+    const key = `${place} ${lead.failure} ${String(seed === about.kept?.seed)}`;
     if (failure === undefined || entry.kind === 'caught' || this.#firsts.has(key)) return facts;
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
