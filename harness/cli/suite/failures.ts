@@ -12,6 +12,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { keepFailure } from '../search/failures.ts';
 import type { PlannedEntry } from './entry.ts';
 import { inStore } from './lines.ts';
+import { linkLatest } from '../../store/directory.ts';
 
 /** An entry's first run with a given kind of failure. Its directory has only the repro so far. */
 export interface FirstFailure extends Pick<Found, 'scenario' | 'failure'> {
@@ -35,6 +36,9 @@ export async function keepFirstFailures(
   const { store } = journal;
   const isKnown = ({ lead }: FirstFailure): boolean => lead.status === 'known';
   const ordered = firsts.toSorted((left, right) => Number(isKnown(left)) - Number(isKnown(right)));
+  // `keep store/latest` must get a new failure, even if a known one came after it.
+  const newest = firsts.findLast((first) => !isKnown(first));
+  if (newest !== undefined) linkLatest(store, newest.run.directory);
   const shrunk = new Set<string>();
   for (const first of ordered.slice(0, REPORTS_MAX)) {
     if (watch.signal.aborted) return;

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { EXIT, UsageError } from '../../base/errors.ts';
-import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { testbedFor } from '../../api/testbed.ts';
 import { type Earlier, readEarlier } from '../../explore/replay.ts';
 import { type Repro, reproFor, reproText } from '../../run/repro/repro.ts';
@@ -77,7 +77,10 @@ async function smallestOf(earlier: Earlier, testbed: Testbed, budgetMs: number, 
   try {
     const outcome = await evaluator.evaluate(given.scenario);
     // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.
-    if (!failsAlike(outcome, { failure, ...(symptoms && { symptoms }) })) return asRecorded;
+    const isSame = symptoms
+      ? failsAlike(outcome, { failure, symptoms })
+      : outcome.failure?.summary === failure.summary;
+    if (!isSame) return asRecorded;
     // The few seconds that `test` takes for shrinking are often too few to finish.
     if (given.shrunk?.finished === true) return noteEvidence(given, outcome);
     const phase = `shrinking it for ${formatDuration(budgetMs)} at most`;
@@ -94,7 +97,8 @@ function noteEvidence(
   repro: Kept,
   { symptoms, shown }: { readonly symptoms?: Symptoms | undefined; readonly shown?: Shown | undefined },
 ): Kept {
-  if (symptoms === undefined) return repro;
+  // A run that ended its process is guarded by the name of its check.
+  if (symptoms === undefined || isFatal(repro.failure.kind)) return repro;
   const kept = { failure: symptoms.names[0] };
   if (shown === undefined) return { ...repro, kept };
   const met = regressionRequirements({ scenario: repro.scenario, kept: { ...kept, met: shown.met } });

@@ -60,6 +60,16 @@ describe('a known failure', () => {
     await project.expect(`${SUITE} --grep regression`, 0);
   });
 
+  it('should not be the latest run if there is a new failure', async () => {
+    // Only the longer runs reach the late assertion. The seed of the suite decides which entry runs last.
+    const test = { runs: 1, nemesis: 'none', search: false, timeLimit: ['500ms', '6s'] };
+    project = new FlawedProject(['early assertion', 'late assertion'], test, knowing(TINY));
+    for (const seed of [2, 3]) {
+      await project.expect(`suite --jobs 1 --seed ${seed}`, 1, /1 failed, 1 with known failures/);
+      assert.match(JSON.parse(project.read('store/latest/repro.json')).failure.summary, /the sum is small/);
+    }
+  });
+
   it('should hide as little if it is only old', async () => {
     project = new FlawedProject(['early assertion'], { runs: 2 }, { oldFailures: 'report' });
     const line = `${SUITE} --base ${project.commit()}`;
