@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { HarnessError } from '../../../harness/base/errors.ts';
+import { suiteRunEnvironment } from '../../../harness/cli/common/suite-run.ts';
 
 const LAUNCHER = fileURLToPath(new URL('../../../harness/cli/splitbrain.js', import.meta.url));
 /** A command that takes longer hangs. */
@@ -28,6 +29,8 @@ export async function splitbrain(
   const begun = performance.now();
   const child = spawn(process.execPath, [...nodeArgs, LAUNCHER, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
+    // A try names families in turn, and some cannot occur in its target. As in a suite, one fault is enough for a run.
+    env: { ...process.env, ...suiteRunEnvironment(undefined) },
     // Its own process group. Otherwise Ctrl-C would reach it twice, and the second time means "stop at once".
     detached: true,
     timeout: LIMIT_MS,
