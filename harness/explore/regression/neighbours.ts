@@ -15,7 +15,7 @@ import { mapTimes } from '../shrink/simplify/times.ts';
 
 /** All neighbours together simulate about this long, which takes a few seconds. */
 const TOTAL_MS = 120_000;
-const COUNT = { least: 12, most: 24 };
+const COUNT = { least: 6, most: 24 };
 /** The least time for which clients work under load. Stretching makes no run much longer than this, or than it was. */
 const LOAD_MS = 5000;
 /** One neighbour in this many runs under load. */

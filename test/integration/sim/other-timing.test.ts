@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { evaluatorHere } from '../../../harness/explore/evaluate/evaluate.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
-import { tryWithOtherTiming } from '../../support/other-timing.ts';
+import { tryWithOtherTiming } from '../../support/targets/other-timing.ts';
 import { testbedOf } from '../../support/simulate.ts';
 
 const FOLDER = join(import.meta.dirname, '../../fixtures/stored/repros');

@@ -10,7 +10,7 @@ import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts'
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { targets } from '../../../../targets/index.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { tryWithOtherTiming } from '../../../support/other-timing.ts';
+import { tryWithOtherTiming } from '../../../support/targets/other-timing.ts';
 import type { Benchmark, Measurement } from '../benchmark.ts';
 
 const CAUGHT_MIN = 18;

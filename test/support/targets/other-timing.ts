@@ -1,8 +1,8 @@
 /** Tries a kept failure as if the system had become slower since, for the test and the benchmark of regressions. */
-import type { Evaluator } from '../../harness/explore/evaluate/evaluate.ts';
-import { type Regression, runRegression } from '../../harness/explore/regression/regression.ts';
-import type { Scenario } from '../../harness/run/repro/scenario.ts';
-import type { Distribution } from '../../harness/runtimes/sim/options.ts';
+import type { Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
+import { type Regression, runRegression } from '../../../harness/explore/regression/regression.ts';
+import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Distribution } from '../../../harness/runtimes/sim/options.ts';
 
 function slower(delay: Distribution, plusMs: number): Distribution {
   const change = (ms: number): number => 1.5 * ms + plusMs;
@@ -11,7 +11,7 @@ function slower(delay: Distribution, plusMs: number): Distribution {
   return { exponential: { least: change(delay.exponential.least), mean: change(delay.exponential.mean) } };
 }
 
-export function withOtherTiming({ settings, ...scenario }: Scenario): Scenario {
+function withOtherTiming({ settings, ...scenario }: Scenario): Scenario {
   const latencyMs = slower(settings.latencyMs, 0.3);
   const syncMs = slower(settings.syncMs, 0.3);
   return { ...scenario, settings: { ...settings, latencyMs, syncMs, bootMs: slower(settings.bootMs, 5) } };
