@@ -26,6 +26,8 @@ const PINGS_MAX = 100;
 const ON_TIME_MS = 120;
 /** The most attempts. Pings are sent again while fewer than half of the links gave counts. */
 const TRIES = 5;
+/** All pings leave at once, so one stall of a real machine makes them all late. Another fault does so every time. */
+const BURSTS_MAX = 3;
 const HELD_BACK_MS: Range = [150, 400];
 /** How much a fraction may differ by chance when nearly all messages are affected. */
 const CHANCE = 0.03;
@@ -164,6 +166,7 @@ async function confirmNearer(
   asked: Shares,
   other: readonly Condition[],
   ledger: FaultLedger,
+  bursts = BURSTS_MAX,
 ): Promise<Confirmation> {
   // Damage breaks connections, which distorts the fractions.
   const open = openLinks(links, ledger).filter(
@@ -204,6 +207,9 @@ async function confirmNearer(
   if (!parts.every((part) => isNearer(part) || isInBetween(part))) return { confirmed: false, evidence };
   if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few to tell`);
   const isBeyond = (part: keyof Shares): boolean => seen[part] > (1 + expected[part]) / 2 + CHANCE;
+  const isReal = ledger.cluster.inspect === undefined;
+  if (isReal && bursts > 1 && parts.includes('late') && isBeyond('late'))
+    return confirmNearer(links, asked, other, ledger, bursts - 1);
   return parts.some(isBeyond)
     ? maskedBecause(`${evidence}: something else is at work`)
     : { confirmed: true, evidence };

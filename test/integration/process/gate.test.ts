@@ -67,5 +67,11 @@ describe('a suite with an outside system', () => {
       ...red,
       says: /replay regressions\/invented.json --runtime process/,
     });
+    project.write('theirs.ts', TARGET.replace('{ read: () => -7 }', '{}'));
+    await project.assertGate('suite --grep regression --jobs 2', {
+      code: 0,
+      junit: ['passed'],
+      says: /5 runs/,
+    });
   });
 });

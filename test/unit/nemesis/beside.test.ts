@@ -31,6 +31,32 @@ describe('overlapping faults', () => {
     });
   }
 
+  it('should confirm reordering on real nodes after a stall, but not while all pings stay late', async () => {
+    const confirms = async (stallMs) => {
+      // Only a simulated cluster can be inspected.
+      const cluster = Object.assign(await started(), { inspect: undefined });
+      const fault = await begin(createLedger(cluster), 'packets', 'reorder', 1, {
+        ...ALL,
+        late: 0.4,
+        byMs: 400,
+      });
+      const call = cluster.call.bind(cluster);
+      const untilNs = cluster.time.now() + stallMs * 1e6;
+      const asked = new Set();
+      cluster.call = (node, path, body, ms) => {
+        const isEarly = path === '_/heard' && !asked.has(body.nonce) && asked.add(body.nonce);
+        return call(
+          node,
+          path,
+          isEarly && cluster.time.now() < untilNs ? { ...body, nonce: 'none' } : body,
+          ms,
+        );
+      };
+      return (await fault.confirm()).confirmed;
+    };
+    assert.deepEqual([await confirms(200), await confirms(Infinity)], [true, false]);
+  });
+
   it('should not mistake a slow or lossy link for a cut one', async () => {
     for (const [name, kind, parameters] of [
       ['slow-link', 'all', { delayMs: 600 }],
