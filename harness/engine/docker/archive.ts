@@ -7,6 +7,7 @@ import { HarnessError } from '../../base/errors.ts';
 
 const FRAME_HEADER_BYTES = 8;
 const BLOCK_BYTES = 512;
+const COPY_TRIES = 4;
 
 /**
  * The text in a container's multiplexed output, stdout and stderr in order of arrival. A frame is a header of 8 bytes
@@ -74,4 +75,16 @@ export async function unpack(archive: NodeJS.ReadableStream, directory: string):
   });
   // The exit status of tar tells more than the broken pipe that follows from it.
   await Promise.all([ended, pipeline(archive, tar.stdin).catch(() => undefined)]);
+}
+
+/** Like `unpack`, for the files of a running node. Docker's archive breaks off if the node deletes one meanwhile. */
+export async function unpackLive(
+  openArchive: () => Promise<NodeJS.ReadableStream>,
+  directory: string,
+  tries = COPY_TRIES,
+): Promise<void> {
+  await unpack(await openArchive(), directory).catch((error: unknown) => {
+    if (tries === 1) throw error;
+    return unpackLive(openArchive, directory, tries - 1);
+  });
 }

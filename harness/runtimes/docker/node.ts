@@ -11,7 +11,7 @@ import type { NodeState } from '../../cluster/cluster.ts';
 import { mistakeInLog } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
-import { demultiplex, tarOf, unpack } from '../../engine/docker/archive.ts';
+import { demultiplex, tarOf, unpackLive } from '../../engine/docker/archive.ts';
 import { lastLines } from '../../engine/docker/command.ts';
 import { Container } from '../../engine/docker/container.ts';
 import { DESCRIPTORS } from './descriptors.ts';
@@ -214,7 +214,7 @@ export class DockerNode {
     if (this.#container === undefined) return;
     await mkdir(directory, { recursive: true });
     await this.#made.askPatiently('copy the files of', async (container) => {
-      await unpack(await container.getArchive({ path: DATA_DIRECTORY }), directory);
+      await unpackLive(() => container.getArchive({ path: DATA_DIRECTORY }), directory);
     });
   }
 

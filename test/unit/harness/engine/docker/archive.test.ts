@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
-import { demultiplex, tarOf, unpack } from '../../../../../harness/engine/docker/archive.ts';
+import { demultiplex, tarOf, unpack, unpackLive } from '../../../../../harness/engine/docker/archive.ts';
 
 function frame(stream: 1 | 2, payload: string): Buffer {
   const bytes = Buffer.from(payload);
@@ -50,5 +50,13 @@ describe('docker archive', () => {
   it('should name the destination of an invalid archive', async () => {
     const rubbish = Readable.from([Buffer.alloc(2048, 'rubbish')]);
     await assert.rejects(unpack(rubbish, directory), (error: Error) => error.message.includes(directory));
+  });
+
+  it('should copy again if an archive breaks off, but not for ever', async () => {
+    const whole = tarOf(new Map([['/live', 'x'.repeat(2000)]]));
+    const breaking = (times) => () =>
+      Promise.resolve(Readable.from([times-- > 0 ? whole.subarray(0, 512) : whole]));
+    await assert.rejects(unpackLive(breaking(Infinity), directory), /Cannot unpack/);
+    await assert.doesNotReject(unpackLive(breaking(2), directory));
   });
 });
