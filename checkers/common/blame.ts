@@ -2,7 +2,7 @@
  * The headline and figure of a problem in which one call gave a wrong answer. Most workload checkers report problems of
  * this sort, so they share their wording here.
  */
-import assert from 'node:assert/strict';
+import { assert } from './assert.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
 import { callsAt, type Call, type History } from '../../harness/history/operation.ts';

@@ -3,7 +3,7 @@
  * in the object if a client had begun to put it there, and if that attempt did not fail. Jepsen's checkers also accept
  * elements whose attempt failed, though the system had promised that it has no effect.
  */
-import assert from 'node:assert/strict';
+import { assert } from './assert.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Examined, Problem } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';

@@ -34,6 +34,8 @@ export const REPEATS_MIN = 10;
 
 const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
 const isStep = (step: Json): boolean => isList(step) && STEPS.has(step[0]);
+const showStep = (steps: readonly Json[], at: number): string =>
+  at < steps.length ? show(steps[at]) : 'nothing';
 
 function matchesStep(asked: Step, got: Json | undefined): boolean {
   if (!isList(got) || asked[0] !== got[0]) return false;
@@ -54,8 +56,7 @@ export function findContradiction(request: Operation, response: Operation): stri
   while (at < asked.length && isList(asked[at]) && matchesStep(asked[at] as Step, got[at])) at++;
   if (at === asked.length && at === got.length) return undefined;
   if (!asked.every(isStep) || !got.every(isStep)) return undefined;
-  const showStep = (steps: readonly Json[]): string => (at < steps.length ? show(steps[at]) : 'nothing');
-  return `has ${showStep(got)} as step ${at + 1}, but the request has ${showStep(asked)}`;
+  return `has ${showStep(got, at)} as step ${at + 1}, but the request has ${showStep(asked, at)}`;
 }
 
 /** Whether the response could be meant to repeat the request. */
@@ -88,31 +89,38 @@ interface Tally {
   first?: Problem;
 }
 
-/** Follows a history entry by entry. */
+/** Follows a history batch by batch. */
 export class ResponseCheck {
-  /** The latest request of each process. */
+  /** The latest request of each process, unless it has neither a value nor a key to compare. */
   readonly #requests: (Operation | undefined)[] = [];
   readonly #tallies = new Map<string, Tally>(UPDATES.map((f) => [f, { repeats: 0, changes: 0 }]));
   #violation: Problem | undefined;
 
-  add(entry: Operation): void {
-    const { type, process } = entry;
-    if (typeof process !== 'number') return;
-    if (type === 'invoke') this.#requests[process] = entry;
-    const request = type === 'ok' ? this.#requests[process] : undefined;
-    if (request === undefined) return;
-    const how = findContradiction(request, entry);
-    if (how !== undefined) this.#violation ??= explain(request, entry, how);
+  add(entries: History): void {
+    const requests = this.#requests;
+    for (let at = 0; at < entries.length; at++) {
+      const entry = entries[at];
+      const { type, process, value, key } = entry;
+      if (typeof process !== 'number') continue;
+      if (type === 'invoke') requests[process] = value === null && key === undefined ? undefined : entry;
+      const request = type === 'ok' ? requests[process] : undefined;
+      if (request !== undefined) this.#compare(request, entry);
+    }
+  }
+
+  #compare(request: Operation, response: Operation): void {
+    const how = findContradiction(request, response);
+    if (how !== undefined) this.#violation ??= explain(request, response, how);
     const tally = request.value === null ? undefined : this.#tallies.get(request.f);
     if (tally === undefined) return;
-    if (equal(request.value, entry.value)) tally.repeats++;
-    else if (hasSameShape(request.value, entry.value) && !ACKNOWLEDGEMENTS.includes(entry.value)) {
+    if (equal(request.value, response.value)) tally.repeats++;
+    else if (hasSameShape(request.value, response.value) && !ACKNOWLEDGEMENTS.includes(response.value)) {
       if (isList(request.value) && request.value.every(isStep)) return;
       tally.changes++;
       tally.first ??= explain(
         request,
-        entry,
-        `has the value ${show(entry.value)}, but the request has ${show(request.value)}`,
+        response,
+        `has the value ${show(response.value)}, but the request has ${show(request.value)}`,
         ' If that is a result, such as a revision, record it in an object: {"result": …}.',
       );
     }
@@ -148,7 +156,7 @@ function mayBeRevisions(history: History, f: string): boolean {
 export function compareResponses(verdict: Verdict, history: History): Verdict {
   if (verdict.valid === false) return verdict;
   const check = new ResponseCheck();
-  for (const entry of history) check.add(entry);
+  check.add(history);
   // A search makes thousands of short runs, so it would meet every coincidence.
   const objection = check.findObjection(
     (f, repeats) => repeats >= REPEATS_MIN && !mayBeRevisions(history, f),

@@ -118,7 +118,10 @@ export class TransactionRecorder {
     if (entry.tiedFrom !== undefined) this.transactions.tiedFrom.set(transaction, entry.tiedFrom);
     const open = this.#open.get(process);
     if (open === undefined) this.#open.set(process, { transaction, entry });
-    else [open.transaction, open.entry] = [transaction, entry];
+    else {
+      open.transaction = transaction;
+      open.entry = entry;
+    }
   }
 
   #complete(entry: Operation, process: number, contents: Contents): void {
@@ -166,11 +169,15 @@ export class TransactionRecorder {
   }
 
   /** Operations with different `key` fields use different objects, so their keys must not mix. */
-  #keyOf({ key }: Operation, [, own]: Step): number {
-    return this.transactions.keys.idOf(key === undefined ? own : [key, own]);
+  #keyOf({ key }: Operation, step: Step): number {
+    return this.transactions.keys.idOf(key === undefined ? step[1] : [key, step[1]]);
   }
 
-  #isWrite({ index }: Operation, [f]: Step): boolean {
+  #isWrite({ index }: Operation, step: Step): boolean {
+    const f = step[0];
+    // The usual names need no lookup.
+    if (f === 'r') return false;
+    if (f === (this.#kind === 'list-append' ? 'append' : 'w')) return true;
     if (READS.has(f)) return false;
     const kind = WRITES.get(f);
     if (kind === this.#kind) return true;

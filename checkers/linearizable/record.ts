@@ -29,14 +29,18 @@ export class CallRecorder {
   readonly #functions: string[] = [];
   readonly #growing = new GrowingColumns();
   readonly #failed: number[] = [];
-  /** The open call of each process. No entry is deleted, because a small map would be rebuilt again and again. */
-  readonly #open = new Map<number, number | undefined>();
+  /** The open call of each process. Every entry looks here, and an array is faster than a map. */
+  readonly #open: (number | undefined)[] = [];
 
   add(entry: Operation): void {
     if (!isClient(entry)) return;
     requireNumber(entry, 'index');
     if (entry.type === 'invoke') this.#invoke(entry, entry.process);
     else this.#complete(entry, entry.process);
+  }
+
+  addBatch(entries: readonly Operation[]): void {
+    for (let at = 0; at < entries.length; at++) this.add(entries[at]);
   }
 
   /** The calls, without those that failed. They share the recorder's memory, so this ends the recording. */
@@ -57,13 +61,13 @@ export class CallRecorder {
     columns.key[call] = key === undefined ? ABSENT : this.#values.idOf(key);
     columns.process[call] = process;
     columns.invokedAt[call] = time;
-    this.#open.set(process, call);
+    this.#open[process] = call;
   }
 
   #complete({ index, time, type, value, key }: Operation, process: number): void {
-    const call = this.#open.get(process);
+    const call = this.#open[process];
     if (call === undefined) return;
-    this.#open.set(process, undefined);
+    this.#open[process] = undefined;
     const { columns } = this.#growing;
     if (type === 'fail') this.#failed.push(call);
     if (type !== 'ok') return;
@@ -84,7 +88,7 @@ export class CallRecorder {
  */
 export async function recordBatches(batches: AsyncIterable<readonly Operation[]>): Promise<Calls> {
   const recorder = new CallRecorder();
-  for await (const batch of batches) batch.forEach((entry) => recorder.add(entry));
+  for await (const batch of batches) recorder.addBatch(batch);
   return recorder.calls();
 }
 

@@ -10,7 +10,7 @@
  * This file also catches wrong models. A model that throws, changes a state that it was given, or answers the same
  * question in two ways gets an error that names the mistake, instead of a verdict that cannot be trusted.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../common/assert.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { guarded, ModelError } from '../models/guard.ts';
 import { Choice, describeOperation, describeState, type Foresight, type Model } from '../models/model.ts';

@@ -9,7 +9,7 @@
  * A `delete` counts as the write of a value that no read returns. A read of null on such a key does not tell which
  * delete it saw, so it is judged by itself, with the delete that suits it best.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../common/assert.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';

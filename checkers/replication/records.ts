@@ -5,7 +5,7 @@
  * A record may be in its file several times, because a client repeats an attempt that failed. A record whose append
  * has an unknown outcome may be there or not.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../common/assert.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';

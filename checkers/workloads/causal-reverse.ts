@@ -9,7 +9,7 @@
  * Each read takes time in proportion to its values. The write that began last among them tells how many finished writes
  * the read must show, and these are counted. The missing ones are looked up only for the problems that are explained.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../common/assert.ts';
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';

@@ -12,7 +12,7 @@
  * The check takes time in proportion to the elements of all reads. For each element it counts how many reads show it
  * without a gap, from the latest read backwards. The read at the gap is the latest one that lacks the element.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../common/assert.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';

@@ -11,7 +11,7 @@
  * A dequeue that crashed may have taken an element. So if no more elements are missing than dequeues crashed, it is
  * unknown whether any is lost. It is unknown as well if the queue was not empty in the end.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../common/assert.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { equal, type Json } from '../../harness/base/json.ts';

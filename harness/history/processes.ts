@@ -26,7 +26,8 @@ export interface Violation {
 
 /** Follows the client processes of one history. The nemesis has no rules. */
 export class Processes {
-  readonly #states = new Map<number, ProcessState>();
+  /** Indexed by process. Every entry looks here, and an array is faster than a map. */
+  readonly #states: (ProcessState | undefined)[] = [];
   readonly #unit: string;
   readonly #nameOf: (process: number) => string;
 
@@ -40,21 +41,17 @@ export class Processes {
   }
 
   has(process: number): boolean {
-    return this.#states.has(process);
+    return this.#states[process] !== undefined;
   }
 
   open(process: number): Operation | undefined {
-    return this.#states.get(process)?.open;
+    return this.#states[process]?.open;
   }
 
   /** Takes the next entry. Returns the rule that it breaks, if any. */
   take(operation: Operation, place: number): Violation | undefined {
     if (!isClient(operation)) return undefined;
-    let state = this.#states.get(operation.process);
-    if (state === undefined) {
-      state = { open: undefined, openPlace: 0, retiredPlace: -1 };
-      this.#states.set(operation.process, state);
-    }
+    const state = (this.#states[operation.process] ??= { open: undefined, openPlace: 0, retiredPlace: -1 });
     if (operation.type === 'invoke') return this.#invoke(operation, place, state);
     return this.#complete(operation, place, state);
   }

@@ -179,7 +179,10 @@ function eventsOf(transactions: Transactions): Int32Array {
   const { invoked, returned, length } = transactions;
   let last = 0;
   for (const column of [invoked, returned]) {
-    for (const index of column.values) if (index > last && index !== NEVER) last = index;
+    for (let transaction = 0; transaction < length; transaction++) {
+      const index = column.at(transaction);
+      if (index > last && index !== NEVER) last = index;
+    }
   }
   const events = new Int32Array(last + 1);
   for (let transaction = 0; transaction < length; transaction++) {

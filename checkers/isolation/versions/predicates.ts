@@ -18,7 +18,8 @@ import type { Versions } from './versions.ts';
 
 type PlainStep = readonly [f: 'r' | 'w', key: Json, value: Json];
 
-const STEPS = new Set<Json | undefined>(['rp', 'insert', 'delete']);
+/** Asked for every step of a history of registers, where a set would be slower. */
+const isPredicateStep = (f: unknown): boolean => f === 'rp' || f === 'insert' || f === 'delete';
 
 /** Whether the operation gives each key its initial value. */
 export function isInit({ f, value }: Operation): boolean {
@@ -29,7 +30,7 @@ export function isInit({ f, value }: Operation): boolean {
 export function needsPredicates(entry: Operation): boolean {
   const { value } = entry;
   if (!Array.isArray(value)) return isInit(entry);
-  return (value as readonly Json[]).some((step) => Array.isArray(step) && STEPS.has(step[0] as Json));
+  return (value as readonly Json[]).some((step) => Array.isArray(step) && isPredicateStep(step[0]));
 }
 
 /** A key as the name of a property. JSON has only text there, so `26` and `"26"` are the same key. */

@@ -3,7 +3,7 @@
  * that has not returned by the end of the prefix counts as crashed. A prefix is named by the rank of its last return:
  * the index of that return among all returns, in order of time.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../../common/assert.ts';
 import type { Calls } from '../calls.ts';
 import type { MonitorVerdict } from '../monitors/monitor.ts';
 import { orderBy } from '../monitors/order.ts';

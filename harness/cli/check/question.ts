@@ -103,7 +103,7 @@ export interface ReadFile {
 }
 
 export interface CheckListener {
-  readonly onEntry?: (entry: Operation) => void;
+  readonly onBatch?: (entries: History) => void;
   readonly onProgress?: (progress: Progress) => void;
   /** Called after the file is read, before a check that cannot stop at the time limit by itself. */
   readonly onRead?: (file: ReadFile) => void;
@@ -157,12 +157,12 @@ export function overrule<Found extends Answer>(found: Found, valid: Validity, su
   return { ...found, valid, withheld: summary, ...('summary' in found && { summary }) };
 }
 
-/** The same source, which also passes each entry to `onEntry` while it is read. */
-export function observeEntries(source: CheckSource, onEntry: CheckListener['onEntry']): CheckSource {
-  if (onEntry === undefined) return source;
+/** The same source, which also passes each batch of entries to `onBatch` while it is read. */
+export function observeEntries(source: CheckSource, onBatch: CheckListener['onBatch']): CheckSource {
+  if (onBatch === undefined) return source;
   const observe = async function* (): CheckSource['operations'] {
     for await (const batch of source.operations) {
-      batch.forEach(onEntry);
+      onBatch(batch);
       yield batch;
     }
   };

@@ -231,7 +231,7 @@ export async function checkFile(
   const checked = await checkHistory(
     path,
     { ...options, ...rule },
-    { ...listener, onEntry: (entry) => outcomes.add(entry) },
+    { ...listener, onBatch: (batch) => batch.forEach((entry) => outcomes.add(entry)) },
   );
   return { ...outcomes.judge(checked, availability), workload, notes: [note, ...checked.notes] };
 }
@@ -256,7 +256,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
       );
     }
     const check = (from: CheckSource): ReturnType<Question['check']> =>
-      question.check(observeEntries(from, listener.onEntry), reading, listener).catch(withNameHint);
+      question.check(observeEntries(from, listener.onBatch), reading, listener).catch(withNameHint);
     // The check of isolation compares responses itself.
     const { notes = [], ...found } = await (name === 'isolation'
       ? check(source)

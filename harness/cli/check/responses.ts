@@ -14,7 +14,7 @@ export async function checkWithResponses<Found extends Answer>(
   // A user's model sees both request and response, and gives them its own meaning.
   if (model !== undefined && !Object.hasOwn(models, model)) return check(source);
   const responses = new ResponseCheck();
-  const found = await check(observeEntries(source, (entry) => responses.add(entry)));
+  const found = await check(observeEntries(source, (batch) => responses.add(batch)));
   const mayReturnSums = (checker ?? model ?? '').endsWith('counter');
   const objection = responses.findObjection((_, repeats) => !mayReturnSums || repeats >= REPEATS_MIN);
   if (objection === undefined || found.valid === false) return found;

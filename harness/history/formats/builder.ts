@@ -82,7 +82,8 @@ export class HistoryBuilder {
   /** Operations that `take` has not handed out yet. */
   #ready: Draft[] = [];
   #count = 0;
-  #latest: Operation | undefined;
+  /** The last operation before those in `#ready`. */
+  #lastTaken: Operation | undefined;
   /** Whether entries have an index, so that sorting might help. */
   #isIndexed: boolean;
   #firstIndex = 0;
@@ -232,6 +233,7 @@ export class HistoryBuilder {
     if (this.#independent === undefined || this.#ready.length === 0) return [];
     const ready = this.#ready;
     this.#ready = [];
+    this.#lastTaken = ready.at(-1);
     if (this.#fields.settleTimes(ready, this.#translation.layout.nameOf('time')))
       this.#disorder.convert((time) => this.#times.convert(time));
     return ready;
@@ -296,7 +298,8 @@ export class HistoryBuilder {
     if (this.#needsClients === undefined && entry['type'] !== 'info')
       this.#settleClients(entry['value'], line);
     this.#follow(entry, line);
-    const operation = this.#fields.read(entry, line, this.#latest, this.#independent === true);
+    const previous = this.#ready.at(-1) ?? this.#lastTaken;
+    const operation = this.#fields.read(entry, line, previous, this.#independent === true);
     if (isClient(operation)) {
       this.#lacksInvocations ??= operation.type !== 'invoke' && isTransaction(operation.value);
     }
@@ -318,7 +321,6 @@ export class HistoryBuilder {
     const violation = this.#processes.take(operation, line);
     if (violation !== undefined) this.#allow(violation, line);
     this.#count += 1;
-    this.#latest = operation;
     this.#ready.push(operation);
     this.#disorder.see(operation, line);
     if (this.#independent === undefined && operation.type === 'invoke' && isClient(operation)) {

@@ -3,7 +3,7 @@
  * alone would give a quadratic number of edges. So each return is a node as well, with edges to the next return and
  * to the calls invoked between the two. This keeps the number of edges linear.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../../../common/assert.ts';
 import { type Calls, NEVER } from '../../calls.ts';
 
 /** Pairs of calls. The first must precede the second. */

@@ -6,7 +6,7 @@
  * value, which proves that it took effect. A long chain of swaps that leads up to the values is cut off at its
  * beginning: the remaining swaps depend on it, and it is not in doubt.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../../../common/assert.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { NEVER } from '../../calls.ts';
 import type { MonitorVerdict } from '../monitor.ts';

@@ -9,7 +9,7 @@
  * Within one moment, elements leave first, from the top (last peeled) down. Then calls find the stack empty, or peek
  * at an element that stays. Then elements arrive, from the bottom up. Elements that arrive and leave at once come last.
  */
-import assert from 'node:assert/strict';
+import { assert } from '../../../common/assert.ts';
 import { ABSENT } from '../../calls.ts';
 import {
   isEmptySighting,

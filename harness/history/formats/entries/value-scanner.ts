@@ -18,6 +18,10 @@ const NINE = 0x39;
 const COLON = 0x3a;
 const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
+const LETTER_I = 0x69;
+const LETTER_L = 0x6c;
+const LETTER_N = 0x6e;
+const LETTER_U = 0x75;
 const OPEN_MAP = 0x7b;
 const CLOSE_MAP = 0x7d;
 
@@ -55,7 +59,7 @@ const ENDINGS = new Int32Array(2 << CACHE_BITS);
 const CACHED_LENGTH_MAX = 40;
 /** Words that checkers compare often. V8 compares literals by address, and other strings by their characters. */
 const LITERALS = new Map(
-  'invoke ok fail info nemesis read write cas get put append add txn nil null true false'
+  'invoke ok fail info nemesis read write cas get put append add txn true false'
     .split(' ')
     .map((word) => [word, word]),
 );
@@ -85,10 +89,11 @@ export class ValueScanner {
     if ((code >= ZERO && code <= NINE) || code === MINUS) return this.#number();
     if (code === QUOTE) return this.#string();
     if (code === COLON) return this.#isEdn ? this.#token(this.position + 1) : undefined;
+    if (code === LETTER_N) return this.#null();
     if (depth === DEPTH_MAX) return undefined;
     if (code === OPEN_LIST) return this.#list(CLOSE_LIST, depth + 1, held);
     if (code === OPEN_MAP) return this.#map(depth + 1, held);
-    return code === HASH ? this.#set(depth + 1, held) : this.#constant();
+    return code === HASH ? this.#set(depth + 1, held) : this.#boolean();
   }
 
   /** Skips the blanks and commas between two entries. */
@@ -196,9 +201,20 @@ export class ValueScanner {
     return token !== undefined && NUMBER.test(token) ? exactNumber(token) : undefined;
   }
 
-  #constant(): Json | undefined {
+  /** Every read is invoked with this value, so it bypasses the cache of tokens. */
+  #null(): null | undefined {
+    const { bytes, position } = this;
+    const end = position + (this.#isEdn ? 'nil'.length : 'null'.length);
+    this.position = end;
+    const isNull =
+      bytes[position + 1] === (this.#isEdn ? LETTER_I : LETTER_U) &&
+      bytes[position + 2] === LETTER_L &&
+      bytes[end - 1] === LETTER_L;
+    return isNull && (CLASSES[bytes[end]] & ENDS_TOKEN) !== 0 ? null : undefined;
+  }
+
+  #boolean(): boolean | undefined {
     const token = this.#token(this.position);
-    if (token === (this.#isEdn ? 'nil' : 'null')) return null;
     return token === 'true' || token === 'false' ? token === 'true' : undefined;
   }
 

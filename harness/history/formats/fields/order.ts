@@ -5,7 +5,7 @@
  */
 import { UsageError } from '../../../base/errors.ts';
 import type { Json } from '../../../base/json.ts';
-import type { Operation, ProcessId } from '../../operation.ts';
+import type { Operation } from '../../operation.ts';
 import type { Entry } from './entry-fields.ts';
 import { sortedPlaces, Times } from './times.ts';
 
@@ -73,10 +73,10 @@ export class Disorder {
   #invoked = -Infinity;
   #completed = -Infinity;
   /** The process that completed last. Undefined if several did so at that time. */
-  #completer: ProcessId | undefined;
+  #completer: number | undefined;
 
   see({ type, time, process }: Operation, line: number): void {
-    if (process === 'nemesis') return;
+    if (typeof process !== 'number') return;
     if (type === 'invoke') {
       if (time < this.#completed) this.overlapLine ??= line;
       else if (time === this.#completed && process !== this.#completer) this.tiedLine ??= line;

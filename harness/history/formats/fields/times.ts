@@ -130,7 +130,8 @@ export class Times {
     this.#settled = true;
     const base = this.#base ?? 0;
     const first = base + sample.first;
-    this.#origin = this.#first === undefined ? -base : sample.first;
+    // `-base` could be -0, after which V8 would box the time of every entry.
+    this.#origin = this.#first === undefined ? 0 - base : sample.first;
     if (this.#first !== undefined || (sample.unit === NANOSECONDS && !this.#hasFractions)) return undefined;
     const epoch = UNITS.find((unit) => isEpoch(first, unit));
     const isNanos = first < START_MAX && Math.abs(sample.last - sample.first) >= GAP_MIN * sample.count;

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { writeEdn } from '../../../../../harness/history/formats/edn/writer.ts';
+import { ValueScanner } from '../../../../../harness/history/formats/entries/value-scanner.ts';
 import { parseHistory } from '../../../../../harness/history/formats/read.ts';
 import { HistorySource, LENGTH_MAX } from '../../../../../harness/history/formats/source.ts';
 import { split } from '../../../../tools/fuzz/readers/trials.ts';
@@ -29,6 +30,16 @@ for (const notation of ['json', 'edn'] as const) {
         assert.deepEqual(history, parseHistory(write(LIST), 'h').history);
         assert.match(notes.join(), new RegExp(`read from the field "${name}"`));
       }
+    });
+
+    it('should have the value null only for that very word', () => {
+      const scan = (word: string): Json | undefined => {
+        const scanner = new ValueScanner(notation === 'edn');
+        scanner.bytes = Buffer.from(`[${word}]`);
+        return scanner.value(0, 0);
+      };
+      for (const word of ['null', 'nil', 'n', 'nul', 'nill', 'nulls', 'nuil', 'nule', 'nix', 'nil?'])
+        assert.deepEqual(scan(word), word === write(null) ? [null] : undefined, word);
     });
 
     it('should be refused in a field with an unknown name', () => {
