@@ -178,7 +178,7 @@ export interface FaultFamily {
   parametersProblem?(kind: string, parameters: Json): string | undefined;
   /** Draws one fault of this kind, and its nodes unless the user gives them as `aim`. Pure except for the draws. */
   plan(kind: string, nodes: readonly NodeId[], random: Random, aim?: string): FaultPlan;
-  /** Plans a fault that separates exactly these nodes from the others. harness/run/progress.ts uses it. */
+  /** Plans a fault that separates exactly these nodes from the others. harness/run/phases/progress.ts uses it. */
   takeAway?(nodes: readonly NodeId[], others: readonly NodeId[]): FaultPlan;
   /**
    * Aims the fault at the cluster in its present state, without changing anything. Returns a sentence if the fault

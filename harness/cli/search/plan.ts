@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import type { Ability, Runtime } from '../../cluster/cluster.ts';
 import { needsOf } from '../../cluster/fault.ts';
 import { isPath } from '../../run/load-target.ts';
-import { usualRecoveryMs } from '../../run/recovery.ts';
+import { usualRecoveryMs } from '../../run/phases/recovery.ts';
 import type { ScannedProgram } from '../../explore/coverage/program.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import type { SearchSpace } from '../../explore/swarm.ts';

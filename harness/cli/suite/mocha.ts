@@ -1,7 +1,7 @@
 /** The package's entry `splitbrain/mocha`: entries of a suite as ordinary tests. */
 import { UsageError } from '../../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../../run/checks/check-run.ts';
-import { usualRecoveryMs } from '../../run/recovery.ts';
+import { usualRecoveryMs } from '../../run/phases/recovery.ts';
 import { type Entry, entriesOf } from '../../suite/entries.ts';
 import { timerMs, parseDuration } from '../../base/time.ts';
 import { Simulators } from './run.ts';

@@ -7,7 +7,7 @@
  * - `underLoad` repeats the faults while the workload generates operations, so that some are always in flight.
  */
 import { type Random, createRandom } from '../../base/random.ts';
-import { usualRecoveryMs } from '../../run/recovery.ts';
+import { usualRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../runtimes/sim/options.ts';
 import { logBetween } from '../draw-clients.ts';

@@ -8,19 +8,19 @@
  *
  * This file draws the phase from the seed. drive.ts performs it, and history/progress.ts defines how it is recorded.
  */
-import type { Cluster } from '../cluster/cluster.ts';
-import type { Fault, FaultFamily } from '../cluster/fault.ts';
-import type { Generator } from '../generator/generator.ts';
-import { PROGRESS, type ProgressStart } from '../history/progress.ts';
-import { isJsonObject, type Json } from '../base/json.ts';
-import type { NodeId } from '../node/program.ts';
-import { createRandom, type Random } from '../base/random.ts';
-import type { Aimed, Planned } from './faults/nemesis.ts';
-import type { TestPlan } from '../store/results.ts';
-import type { ScheduledFault } from './faults/schedule.ts';
-import type { Target, Workload } from './target.ts';
-import { isClaimed } from './checks/claims.ts';
-import { generatorOf } from './operations.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import type { Fault, FaultFamily } from '../../cluster/fault.ts';
+import type { Generator } from '../../generator/generator.ts';
+import { PROGRESS, type ProgressStart } from '../../history/progress.ts';
+import { isJsonObject, type Json } from '../../base/json.ts';
+import type { NodeId } from '../../node/program.ts';
+import { createRandom, type Random } from '../../base/random.ts';
+import type { Aimed, Planned } from '../faults/nemesis.ts';
+import type { TestPlan } from '../../store/results.ts';
+import type { ScheduledFault } from '../faults/schedule.ts';
+import type { Target, Workload } from '../target.ts';
+import { isClaimed } from '../checks/claims.ts';
+import { generatorOf } from '../operations.ts';
 
 const STATUS_TIMEOUT_MS = 500;
 

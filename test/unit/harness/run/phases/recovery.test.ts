@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import type { Operation } from '../../../../harness/history/operation.ts';
-import type { Wait } from '../../../../harness/history/recovery.ts';
-import { Recovery } from '../../../../harness/run/recovery.ts';
-import type { FaultRecord, TestPlan } from '../../../../harness/store/results.ts';
+import type { Operation } from '../../../../../harness/history/operation.ts';
+import type { Wait } from '../../../../../harness/history/recovery.ts';
+import { Recovery } from '../../../../../harness/run/phases/recovery.ts';
+import type { FaultRecord, TestPlan } from '../../../../../harness/store/results.ts';
 
 const SECOND = 1e9;
 const PLAN = { timeLimitMs: 1000, stallMs: 5000, recoveryLimitMs: 60_000 } as TestPlan;

@@ -10,14 +10,14 @@
  * Clients go on with their workload all the time. No timer is involved: every decision follows from the history, so a
  * simulated run repeats. A "function" here is the `f` of an operation, such as `read`.
  */
-import type { Thread } from '../generator/generator.ts';
-import { type Operation, isClient } from '../history/operation.ts';
-import type { Wait } from '../history/recovery.ts';
-import { Stalls, type Streak, isError, stallMsOf } from '../history/stalls.ts';
-import { NANOS_PER_MS, formatDuration } from '../base/time.ts';
-import { tooLongStalled } from './checks/service.ts';
-import type { Nemesis } from './faults/nemesis.ts';
-import type { TestPlan } from '../store/results.ts';
+import type { Thread } from '../../generator/generator.ts';
+import { type Operation, isClient } from '../../history/operation.ts';
+import type { Wait } from '../../history/recovery.ts';
+import { Stalls, type Streak, isError, stallMsOf } from '../../history/stalls.ts';
+import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
+import { tooLongStalled } from '../checks/service.ts';
+import type { Nemesis } from '../faults/nemesis.ts';
+import type { TestPlan } from '../../store/results.ts';
 
 /** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
 const PROLONGED_MAX = 2;

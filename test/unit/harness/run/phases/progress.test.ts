@@ -2,19 +2,19 @@
  * The progress phase of a test on a cluster in memory: the majority that stays connected, the records, and the repair.
  */
 import assert from 'node:assert/strict';
-import type { FaultFamily } from '../../../../harness/cluster/fault.ts';
-import { clients, delay, op, repeat, sequence, untilOk } from '../../../../harness/generator/index.ts';
-import { isClient, type History } from '../../../../harness/history/operation.ts';
-import { findProgress, type ProgressStart } from '../../../../harness/history/progress.ts';
-import { unhealthyIn } from '../../../../harness/history/recovery.ts';
-import { memoryRecorder } from '../../../../harness/history/recorder.ts';
-import { drive, type DriveOutcome } from '../../../../harness/run/drive.ts';
-import { planProgress } from '../../../../harness/run/progress.ts';
-import type { TestPlan } from '../../../../harness/store/results.ts';
-import { type Claim, defineTarget, type Target, type Workload } from '../../../../harness/run/target.ts';
-import { faults } from '../../../../nemesis/index.ts';
-import { FakeCluster } from '../../../support/fake-cluster.ts';
-import { sampleRecord } from '../../../support/run-record.ts';
+import type { FaultFamily } from '../../../../../harness/cluster/fault.ts';
+import { clients, delay, op, repeat, sequence, untilOk } from '../../../../../harness/generator/index.ts';
+import { isClient, type History } from '../../../../../harness/history/operation.ts';
+import { findProgress, type ProgressStart } from '../../../../../harness/history/progress.ts';
+import { unhealthyIn } from '../../../../../harness/history/recovery.ts';
+import { memoryRecorder } from '../../../../../harness/history/recorder.ts';
+import { drive, type DriveOutcome } from '../../../../../harness/run/drive.ts';
+import { planProgress } from '../../../../../harness/run/phases/progress.ts';
+import type { TestPlan } from '../../../../../harness/store/results.ts';
+import { type Claim, defineTarget, type Target, type Workload } from '../../../../../harness/run/target.ts';
+import { faults } from '../../../../../nemesis/index.ts';
+import { FakeCluster } from '../../../../support/fake-cluster.ts';
+import { sampleRecord } from '../../../../support/run-record.ts';
 
 const unprovable: Workload = {
   name: 'work',
