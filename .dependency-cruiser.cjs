@@ -23,7 +23,7 @@ const LAYERS = {
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
   'harness/outside': 'pods',
-  'harness/run': 'faults',
+  'harness/run': 'faults checks',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',
   'targets/coordination': 'recipes',

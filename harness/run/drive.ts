@@ -1,6 +1,6 @@
 /**
  * Drives a running cluster through a test: `run` has the phases in order. Clients and nemesis work on the cluster, with
- * pauses in which it recovers (recovery.ts); all faults are healed; if the plan asks for it, a majority is left alone
+ * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a majority is left alone
  * and must make progress; then the workload's final operations read everything that was used. A violation that is found
  * on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of the
  * run, and the history is kept in any case.
@@ -27,7 +27,7 @@ import { type Operation, isClient } from '../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { RECOVERY, UNHEALTHY } from '../history/recovery.ts';
-import { type Json, type JsonObject, canonical, isJsonObject } from '../base/json.ts';
+import { type JsonObject, isJsonObject } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
 import type { RunFacts } from '../store/running.ts';
 import { Bell, NANOS_PER_MS, type Time, fromNow } from '../base/time.ts';
@@ -38,6 +38,7 @@ import { Nemesis } from './faults/nemesis.ts';
 import type { NemesisPart } from './faults/nemesis-spec.ts';
 import { foundWords, stopsAtAssertions } from './checks/online-checks.ts';
 import { flawAfterFaults, watchRuntime } from './cluster-health.ts';
+import { FinalPhase } from './phases/final.ts';
 import { type ProgressPlan, planProgress, statusesOf } from './phases/progress.ts';
 import { Recovery } from './phases/recovery.ts';
 import type { EarlyStop, FaultRecord, TestPlan } from '../store/results.ts';
@@ -46,12 +47,6 @@ import { type ScheduledOperation, generatorOf, scriptGenerator } from './operati
 import type { Target, Workload } from './target.ts';
 import { Triggers } from './faults/triggers.ts';
 
-/** Default time limit for all final operations together. */
-const FINAL_LIMIT_MS = 15_000;
-/** Default timeout of a final operation on an outside system. It may read all that the test has written. */
-const FINAL_TIMEOUT_MS = 10_000;
-/** The final operations have time for this many timeouts, so that a read that has timed out is tried again. */
-const FINAL_TRIES = 3;
 /** Time that a change of members gets to finish after all faults are healed. */
 const SETTLE_LIMIT_MS = 10_000;
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
@@ -156,10 +151,7 @@ class Drive {
   /** The mistake in the target that keeps it from being tested. */
   #mistake: UsageError | undefined;
   readonly #results: Results;
-  /** Every key that was used, by its canonical form. */
-  readonly #keys = new Map<string, Json>();
-  /** The keys on which no final operation has succeeded yet, and when one last did. */
-  #finalReads: { readonly unread: Set<string>; lastNs: number } | undefined;
+  readonly #finalPhase: FinalPhase;
   /** Whether the cluster was whole, with settled members, when the faults were last healed. */
   #isWhole = true;
   #succeeded = 0;
@@ -181,6 +173,7 @@ class Drive {
         return operation;
       },
     };
+    this.#finalPhase = new FinalPhase(plan, request.workload, cluster.system !== undefined);
     this.#progress = planProgress(request);
     const more = this.#progress === undefined ? [] : [this.#progress];
     this.#ledger = createLedger(cluster, target.membership);
@@ -412,25 +405,10 @@ class Drive {
   }
 
   async #final(): Promise<void> {
-    const { plan, workload, observer } = this.#request;
-    const keys = [...this.#keys.values()];
-    const nodes = this.#ledger.members();
-    const final = generatorOf(workload, 'finalGenerator', { concurrency: plan.concurrency, keys, nodes });
+    const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now());
     if (final === undefined) return;
-    observer.phase('final operations on the healed cluster');
-    const usualMs = this.#cluster.system && Math.max(FINAL_TIMEOUT_MS, plan.operationTimeoutMs);
-    const timeoutMs = plan.finalTimeoutMs ?? usualMs;
-    const usualLimitMs = workload.finalLimitMs ?? Math.max(FINAL_LIMIT_MS, FINAL_TRIES * (timeoutMs ?? 0));
-    const limitMs = Math.max(usualLimitMs, FINAL_TRIES * (plan.finalTimeoutMs ?? 0));
-    // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
-    const endNs = this.#time.now() + Math.round(limitMs * NANOS_PER_MS);
-    const graceNs = Math.round((timeoutMs ?? plan.operationTimeoutMs) * NANOS_PER_MS);
-    const progress = { unread: new Set(this.#keys.keys()), lastNs: -Infinity };
-    this.#finalReads = progress;
-    await this.#interpret(
-      new TimeLimit(clients(final), () => Math.max(endNs, progress.lastNs + graceNs)),
-      timeoutMs,
-    );
+    this.#request.observer.phase('final operations on the healed cluster');
+    await this.#interpret(final, this.#finalPhase.timeoutMs);
   }
 
   async #interpret(generator: Generator, timeoutMs?: number): Promise<void> {
@@ -456,14 +434,10 @@ class Drive {
 
   #counted(operation: Operation): Operation {
     if (!isClient(operation)) return operation;
-    if (operation.type === 'invoke') {
-      if (operation.key !== undefined) this.#keys.set(canonical(operation.key), operation.key);
-      return operation;
-    }
+    this.#finalPhase.add(operation);
+    if (operation.type === 'invoke') return operation;
     if (operation.type === 'ok') this.#succeeded++;
     else this.#failed++;
-    if (operation.type === 'ok' && this.#finalReads?.unread.delete(canonical(operation.key ?? null)) === true)
-      this.#finalReads.lastNs = operation.time;
     this.#triggers.completed();
     return operation;
   }

@@ -54,7 +54,7 @@ export interface Workload {
   readonly finalLimitMs?: number;
   /**
    * Operations that prove progress. Each is retried on any client until it succeeds; when all have succeeded, the
-   * majority that was left alone has made progress (harness/run/phases/progress.ts). Begin with a change, which reads may
+   * majority that was left alone has made progress (phases/progress.ts). Begin with a change, which reads may
    * follow. Leave out operations that may rightly fail for long. Use `delay` to limit retries on a cluster that is
    * stuck.
    */

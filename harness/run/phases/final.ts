@@ -1,0 +1,57 @@
+/** The last phase of a run: the workload's final operations read every key that was used. This file times them. */
+import { type Json, canonical } from '../../base/json.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
+import type { Generator } from '../../generator/generator.ts';
+import { clients } from '../../generator/index.ts';
+import { TimeLimit } from '../../generator/time.ts';
+import type { Operation } from '../../history/operation.ts';
+import type { TestPlan } from '../../store/results.ts';
+import { generatorOf } from '../operations.ts';
+import type { Workload } from '../target.ts';
+
+/** Default time limit for all final operations together. */
+const LIMIT_MS = 15_000;
+/** Default timeout of a final operation on an external system. It may read all that the test has written. */
+const EXTERNAL_TIMEOUT_MS = 10_000;
+/** The phase has time for this many timeouts, so that a read that has timed out is tried again. */
+const TRIES = 3;
+
+export class FinalPhase {
+  /** The timeout of one final operation. Undefined if it is that of all other operations. */
+  readonly timeoutMs: number | undefined;
+  readonly #plan: TestPlan;
+  readonly #workload: Workload;
+  /** The keys that were used, by their canonical form. In the phase, those that it has not read yet. */
+  readonly #unread = new Map<string, Json>();
+  #hasBegun = false;
+  #lastReadNs = -Infinity;
+
+  constructor(plan: TestPlan, workload: Workload, isExternal: boolean) {
+    this.#plan = plan;
+    this.#workload = workload;
+    this.timeoutMs =
+      plan.finalTimeoutMs ??
+      (isExternal ? Math.max(EXTERNAL_TIMEOUT_MS, plan.operationTimeoutMs) : undefined);
+  }
+
+  /** Takes each entry of a client, from the start of the run. */
+  add({ type, key, time }: Operation): void {
+    if (this.#hasBegun) {
+      if (type === 'ok' && this.#unread.delete(canonical(key ?? null))) this.#lastReadNs = time;
+    } else if (type === 'invoke' && key !== undefined) this.#unread.set(canonical(key), key);
+  }
+
+  /** Returns the final operations with their time limit, or undefined if the workload has none. */
+  begin(nodes: readonly string[], nowNs: number): Generator | undefined {
+    const { concurrency, finalTimeoutMs = 0, operationTimeoutMs } = this.#plan;
+    const keys = [...this.#unread.values()];
+    const final = generatorOf(this.#workload, 'finalGenerator', { concurrency, keys, nodes });
+    if (final === undefined) return undefined;
+    this.#hasBegun = true;
+    const usualLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
+    const endNs = nowNs + Math.round(Math.max(usualLimitMs, TRIES * finalTimeoutMs) * NANOS_PER_MS);
+    // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
+    const graceNs = Math.round((this.timeoutMs ?? operationTimeoutMs) * NANOS_PER_MS);
+    return new TimeLimit(clients(final), () => Math.max(endNs, this.#lastReadNs + graceNs));
+  }
+}
