@@ -1,6 +1,6 @@
 /**
  * The layers of ARCHITECTURE.md as rules: arrows run from targets to checkers and nemesis to the harness's
- * contracts, and only harness/api and the command line see everything. Part of `npm test`.
+ * contracts, and only harness/stock and the layers above it see everything. Part of `npm test`.
  */
 const { readdirSync } = process.getBuiltinModule('node:fs');
 
@@ -17,13 +17,15 @@ const only = (name, comment, from, allowed) => ({
  * import, the lowest first. A folder may import those before it, and a folder that is not listed may import all listed.
  */
 const LAYERS = {
-  harness: 'base history node cluster engine runtimes client generator outside store run explore suite api',
-  'harness/cli': 'common pages shrink search',
+  harness:
+    'base history node cluster engine runtimes client generator outside store run explore stock plan suite tasks api',
+  'harness/cli': 'common',
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
   'harness/outside': 'pods',
   'harness/run': 'faults checks',
+  'harness/tasks': 'common pages failure search',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',
   'targets/coordination': 'recipes',
@@ -102,7 +104,7 @@ module.exports = {
       [
         '^(targets|checkers)/',
         '^reports/words\\.ts',
-        '^harness/(base|history|cli/common)/',
+        '^harness/(base|history|stock|plan|tasks/common|cli/common)/',
         '^harness/(cluster/(call|cluster)|node/program|run/load-target|store/directory)\\.ts',
       ],
     ),
@@ -111,9 +113,9 @@ module.exports = {
     ]),
     only(
       'engine-knows-nobody',
-      'The engine knows no target, checker, fault or report by name; only api/ and the command line do.',
-      '^harness/(?!api/|cli/)',
-      ['^harness/(?!api/|cli/)'],
+      'The engine knows no target, checker, fault or report by name; only stock/ and the layers above it do.',
+      '^harness/(?!stock/|plan/|tasks/|api/|cli/)',
+      ['^harness/(?!stock/|tasks/|api/|cli/)'],
     ),
     {
       name: 'product-needs-no-tests',

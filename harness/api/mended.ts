@@ -9,7 +9,7 @@ import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere } from '../explore/evaluate/evaluate.ts';
-import { testbedFor } from './testbed.ts';
+import { testbedFor } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
 import { readEarlier } from '../explore/replay.ts';
 import { writeRepro } from '../run/repro/repro.ts';

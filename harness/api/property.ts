@@ -30,7 +30,7 @@ import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
 import { digestOf, failsAlike, rulesOf, type FirstFailure } from '../explore/shrink/shrink.ts';
 import { drawScenario, type SearchSpace } from '../explore/swarm.ts';
-import { stockTestbed } from './testbed.ts';
+import { stockTestbed } from '../stock/testbed.ts';
 
 /** Options of the simulated runs. All have defaults. */
 export interface ClusterPropertyOptions {

@@ -26,11 +26,11 @@ export const ENTRY_POINTS: Readonly<Record<string, string | undefined>> = {
   'splitbrain/computation': moduleBeside(import.meta.url, '../../targets/computation'),
   'splitbrain/explore': moduleBeside(import.meta.url, '../api/explore'),
   'splitbrain/maelstrom': moduleBeside(import.meta.url, '../../targets/maelstrom/index'),
-  'splitbrain/mocha': moduleBeside(import.meta.url, '../cli/suite/mocha'),
+  'splitbrain/mocha': moduleBeside(import.meta.url, '../api/mocha'),
   'splitbrain/nemesis': moduleBeside(import.meta.url, '../../nemesis/index'),
   'splitbrain/primitives': moduleBeside(import.meta.url, '../api/primitives'),
-  'splitbrain/reports': moduleBeside(import.meta.url, '../api/reports'),
-  'splitbrain/suite': moduleBeside(import.meta.url, '../cli/suite/index'),
+  'splitbrain/reports': moduleBeside(import.meta.url, '../stock/reports'),
+  'splitbrain/suite': moduleBeside(import.meta.url, '../api/suite'),
   'splitbrain/workloads': moduleBeside(import.meta.url, '../../targets/workloads/index'),
 };
 

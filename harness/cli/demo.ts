@@ -5,10 +5,10 @@
 import { Command } from 'commander';
 import { join } from 'node:path';
 import { EXIT, HarnessError } from '../base/errors.ts';
-import type { TestOptions } from './common/plan.ts';
-import type { Watch } from './common/cluster-steps.ts';
-import { summaryOptions, terminalObserver } from './common/terminal.ts';
-import { seedsOf } from './common/options.ts';
+import type { TestOptions } from '../plan/test.ts';
+import type { Watch } from '../tasks/common/cluster-steps.ts';
+import { summaryOptions, terminalObserver } from '../tasks/common/terminal.ts';
+import { seedsOf } from '../plan/values.ts';
 import { type FinishedRun, runOnce } from './test.ts';
 
 const TARGET = 'raft';
@@ -63,7 +63,7 @@ const say = (text: string): void => {
 };
 
 async function runDemo(options: { runtime?: string; out: string }): Promise<number> {
-  const { interruptibly } = await import('./common/cluster-steps.ts');
+  const { interruptibly } = await import('../tasks/common/cluster-steps.ts');
   const observer = terminalObserver(false);
   const runtime = options.runtime === undefined ? await chooseRuntime() : await named(options.runtime);
   const base = { ...BASE, runtime, out: options.out };
@@ -122,13 +122,13 @@ async function runBoth(asked: TestOptions, watch: Watch, mayFallBack: boolean): 
 
 /** The runtime's name. Throws a UsageError if there is none, before the demo prints anything. */
 async function named(runtime: string): Promise<string> {
-  const { findRuntime } = await import('./common/registry.ts');
+  const { findRuntime } = await import('../stock/registry.ts');
   return findRuntime(runtime).name;
 }
 
 /** Docker if an engine answers, otherwise processes. Prints the reason. */
 async function chooseRuntime(): Promise<string> {
-  const { runtimes } = await import('./common/registry.ts');
+  const { runtimes } = await import('../stock/registry.ts');
   for (const runtime of runtimes) {
     const availability = await runtime.probe();
     if (availability.available) {
@@ -142,16 +142,16 @@ async function chooseRuntime(): Promise<string> {
 
 async function mistakeOf(): Promise<string> {
   const { loadTarget } = await import('../run/load-target.ts');
-  const { targets } = await import('./common/registry.ts');
+  const { targets } = await import('../stock/registry.ts');
   const target = await loadTarget(targets[TARGET] ?? '');
   return target.variants?.[VARIANT]?.mistake ?? VARIANT;
 }
 
 /** Does one run. Undefined if the user stopped it. */
 async function one(options: TestOptions, watch: Watch): Promise<FinishedRun | undefined> {
-  const { outDirectory } = await import('./common/options.ts');
-  const { prepare } = await import('./common/plan.ts');
-  const { reapLeftovers, requireRuntime } = await import('./common/cluster-steps.ts');
+  const { outDirectory } = await import('../plan/values.ts');
+  const { prepare } = await import('../plan/test.ts');
+  const { reapLeftovers, requireRuntime } = await import('../tasks/common/cluster-steps.ts');
   const { terminalSummary } = await import('../../reports/index.ts');
   const prepared = await prepare(TARGET, options);
   outDirectory(options.out);

@@ -11,13 +11,13 @@ import { type Assertion, Tally, unmet } from '../explore/coverage/tally.ts';
 import type { Exploration, ExploreRequest, Found } from '../explore/explore.ts';
 import { areEnoughJudged } from '../explore/unjudged.ts';
 import type { Validity } from '../history/checker.ts';
-import type { SearchContext } from './search/failures.ts';
-import type { ExploreOptions } from './search/plan.ts';
-import type { RealRuns } from './search/real.ts';
-import { USUAL_SEARCH } from './common/plan.ts';
+import type { SearchContext } from '../tasks/search/failures.ts';
+import type { ExploreOptions } from '../tasks/search/plan.ts';
+import type { RealRuns } from '../tasks/search/real.ts';
+import { USUAL_SEARCH } from '../plan/test.ts';
 import { Checklist, describeMissing } from '../run/checks/requirements.ts';
-import { terminalObserver, terminalWidth, useColour } from './common/terminal.ts';
-import { claimsOption } from './common/options.ts';
+import { terminalObserver, terminalWidth, useColour } from '../tasks/common/terminal.ts';
+import { claimsOption } from '../plan/values.ts';
 import { exitCodeOf } from './common/exit-code.ts';
 
 const EXAMPLES = `
@@ -112,7 +112,7 @@ export function exploreCommand(): Command {
     .option('--json', 'print one JSON object instead of a summary')
     .addHelpText('after', EXAMPLES)
     .action(async (target: string, options: ExploreOptions, command: Command) => {
-      const { withRuntime } = await import('./search/plan.ts');
+      const { withRuntime } = await import('../tasks/search/plan.ts');
       const hasTimeLimit = command.getOptionValueSource('timeLimit') !== 'default';
       process.exitCode = await explore(target, await withRuntime(target, options, hasTimeLimit));
     });
@@ -130,15 +130,15 @@ export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): bo
 }
 
 async function explore(target: string, options: ExploreOptions): Promise<number> {
-  const { prepareExploration } = await import('./search/plan.ts');
+  const { prepareExploration } = await import('../tasks/search/plan.ts');
   const { poolEvaluator } = await import('../explore/evaluate/pool.ts');
-  const { interruptibly, reapLeftovers, requireRuntime } = await import('./common/cluster-steps.ts');
+  const { interruptibly, reapLeftovers, requireRuntime } = await import('../tasks/common/cluster-steps.ts');
   const prepared = await prepareExploration(target, options);
   const observer = terminalObserver(options.json === true);
   const interrupted = (): void => observer.phase('interrupted: stopping (once more to stop at once)');
   const { runtime } = prepared;
   if (runtime !== undefined) {
-    const { RealRuns } = await import('./search/real.ts');
+    const { RealRuns } = await import('../tasks/search/real.ts');
     await requireRuntime(runtime);
     await reapLeftovers(runtime, (line) => observer.phase(line));
     return interruptibly(interrupted, (signal) => {
@@ -165,9 +165,9 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
 }
 
 async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promise<number> {
-  const { keepFailures, keepUnjudged } = await import('./search/failures.ts');
+  const { keepFailures, keepUnjudged } = await import('../tasks/search/failures.ts');
   const { explorationSummary } = await import('../../reports/index.ts');
-  const { reportOf } = await import('./search/words.ts');
+  const { reportOf } = await import('../tasks/search/words.ts');
   const { programOf, writtenAssertions } = await import('../explore/coverage/program.ts');
   const { prepared, options } = context;
   // The program is read while the search runs.
@@ -178,7 +178,7 @@ async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promi
   const journal =
     options.shard === undefined
       ? undefined
-      : (await import('./suite/search-journal.ts')).searchJournal(prepared, options, await written);
+      : (await import('../tasks/suite/search-journal.ts')).searchJournal(prepared, options, await written);
   const checklist = new Checklist(prepared.requirements);
   const exploration = await search(context, (scenario, outcome, ms) => {
     tally.see(outcome);
@@ -207,7 +207,7 @@ async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promi
   journal?.close(report);
   // The failures of a shard are annotated when the shards are merged.
   if (journal === undefined && report.found.length > 0) {
-    const { annotate } = await import('./common/annotations.ts');
+    const { annotate } = await import('../tasks/common/annotations.ts');
     annotate(report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })));
   }
   if (options.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -222,7 +222,7 @@ async function reachOf(
   tally: Tally,
   written: readonly Assertion[],
 ): Promise<Pick<ExplorationReport, 'assertions' | 'unmet' | 'coverage'>> {
-  const { writeCoverage } = await import('./search/coverage-files.ts');
+  const { writeCoverage } = await import('../tasks/search/coverage-files.ts');
   const { parseShard } = await import('../suite/shards.ts');
   const assertions = tally.assertions(written);
   const missing = parseShard(options.shard).count === 1 ? unmet(assertions, required) : [];
@@ -242,7 +242,7 @@ async function search(
   const { Explorer } = await import('../explore/explore.ts');
   const { drawScenario } = await import('../explore/swarm.ts');
   const { awaitedChecker } = await import('../explore/testbed.ts');
-  const { stateOf } = await import('./search/words.ts');
+  const { stateOf } = await import('../tasks/search/words.ts');
   const { runs, budgetMs, firstSeed, space, jobs, coverage } = prepared;
   const explorer = new Explorer({
     draw: (seed) => drawScenario(space, seed),

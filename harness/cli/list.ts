@@ -22,7 +22,7 @@ interface Section {
 }
 
 async function sections(): Promise<Section[]> {
-  const registry = await import('./common/registry.ts');
+  const registry = await import('../stock/registry.ts');
   const { models } = await import('../../checkers/models/index.ts');
   const stock = await import('../../targets/workloads/index.ts');
   const { loadTarget } = await import('../run/load-target.ts');

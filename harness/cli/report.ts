@@ -39,7 +39,7 @@ export function reportCommand(): Command {
 
 async function reportStore(store: string, { format, baseline, open }: ReportOptions): Promise<void> {
   if (format !== undefined) throw new UsageError(`--format is for a single run, and ${store} is a store`);
-  const { writeSuite } = await import('./pages/suite-page.ts');
+  const { writeSuite } = await import('../tasks/pages/suite-page.ts');
   const { page, summary } = await writeSuite(store, baseline);
   process.stdout.write(`${page}\n${summary}\n`);
   if (open === true) await openInBrowser(page);
@@ -48,14 +48,14 @@ async function reportStore(store: string, { format, baseline, open }: ReportOpti
 async function reportRun(run: string, options: ReportOptions): Promise<void> {
   if (options.baseline !== undefined)
     throw new UsageError(`--baseline is for a store with runs, and ${run} is none`);
-  const { reporters } = await import('../api/reports.ts');
+  const { reporters } = await import('../stock/reports.ts');
   const { saveWarnings, writeReports } = await import('../store/save.ts');
   const chosen = chooseReporters(reporters, options.format);
   const page = chosen.find((reporter) => reporter.file.endsWith('.html'));
   if (options.open === true && page === undefined) {
     throw new UsageError('--open needs the page; add html to --format');
   }
-  const { finishRun } = await import('./common/recheck.ts');
+  const { finishRun } = await import('../tasks/common/recheck.ts');
   const record = await finishRun(resolve(run), (line) => process.stderr.write(`· ${line}\n`));
   const { paths, notes, problems } = await writeReports(record.directory, record, chosen);
   for (const note of [...record.notes, ...notes]) process.stderr.write(`note: ${note}\n`);

@@ -9,7 +9,7 @@ import { Tally, assertedIn, assertionWords } from '../explore/coverage/tally.ts'
 import type { Validity } from '../history/checker.ts';
 import type { RunRecord } from '../store/reporter.ts';
 import { exitCodeOf } from './common/exit-code.ts';
-import { claimsOption, duration, outDirectory, seedsOf, wholeNumber } from './common/options.ts';
+import { claimsOption, duration, outDirectory, seedsOf, wholeNumber } from '../plan/values.ts';
 import {
   type Prepared,
   type TestOptions,
@@ -17,10 +17,10 @@ import {
   commandOf,
   prepare,
   requireSimulator,
-} from './common/plan.ts';
-import type { Watch } from './common/cluster-steps.ts';
-import { summaryOptions, terminalObserver } from './common/terminal.ts';
-import { adaptToSuite } from './common/suite-run.ts';
+} from '../plan/test.ts';
+import type { Watch } from '../tasks/common/cluster-steps.ts';
+import { summaryOptions, terminalObserver } from '../tasks/common/terminal.ts';
+import { adaptToSuite } from '../tasks/common/suite-run.ts';
 
 const EXAMPLES = `
 Examples:
@@ -115,7 +115,7 @@ export async function runPrepared(prepared: Prepared, options: TestOptions): Pro
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', prepared);
   // Refuses a malformed budget before anything starts.
   shrinkBudget(options);
-  const { interruptibly, reapLeftovers, requireRuntime } = await import('./common/cluster-steps.ts');
+  const { interruptibly, reapLeftovers, requireRuntime } = await import('../tasks/common/cluster-steps.ts');
   const observer = terminalObserver(options.json === true);
   const say = (line: string): void => observer.phase(line);
   await requireRuntime(prepared.runtime);
@@ -142,7 +142,7 @@ async function runSuite(
     if (count > 1) observer.phase(`run ${index + 1} of ${count}, seed ${seed}`);
     try {
       if (options.verifyDeterminism === true) {
-        const { verifyPrepared } = await import('./common/determinism.ts');
+        const { verifyPrepared } = await import('../tasks/common/determinism.ts');
         await verifyPrepared(prepared, seed, watch);
       }
       if (signal.aborted) break;
@@ -152,7 +152,7 @@ async function runSuite(
       await printRun(run, options.json === true);
       const { valid, harnessProblems } = run.record.results;
       if (valid === false) {
-        const { annotate, annotationsOf } = await import('./common/annotations.ts');
+        const { annotate, annotationsOf } = await import('../tasks/common/annotations.ts');
         annotate(annotationsOf(run.record));
       }
       verdicts.push(valid);
@@ -186,7 +186,7 @@ async function printUnreached({ target, plan }: Prepared, reached: Tally): Promi
 
 /** The verdicts stand even if the page cannot be written. */
 async function writeSuitePage(store: string, { observer }: Watch): Promise<void> {
-  const { writeSuite } = await import('./pages/suite-page.ts');
+  const { writeSuite } = await import('../tasks/pages/suite-page.ts');
   try {
     observer.phase(`the suite page: ${(await writeSuite(store)).page}`);
   } catch (error) {
@@ -209,9 +209,9 @@ export async function runOnce(
   const { createRun, runTest } = await import('../run/run.ts');
   const { scheduleFor } = await import('../run/faults/schedule.ts');
   const { ableFamilies } = await import('../run/faults/nemesis-spec.ts');
-  const { STANDARD_CHECKERS, faults, reporters } = await import('./common/registry.ts');
+  const { STANDARD_CHECKERS, faults, reporters } = await import('../stock/registry.ts');
   const { originOf, targetInCommand } = await import('../run/checkout.ts');
-  const { reportRunAways } = await import('./common/run-away-report.ts');
+  const { reportRunAways } = await import('../tasks/common/run-away-report.ts');
   const { target, targetModule, workload, runtime, nemesis } = prepared;
   const { directory, runId, started } = createRun(options.out, target.name, seed);
   const reference = prepared.plan.target;
@@ -240,12 +240,12 @@ export async function runOnce(
     const [run, budgetMs, watch] = [{ directory, record }, shrinkBudget(options), { observer, signal }];
     if (record.results.valid !== false) return run;
     if (runtime.simulates === true) {
-      const { followUp } = await import('./shrink/failed-run.ts');
+      const { followUp } = await import('../tasks/failure/failed-run.ts');
       return await followUp(run, budgetMs, watch);
     }
     if (typeof budgetMs !== 'number') return run;
-    const { followUpOnClusters } = await import('./shrink/real.ts');
-    const { stockTestbed } = await import('../api/testbed.ts');
+    const { followUpOnClusters } = await import('../tasks/failure/real.ts');
+    const { stockTestbed } = await import('../stock/testbed.ts');
     const testbed = stockTestbed(target, targetModule);
     return await followUpOnClusters(run, { testbed, runtime, budgetMs, watch });
   } finally {

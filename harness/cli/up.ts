@@ -4,9 +4,9 @@ import { UsageError } from '../base/errors.ts';
 import { fromHere } from '../base/shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
 import { sleep } from '../base/time.ts';
-import { type ClusterOptions, clusterOptions, outDirectory, wholeNumber } from './common/options.ts';
-import { nodesOf, requireVariant } from './common/plan.ts';
-import { terminalObserver } from './common/terminal.ts';
+import { type ClusterOptions, clusterOptions, outDirectory, wholeNumber } from '../plan/values.ts';
+import { nodesOf, requireVariant } from '../plan/test.ts';
+import { terminalObserver } from '../tasks/common/terminal.ts';
 import { upOptionsOf } from './up-options.ts';
 
 const EXAMPLES = `
@@ -44,9 +44,9 @@ export function upCommand(): Command {
 
 async function up(reference: string, options: UpOptions): Promise<void> {
   const { loadTarget, targetModuleOf } = await import('../run/load-target.ts');
-  const { interruptibly } = await import('./common/cluster-steps.ts');
-  const { hostOf, withOwnCluster } = await import('./common/own-cluster.ts');
-  const { runtimeFor, targets } = await import('./common/registry.ts');
+  const { interruptibly } = await import('../tasks/common/cluster-steps.ts');
+  const { hostOf, withOwnCluster } = await import('../tasks/common/own-cluster.ts');
+  const { runtimeFor, targets } = await import('../stock/registry.ts');
   const targetModule = targetModuleOf(reference, targets);
   const target = await loadTarget(targetModule);
   const { system } = target;

@@ -51,7 +51,7 @@ export function htmlWith(extras: readonly ExtraSection[]): Reporter {
   };
 }
 
-/** The page without extra sections. harness/api/html-report.ts has the page that commands write. */
+/** The page without extra sections. harness/stock/html-report.ts has the page that commands write. */
 export const html = htmlWith([]);
 
 /** The sections after the problems and the extra sections. */

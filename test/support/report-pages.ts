@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { html } from '../../harness/api/html-report.ts';
+import { html } from '../../harness/stock/html-report.ts';
 
 /** Gives a suite the function that opens a record's page. `finish` fails after an error or another request. */
 export function useReportPages(browser: () => Browser) {

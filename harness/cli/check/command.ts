@@ -16,12 +16,12 @@ import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { formats } from '../../history/formats/read.ts';
-import { files, findJobs } from './files.ts';
-import { CheckProgress, runJobs, type CheckOutcome } from './jobs.ts';
+import { files, findJobs } from '../../tasks/check/files.ts';
+import { CheckProgress, runJobs, type CheckOutcome } from '../../tasks/check/jobs.ts';
 import { optionsOf, type CheckArguments } from './options.ts';
-import type { CheckerName, Consistency } from './question.ts';
-import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from './questions.ts';
-import { requireModel } from './source.ts';
+import type { CheckerName, Consistency } from '../../tasks/check/question.ts';
+import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from '../../tasks/check/questions.ts';
+import { requireModel } from '../../tasks/check/source.ts';
 import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
 
 const examples = (): string => `

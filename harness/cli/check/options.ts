@@ -11,10 +11,10 @@ import { LIMITS, within } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { formatNamed } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
-import { nameIn, nameOptionsOf } from './function-names.ts';
-import type { CheckOptions, QuestionName, SpecialOption } from './question.ts';
-import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from './questions.ts';
-import { requireWhole } from './source.ts';
+import { nameIn, nameOptionsOf } from '../../tasks/check/function-names.ts';
+import type { CheckOptions, QuestionName, SpecialOption } from '../../tasks/check/question.ts';
+import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from '../../tasks/check/questions.ts';
+import { requireWhole } from '../../tasks/check/source.ts';
 
 type PlainOptions =
   | 'model'

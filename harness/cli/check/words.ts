@@ -6,10 +6,10 @@ import { printable } from '../../base/words.ts';
 import type { Validity } from '../../history/checker.ts';
 import { judgedWords, leftOutWords } from '../../history/examined.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
-import type { Rechecked } from '../common/recheck.ts';
-import type { Words } from './evidence.ts';
-import { files } from './files.ts';
-import { adjectiveOf, questionOf, type Checked } from './questions.ts';
+import type { Rechecked } from '../../tasks/common/recheck.ts';
+import type { Words } from '../../tasks/check/evidence.ts';
+import { files } from '../../tasks/check/files.ts';
+import { adjectiveOf, questionOf, type Checked } from '../../tasks/check/questions.ts';
 
 const RUN_WORDS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
 const BAD_WORDS = { true: '', false: 'NOT     ', unknown: 'unknown ', unread: 'not read' } as const;

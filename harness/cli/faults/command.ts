@@ -32,7 +32,7 @@ interface Choices {
 
 /** The families that a target allows, and the runtimes on which it runs. Throws a UsageError if it runs on none. */
 async function choicesOf(reference: string): Promise<Choices> {
-  const registry = await import('../common/registry.ts');
+  const registry = await import('../../stock/registry.ts');
   const { loadTarget, targetModuleOf } = await import('../../run/load-target.ts');
   const { ableFamilies } = await import('../../run/faults/nemesis-spec.ts');
   const { runtimeNames } = await import('../../outside/runtimes.ts');
@@ -63,7 +63,7 @@ async function show(target: string | undefined, { json, markdown }: FaultsOption
     faults,
     runtimes,
     obstacles = [],
-  }: Choices = target === undefined ? await import('../common/registry.ts') : await choicesOf(target);
+  }: Choices = target === undefined ? await import('../../stock/registry.ts') : await choicesOf(target);
   const { faultRows, faultsMarkdown, faultsText } = await import('./table.ts');
   const rows = faultRows(faults, runtimes);
   if (typeof markdown === 'string') await writeSection(markdown, faultsMarkdown(rows, runtimes));

@@ -12,8 +12,8 @@ import type { Json, JsonObject } from '../../base/json.ts';
 import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
 import { anchored, requireNodeNames } from '../../outside/maelstrom/runtime.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
-import { duration, wholeNumber } from '../common/options.ts';
-import type { TestOptions } from '../common/plan.ts';
+import { duration, wholeNumber } from '../../plan/values.ts';
+import type { TestOptions } from '../../plan/test.ts';
 import { type Flags, WORKLOADS } from './flags.ts';
 
 export interface Translation {

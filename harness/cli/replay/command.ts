@@ -4,9 +4,9 @@
  */
 import { Command, Option } from 'commander';
 import { UsageError } from '../../base/errors.ts';
-import { wholeNumber } from '../common/options.ts';
+import { wholeNumber } from '../../plan/values.ts';
 import type { Replay, ReplayOptions } from './runs.ts';
-import { terminalObserver } from '../common/terminal.ts';
+import { terminalObserver } from '../../tasks/common/terminal.ts';
 
 const EXAMPLES = `
 Examples:
@@ -74,9 +74,9 @@ function debugOption(flags: string, description: string): Option {
 
 async function replay(path: string, options: ReplayOptions): Promise<number> {
   // First, because the imports below load built-in targets.
-  if (options.debug === true) (await import('./debug/sources.ts')).mapTargetsToSources();
-  const { runtimeFor } = await import('../common/registry.ts');
-  const { testbedFor } = await import('../../api/testbed.ts');
+  if (options.debug === true) (await import('../../tasks/debug/sources.ts')).mapTargetsToSources();
+  const { runtimeFor } = await import('../../stock/registry.ts');
+  const { testbedFor } = await import('../../stock/testbed.ts');
   const { readEarlier, usualRuntime } = await import('../../explore/replay.ts');
   const asked = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
   const earlier = await readEarlier(path);
@@ -90,8 +90,9 @@ async function replay(path: string, options: ReplayOptions): Promise<number> {
   const times = asked ?? (simulated ? 1 : TIMES_REAL);
   if (!simulated) refuseOptions(options, target.system !== undefined);
   for (const note of earlier.notes) process.stderr.write(`note: ${note}\n`);
-  if (options.debug === true) return (await import('./debug/debug.ts')).debug(earlier, testbed, options);
-  const { interruptibly, reapLeftovers, requireRuntime } = await import('../common/cluster-steps.ts');
+  if (options.debug === true) return (await import('./debug.ts')).debug(earlier, testbed, options);
+  const { interruptibly, reapLeftovers, requireRuntime } =
+    await import('../../tasks/common/cluster-steps.ts');
   const { replayElsewhere, replaySimulated } = await import('./runs.ts');
   const observer = terminalObserver(options.json === true);
   const say = (line: string): void => observer.phase(line);

@@ -1,7 +1,7 @@
 /** The commands of the merge gate: `suite`, `merge` and `keep`. Each loads its code only when it is called. */
 import { Command } from 'commander';
 import type { KeepOptions } from './keep.ts';
-import type { SubmitOptions } from './kubernetes/submit.ts';
+import type { SubmitOptions } from './submit.ts';
 import type { MergeOptions } from './merge.ts';
 
 const EXIT_CODES = `
@@ -65,7 +65,7 @@ export function suiteCommand(): Command {
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
       const run = FOR_KUBERNETES.some((name) => options[name] !== undefined)
-        ? (await import('./kubernetes/submit.ts')).submitSuite
+        ? (await import('./submit.ts')).submitSuite
         : (await import('./suite.ts')).runSuite;
       process.exitCode = await run(config, options);
     });
@@ -78,7 +78,7 @@ export function podCommand(): Command {
     .argument('<shards>')
     .argument('[arguments of suite...]')
     .action(async (shards: string, suite: string[]) => {
-      const { runPod } = await import('./kubernetes/pod.ts');
+      const { runPod } = await import('../../tasks/suite/kubernetes/pod.ts');
       process.exitCode = await runPod(shards, suite);
     });
 }

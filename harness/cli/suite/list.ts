@@ -1,7 +1,7 @@
 /** `splitbrain suite --list`: the plan of a shard, without running it. */
 import { formatCount, plural, printable } from '../../base/words.ts';
 import { formatDuration } from '../../base/time.ts';
-import type { SuitePlan } from './plan.ts';
+import type { SuitePlan } from '../../tasks/suite/plan.ts';
 
 export function planText({ header, entries }: SuitePlan, json: boolean): string {
   const own = entries.filter(({ share }) => share.count > 0);

@@ -11,14 +11,9 @@ import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { loadTarget } from '../../../harness/run/load-target.ts';
 import { writeRunFile } from '../../../harness/base/run-file.ts';
 import { createRunDirectory } from '../../../harness/store/directory.ts';
-import { hostOf, type OwnCluster } from '../../../harness/cli/common/own-cluster.ts';
-import {
-  type ClusterOptions,
-  duration,
-  outDirectory,
-  wholeNumber,
-} from '../../../harness/cli/common/options.ts';
-import { targets } from '../../../harness/cli/common/registry.ts';
+import { hostOf, type OwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
+import { type ClusterOptions, duration, outDirectory, wholeNumber } from '../../../harness/plan/values.ts';
+import { targets } from '../../../harness/stock/registry.ts';
 import { isJobFor } from '../submission.ts';
 import { requireInput } from './input.ts';
 

@@ -16,9 +16,9 @@ import { EXIT, HarnessError, messageOf, UsageError } from '../../../harness/base
 import { fromHere } from '../../../harness/base/shell.ts';
 import { writeRunFile } from '../../../harness/base/run-file.ts';
 import { sleep } from '../../../harness/base/time.ts';
-import { interruptibly, type Watch } from '../../../harness/cli/common/cluster-steps.ts';
-import { untilAborted, withOwnCluster } from '../../../harness/cli/common/own-cluster.ts';
-import { asText, terminalObserver } from '../../../harness/cli/common/terminal.ts';
+import { interruptibly, type Watch } from '../../../harness/tasks/common/cluster-steps.ts';
+import { untilAborted, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
+import { asText, terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import { readInput } from './input.ts';
 import { Master } from './master.ts';
 import { planJob, type JobOptions, type JobPlan } from './plan.ts';

@@ -4,9 +4,9 @@ import { jobName, newsOf, progressLine } from '../report/job-words.ts';
 import { JobBook, type JobChange } from '../../../checkers/computation/jobs.ts';
 import { cut } from '../../../reports/words.ts';
 import { sleep } from '../../../harness/base/time.ts';
-import { interruptibly, type Watch } from '../../../harness/cli/common/cluster-steps.ts';
-import { untilAborted } from '../../../harness/cli/common/own-cluster.ts';
-import { terminalObserver } from '../../../harness/cli/common/terminal.ts';
+import { interruptibly, type Watch } from '../../../harness/tasks/common/cluster-steps.ts';
+import { untilAborted } from '../../../harness/tasks/common/own-cluster.ts';
+import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import { Master, MasterGone, POLL_MS } from './master.ts';
 
 /** How many of the newest jobs are tracked. Ended jobs stay, because their last attempts may report later. */

@@ -12,7 +12,7 @@ import { RemoteFiles } from '../remote.ts';
 import { callNode } from '../../../harness/cluster/call.ts';
 import { HarnessError, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import { Refusal } from '../../../harness/node/program.ts';
-import { asText, terminalObserver } from '../../../harness/cli/common/terminal.ts';
+import { asText, terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 
 const TIMEOUT_MS = 30_000;
 const REMEDY = 'give the address of a node, as "splitbrain up dfs" prints it';

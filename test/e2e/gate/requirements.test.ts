@@ -1,7 +1,7 @@
 /** Every command passes only if its runs show what was asked for. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { verifyTarget } from '../../../harness/cli/suite/verify.ts';
+import { verifyTarget } from '../../../harness/api/verify.ts';
 import { COUNTING, FlawedProject } from '../../support/e2e/flawed-project.ts';
 
 const RUN = './flawed.ts --runtime sim --time-limit 6s --rate 30';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { verifyTarget } from '../../../harness/cli/suite/index.ts';
+import { verifyTarget } from '../../../harness/api/suite.ts';
 import { Project, QUICK } from '../../support/e2e/gate-project.ts';
 import { mocha } from '../../support/e2e/mocha.ts';
 

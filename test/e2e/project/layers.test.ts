@@ -38,7 +38,7 @@ describe('the layers', function () {
       ['targets/dfs/command/command.ts', '../../../harness/cli/up.ts', 'target-commands-see-common'],
       ['harness/run/run.ts', '../../checkers/standard/stats.ts', 'engine-knows-nobody'],
       ['harness/store/load.ts', '../run/target.ts', 'folders-run-one-way'],
-      ['harness/cli/common/terminal.ts', '../cap/cell.ts', 'folders-run-one-way'],
+      ['harness/tasks/common/terminal.ts', '../cap/cell.ts', 'folders-run-one-way'],
       ['targets/abd-register/node.ts', '../hash-ring/views.ts', 'folders-run-one-way'],
     ];
     for (const [file, module] of forbidden) appendFileSync(join(copy.path, file), `\nimport '${module}';\n`);

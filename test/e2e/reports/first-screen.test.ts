@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
 import { writeRun, type WrittenRun } from '../../../harness/explore/evaluate/write-run.ts';
-import { html } from '../../../harness/api/html-report.ts';
+import { html } from '../../../harness/stock/html-report.ts';
 import { problemGroups } from '../../../reports/story.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';
 import { seriousFindings } from '../../support/accessibility.ts';

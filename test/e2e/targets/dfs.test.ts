@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hostOf, withOwnCluster } from '../../../harness/cli/common/own-cluster.ts';
-import { terminalObserver } from '../../../harness/cli/common/terminal.ts';
+import { hostOf, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
+import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import target from '../../../targets/dfs/target.ts';
 import { sample } from '../../unit/targets/dfs/world.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { terminalObserver } from '../../../harness/cli/common/terminal.ts';
-import { planSuite } from '../../../harness/cli/suite/plan.ts';
-import { Simulators, runShard } from '../../../harness/cli/suite/run.ts';
+import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
+import { planSuite } from '../../../harness/tasks/suite/plan.ts';
+import { Simulators, runShard } from '../../../harness/tasks/suite/run.ts';
 import { joinAttempts } from '../../../harness/suite/attempts.ts';
 import { placeIn } from '../../../harness/suite/config-shape.ts';
 import { judgeSuite } from '../../../harness/suite/judge.ts';

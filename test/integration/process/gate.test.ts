@@ -1,7 +1,7 @@
 /** The merge gate with an outside system, whose runs are real. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { verifyTarget } from '../../../harness/cli/suite/index.ts';
+import { verifyTarget } from '../../../harness/api/suite.ts';
 import { Project } from '../../support/e2e/gate-project.ts';
 
 const SERVER = `import { createServer } from 'node:http';

@@ -1,8 +1,8 @@
 /** The tries of shrinking on a real service: when its cluster is kept, and that it is stopped. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { findTestbed } from '../../../harness/api/testbed.ts';
-import { runtimeFor } from '../../../harness/cli/common/registry.ts';
+import { findTestbed } from '../../../harness/stock/testbed.ts';
+import { runtimeFor } from '../../../harness/stock/registry.ts';
 import { Tries } from '../../../harness/explore/shrink/tries.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { madeUp } from '../../unit/harness/explore/scenarios.ts';

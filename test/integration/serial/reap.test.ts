@@ -1,7 +1,7 @@
 /** Removes what dead runs left behind, and nothing else. */
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
-import { reapLeftovers } from '../../../harness/cli/common/cluster-steps.ts';
+import { reapLeftovers } from '../../../harness/tasks/common/cluster-steps.ts';
 import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { imageName } from '../../../harness/engine/image/image.ts';
 import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';

@@ -1,10 +1,10 @@
 /** A system that gives no wrong answer passes only if it has given enough answers. */
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { type TestOptions, prepare } from '../../../harness/cli/common/plan.ts';
+import { type TestOptions, prepare } from '../../../harness/plan/test.ts';
 import { type Scenario, asRecorded, scenarioOf } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { findTestbed } from '../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
 import { faultSpans, waitsIn } from '../../../harness/history/recovery.ts';
 import { decisive } from '../../../harness/store/results.ts';

@@ -17,7 +17,7 @@ import { formatLine } from '../../../harness/history/formats/jsonl.ts';
 import { pairCalls, type History } from '../../../harness/history/operation.ts';
 import { equal, isJsonObject } from '../../../harness/base/json.ts';
 import { loadRun } from '../../../harness/store/load.ts';
-import { reporters } from '../../../harness/api/reports.ts';
+import { reporters } from '../../../harness/stock/reports.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';
 
 const textOf = (history: History): string => history.map(formatLine).join('');

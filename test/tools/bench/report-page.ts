@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser } from 'playwright-core';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
-import { html } from '../../../harness/api/html-report.ts';
+import { html } from '../../../harness/stock/html-report.ts';
 import { frame, launchBrowser, whyNoBrowser } from '../../support/browser.ts';
 import { longRecord, sampleRecord } from '../../support/run-record.ts';
 import { sampleTrace } from '../../support/sample-trace.ts';

@@ -7,7 +7,7 @@
 import type { Fault } from '../../../harness/cluster/fault.ts';
 import { ableKinds } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
-import { findRuntime, faults } from '../../../harness/cli/common/registry.ts';
+import { findRuntime, faults } from '../../../harness/stock/registry.ts';
 import { messageOf } from '../../../harness/base/errors.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { createRandom } from '../../../harness/base/random.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import Docker from 'dockerode';
-import { findRuntime } from '../../../harness/cli/common/registry.ts';
+import { findRuntime } from '../../../harness/stock/registry.ts';
 import { processStart } from '../../../harness/engine/owner.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { sleep } from '../../../harness/base/time.ts';

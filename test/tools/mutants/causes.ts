@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findTestbed } from '../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { EXIT } from '../../../harness/base/errors.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import type { Diagnosis } from '../../../harness/store/results.ts';

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { HarnessError } from '../../../harness/base/errors.ts';
-import { suiteRunEnvironment } from '../../../harness/cli/common/suite-run.ts';
+import { suiteRunEnvironment } from '../../../harness/tasks/common/suite-run.ts';
 
 const LAUNCHER = fileURLToPath(new URL('../../../harness/cli/splitbrain.js', import.meta.url));
 /** A command that takes longer hangs. */

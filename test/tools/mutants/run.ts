@@ -5,8 +5,8 @@
  */
 import { execFileSync } from 'node:child_process';
 import { CommanderError } from 'commander';
-import { findRuntime, faults, targets as registry } from '../../../harness/cli/common/registry.ts';
-import { interruptibly } from '../../../harness/cli/common/cluster-steps.ts';
+import { findRuntime, faults, targets as registry } from '../../../harness/stock/registry.ts';
+import { interruptibly } from '../../../harness/tasks/common/cluster-steps.ts';
 import { EXIT, HarnessError, UsageError } from '../../../harness/base/errors.ts';
 import { loadTarget } from '../../../harness/run/load-target.ts';
 import { formatDuration } from '../../../harness/base/time.ts';

@@ -7,7 +7,7 @@ import { readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { interruptibly } from '../../../harness/cli/common/cluster-steps.ts';
+import { interruptibly } from '../../../harness/tasks/common/cluster-steps.ts';
 import { EXIT, HarnessError } from '../../../harness/base/errors.ts';
 import type { RunResults } from '../../../harness/store/results.ts';
 import { formatDuration } from '../../../harness/base/time.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { annotationLines, annotationsOf } from '../../../harness/cli/common/annotations.ts';
+import { annotationLines, annotationsOf } from '../../../harness/tasks/common/annotations.ts';
 import { placeLines } from '../../../harness/history/code-place.ts';
 import { placedGate } from '../../../harness/suite/places.ts';
 import { firstScreen } from '../../../reports/html/first-screen.ts';

@@ -1,6 +1,6 @@
 /** Both batch engines under drawn faults. */
 import assert from 'node:assert/strict';
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { inSimulator } from '../../../support/in-simulator.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
 import { simulate } from '../../../support/simulate.ts';

@@ -3,7 +3,7 @@
  * and a run repeats byte for byte.
  */
 import assert from 'node:assert/strict';
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { durability } from '../../../../checkers/index.ts';
 import { countOutcomes } from '../../../../harness/history/operation.ts';
 import { inSimulator, moreThan } from '../../../support/in-simulator.ts';

@@ -2,7 +2,7 @@
  * The coordination service in the simulator: the claims of each workload hold under many faults at once, and a run
  * repeats byte for byte.
  */
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { inSimulator, moreThan } from '../../../support/in-simulator.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
 

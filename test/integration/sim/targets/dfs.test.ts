@@ -1,5 +1,5 @@
 /** The file system in the simulator. For the broken variants see test/unit/targets/dfs/broken.test.ts. */
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { inSimulator, moreThan } from '../../../support/in-simulator.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
 

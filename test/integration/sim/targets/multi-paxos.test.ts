@@ -3,7 +3,7 @@
  * its broken variants are caught.
  */
 import assert from 'node:assert/strict';
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { countOutcomes } from '../../../../harness/history/operation.ts';
 import { decisionsIn } from '../../../../reports/decisions.ts';
 import { decisionsSection } from '../../../../reports/html/decisions-section.ts';

@@ -1,7 +1,7 @@
 /** Raft in the simulator. Runs repeat byte for byte, the correct Raft passes, and its broken variants are caught. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { EPOCH_MS } from '../../../../harness/runtimes/sim/world.ts';

@@ -2,7 +2,7 @@
  * Registers on majorities in the simulator, with fixed members and on the hash ring: their claims hold while nodes fail
  * and members change, and a run repeats byte for byte.
  */
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { inSimulator, moreThan } from '../../../support/in-simulator.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
 

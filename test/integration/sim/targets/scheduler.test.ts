@@ -1,6 +1,6 @@
 /** The scheduler in the simulator. Runs repeat, and it keeps its promises while jobs are retried and fenced. */
 import assert from 'node:assert/strict';
-import { verify } from '../../../../harness/cli/suite/mocha.ts';
+import { verify } from '../../../../harness/api/mocha.ts';
 import { judge } from '../../../../harness/explore/evaluate/simulate.ts';
 import { inSimulator } from '../../../support/in-simulator.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';

@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findTestbed } from '../../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { targets } from '../../../../targets/index.ts';

@@ -6,9 +6,9 @@
  * Operations are all that clients invoke, the final ones and their retries too. Faults are all that `repro.json` lists.
  * Each result also runs on the correct target, where it must pass as a regression.
  */
-import { findTestbed } from '../../../../harness/api/testbed.ts';
-import { USUAL_SEARCH } from '../../../../harness/cli/common/plan.ts';
-import { spaceOf } from '../../../../harness/cli/search/plan.ts';
+import { findTestbed } from '../../../../harness/stock/testbed.ts';
+import { USUAL_SEARCH } from '../../../../harness/plan/test.ts';
+import { spaceOf } from '../../../../harness/tasks/search/plan.ts';
 import type { Evaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { Explorer } from '../../../../harness/explore/explore.ts';

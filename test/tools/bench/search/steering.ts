@@ -6,10 +6,10 @@
  * A failed run is never a parent, because a real search would have ended with it. SPLITBRAIN_SEEDS sets the runs of
  * each way.
  */
-import { findTestbed } from '../../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import { createRandom, type Random } from '../../../../harness/base/random.ts';
-import { USUAL_SEARCH } from '../../../../harness/cli/common/plan.ts';
-import { spaceOf } from '../../../../harness/cli/search/plan.ts';
+import { USUAL_SEARCH } from '../../../../harness/plan/test.ts';
+import { spaceOf } from '../../../../harness/tasks/search/plan.ts';
 import { programOf, scanProgram } from '../../../../harness/explore/coverage/program.ts';
 import type { Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';

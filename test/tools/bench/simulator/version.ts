@@ -7,8 +7,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { findTestbed } from '../../../../harness/api/testbed.ts';
-import type { prepareExploration } from '../../../../harness/cli/search/plan.ts';
+import type { findTestbed } from '../../../../harness/stock/testbed.ts';
+import type { prepareExploration } from '../../../../harness/tasks/search/plan.ts';
 import { processorMsOf } from '../../../../harness/engine/process-table.ts';
 import type { Evaluator, Extras, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { poolEvaluator, Question } from '../../../../harness/explore/evaluate/pool.ts';
@@ -25,8 +25,8 @@ interface Functions {
 
 /** Where each function is under harness/: today, and in the release if it has moved since. */
 const FILES: Readonly<Record<keyof Functions, readonly string[]>> = {
-  findTestbed: ['api/testbed.ts', 'explore/testbed.ts'],
-  prepareExploration: ['cli/search/plan.ts', 'cli/explore-plan.ts'],
+  findTestbed: ['stock/testbed.ts', 'explore/testbed.ts'],
+  prepareExploration: ['tasks/search/plan.ts', 'cli/explore-plan.ts'],
   drawScenario: ['explore/swarm.ts'],
   poolEvaluator: ['explore/evaluate/pool.ts', 'explore/pool.ts'],
 };

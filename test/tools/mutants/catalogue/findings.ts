@@ -3,7 +3,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { z } from 'zod';
-import { duration } from '../../../../harness/cli/common/options.ts';
+import { duration } from '../../../../harness/plan/values.ts';
 import { plural } from '../../../../harness/base/words.ts';
 import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
 import { readRows, writeResults } from '../results.ts';

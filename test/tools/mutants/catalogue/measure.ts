@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { EXIT, HarnessError } from '../../../../harness/base/errors.ts';
-import { duration, wholeNumber } from '../../../../harness/cli/common/options.ts';
+import { duration, wholeNumber } from '../../../../harness/plan/values.ts';
 import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
 import { findingWords, keepFinding, rates, readFindings, writeTable, type Finding } from './findings.ts';

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson } from '../../../../harness/base/json-file.ts';
 import { LIMITS } from '../../../../harness/base/limits.ts';
-import { duration, wholeNumber } from '../../../../harness/cli/common/options.ts';
+import { duration, wholeNumber } from '../../../../harness/plan/values.ts';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 describe('limits', () => {

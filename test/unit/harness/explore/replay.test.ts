@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../../../harness/runtimes/sim/options.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
-import { testbedFor } from '../../../../harness/api/testbed.ts';
+import { testbedFor } from '../../../../harness/stock/testbed.ts';
 import {
   compareHistories,
   readEarlier,

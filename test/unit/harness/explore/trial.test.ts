@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
-import { findTestbed } from '../../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { Testbed } from '../../../../harness/explore/testbed.ts';
 import { trialOf, type TrialOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
 import { servedShare } from '../../../../harness/history/availability.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { prepare } from '../../../../harness/cli/common/plan.ts';
+import { prepare } from '../../../../harness/plan/test.ts';
 import { launchOf } from '../../../../harness/outside/launch.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 

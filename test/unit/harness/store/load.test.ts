@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
 import { areWhole, readNodeLogs } from '../../../../harness/store/node-logs.ts';
-import { reporters } from '../../../../harness/api/reports.ts';
+import { reporters } from '../../../../harness/stock/reports.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 
 describe('loading a run', () => {

@@ -6,16 +6,16 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { recheck } from '../../../../harness/cli/common/recheck.ts';
+import { recheck } from '../../../../harness/tasks/common/recheck.ts';
 import { simRuntime } from '../../../../harness/runtimes/sim/runtime.ts';
-import { testbedFor } from '../../../../harness/api/testbed.ts';
+import { testbedFor } from '../../../../harness/stock/testbed.ts';
 import { compareHistories, readEarlier } from '../../../../harness/explore/replay.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
 import { faults as families } from '../../../../nemesis/index.ts';
-import { reporters } from '../../../../harness/api/reports.ts';
+import { reporters } from '../../../../harness/stock/reports.ts';
 
 const STORED = fileURLToPath(new URL('../../../fixtures/stored/', import.meta.url));
 

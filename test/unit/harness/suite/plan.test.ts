@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { planText } from '../../../../harness/cli/suite/list.ts';
-import { type Selection, planSuite } from '../../../../harness/cli/suite/plan.ts';
+import { type Selection, planSuite } from '../../../../harness/tasks/suite/plan.ts';
 import { placeIn, requireConfig } from '../../../../harness/suite/config-shape.ts';
 import { findBase } from '../../../../harness/suite/git.ts';
 import { WHOLE } from '../../../../harness/suite/shards.ts';

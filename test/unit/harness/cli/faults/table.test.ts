@@ -9,7 +9,7 @@ import {
   faultsText,
   replaceSection,
 } from '../../../../../harness/cli/faults/table.ts';
-import { faults, runtimes } from '../../../../../harness/cli/common/registry.ts';
+import { faults, runtimes } from '../../../../../harness/stock/registry.ts';
 import { kill, packets, restartStorm } from '../../../../../nemesis/index.ts';
 
 describe('table of faults', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { LogEntry } from '../../../../../harness/history/checker.ts';
 import { jobPage, jobsSection } from '../../../../../targets/batch/report/jobs-section.ts';
-import { html } from '../../../../../harness/api/html-report.ts';
+import { html } from '../../../../../harness/stock/html-report.ts';
 import { printable } from '../../../../../harness/base/words.ts';
 import { attemptWords, newsOf, progressLine } from '../../../../../targets/batch/report/job-words.ts';
 import { JobBook, jobsIn, tasksOf, type Job } from '../../../../../checkers/computation/jobs.ts';

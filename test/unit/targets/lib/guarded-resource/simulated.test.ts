@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { parseSettings } from '../../../../../harness/runtimes/sim/options.ts';
-import { findTestbed } from '../../../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { judge, simulate, type Judgement } from '../../../../../harness/explore/evaluate/simulate.ts';
 import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';

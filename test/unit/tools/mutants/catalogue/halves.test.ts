@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { findTestbed } from '../../../../../harness/api/testbed.ts';
+import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import { exploreCommand } from '../../../../../harness/cli/explore.ts';
-import { spaceOf } from '../../../../../harness/cli/search/plan.ts';
+import { spaceOf } from '../../../../../harness/tasks/search/plan.ts';
 import { targets } from '../../../../../targets/index.ts';
 import { chooseMistakes, readCatalogue, type Planted } from '../../../../tools/mutants/catalogue/halves.ts';
 import { patched } from '../../../../tools/mutants/catalogue/patch.ts';

@@ -1,0 +1,121 @@
+/** A suite of one test, inside another test runner. It is judged like any other, and throws unless it is green. */
+import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import { gateSummary } from '../../reports/suite/gate-terminal.ts';
+import { UsageError } from '../base/errors.ts';
+import { LIMITS, within } from '../base/limits.ts';
+import { guardExit } from '../base/threads/exit-guard.ts';
+import { targetFrom } from '../run/checkout.ts';
+import { joinAttempts } from '../suite/attempts.ts';
+import { type Place, requireConfig } from '../suite/config-shape.ts';
+import type { EntryOptions, KnownFailure } from '../suite/config.ts';
+import type { EntryVerdict, Gate } from '../suite/gate.ts';
+import { judgeSuite } from '../suite/judge.ts';
+import { placedGate } from '../suite/places.ts';
+import { WHOLE } from '../suite/shards.ts';
+import { outDirectory } from '../plan/values.ts';
+import { terminalObserver } from '../tasks/common/terminal.ts';
+import { type Selection, type SuiteSource, planSuite } from '../tasks/suite/plan.ts';
+import { Simulators, runShard } from '../tasks/suite/run.ts';
+
+export interface VerifyOptions<Nemesis = unknown> extends EntryOptions<Nemesis> {
+  /** Real time after which no run begins. Default: no limit. */
+  readonly budget?: string;
+  readonly knownFailures?: readonly Omit<KnownFailure, 'target'>[];
+  /** The store for real runs and for failures. Default: `store`. */
+  readonly out?: string;
+  /** Runs at a time. Default: one for each core. */
+  readonly jobs?: number;
+  /** Further assertions on each entry of a green verdict, such as on how many operations succeeded. */
+  readonly check?: (entry: EntryVerdict) => void;
+  /** Stops the runs and removes their clusters. */
+  readonly signal?: AbortSignal;
+}
+
+/** The target and its options, validated as far as possible without loading the target. */
+export interface Verification {
+  readonly source: SuiteSource;
+  readonly store: string;
+  readonly jobs: number;
+  readonly check?: VerifyOptions['check'] | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Throws a UsageError that names the option. */
+export function verificationOf(reference: string | URL, options: VerifyOptions): Verification {
+  const {
+    budget,
+    knownFailures,
+    out = 'store',
+    jobs = availableParallelism(),
+    check,
+    signal,
+    ...test
+  } = options;
+  const target = reference instanceof URL ? targetFrom(process.cwd(), fileURLToPath(reference)) : reference;
+  const place: Place = (path) =>
+    [`verify ${target}`, ...(path[0] === 'tests' ? path.slice(2) : path)].map(String).join(': ');
+  if (!Number.isInteger(jobs) || jobs < 1)
+    throw new UsageError(`${place(['jobs'])}: expected a whole number above 0`);
+  within(LIMITS.jobs, place(['jobs']), jobs);
+  const config: unknown = {
+    tests: [{ ...test, target }],
+    budget,
+    knownFailures: knownFailures?.map((known) => ({ variant: test.variant, ...known, target })),
+  };
+  requireConfig(config, place);
+  return { source: { config, home: process.cwd(), place }, store: out, jobs, check, signal };
+}
+
+/** Runs the entries of the verification, or only some of them. */
+export function assertGreen(
+  verification: Verification,
+  simulators: Simulators,
+  only?: Selection['only'],
+): Promise<Gate> {
+  return guardExit((refused) => {
+    const signal = AbortSignal.any([refused, verification.signal ?? refused]);
+    return runAndJudge({ ...verification, signal }, simulators, only);
+  });
+}
+
+async function runAndJudge(
+  { source, store, check, signal }: Verification & { readonly signal: AbortSignal },
+  simulators: Simulators,
+  only?: Selection['only'],
+): Promise<Gate> {
+  const plan = await planSuite(source, { shard: WHOLE, only });
+  const watch = { observer: terminalObserver(true), signal };
+  const header = { ...plan.header, leftOut: 0 };
+  const journal = await runShard({ ...plan, header }, { store: outDirectory(store), simulators, watch });
+  const gate = judgeSuite(joinAttempts([journal]), store);
+  if (gate.valid === true) {
+    for (const entry of gate.entries) check?.(entry);
+    return gate;
+  }
+  // Test runners would show an AssertionError with an empty diff.
+  throw new Error(gateSummary(placedGate(gate, store), { colour: false, width: 100 }));
+}
+
+/**
+ * Tests a target as an entry of a suite is tested, and resolves with the verdict if it is green. Works in every test
+ * runner, for simulated and for outside systems. The runner's time-out must allow for all runs.
+ *
+ * @param target a registered name, a path relative to the working directory, or the URL of a module
+ * @throws Error with the summary and the path of the report, if a run fails or there is no verdict
+ * @throws UsageError if the target or an option is wrong
+ * @example
+ * test('likes', { timeout: 120_000 }, async () => void (await verifyTarget('./likes.ts', { runtime: 'sim' })));
+ */
+export async function verifyTarget<const Nemesis>(
+  target: string | URL,
+  options: VerifyOptions<Nemesis> = {},
+): Promise<Gate> {
+  const verification = verificationOf(target, options);
+  const simulators = new Simulators(verification.jobs);
+  try {
+    return await assertGreen(verification, simulators);
+  } finally {
+    await simulators.close();
+  }
+}

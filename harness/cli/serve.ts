@@ -1,0 +1,63 @@
+/**
+ * `splitbrain serve`: a web server for a store. It holds nothing that must be saved, so it leaves signals alone, and
+ * Ctrl-C ends it even while it reads a long history.
+ */
+import { once } from 'node:events';
+import { isIPv6, type AddressInfo } from 'node:net';
+import { Command } from 'commander';
+import { UsageError, messageOf } from '../base/errors.ts';
+import { isRunDirectory } from '../store/directory.ts';
+import { wholeNumber } from '../plan/values.ts';
+import { isLoopback } from '../tasks/serve/guard.ts';
+
+const EXAMPLES = `
+Examples:
+  splitbrain serve                               browse ./store, and watch the tests that write to it
+  splitbrain serve artefact --port 0             another store, on any free port
+  splitbrain serve --baseline store-of-main      mark the failures that the other store lacks as new
+
+The server has no login. To reach it from another machine, prefer a tunnel (ssh -L) to --host.`;
+
+const PORT_MAX = 65_535;
+
+interface ServeOptions {
+  readonly port: string;
+  readonly host: string;
+  readonly baseline?: string;
+}
+
+export function serveCommand(): Command {
+  return new Command('serve')
+    .description('browse, watch, compare, download and delete runs in the browser')
+    .argument('[store]', 'the directory with the runs', 'store')
+    .option('-p, --port <number>', 'the port; 0 takes any free one', '8080')
+    .option('-b, --host <address>', 'the address to listen on', '127.0.0.1')
+    .option('--baseline <store>', 'a failure is new if this store lacks it (default: earlier commits)')
+    .addHelpText('after', EXAMPLES)
+    .action(serve);
+}
+
+async function serve(store: string, { host, baseline, ...options }: ServeOptions): Promise<void> {
+  const port = wholeNumber('--port', options.port, 0);
+  if (port > PORT_MAX) throw new UsageError(`--port: expected at most ${PORT_MAX}, got "${options.port}"`);
+  // Node would take an empty address for all addresses.
+  if (host === '') throw new UsageError('--host: expected an address such as 127.0.0.1, got ""');
+  if (isRunDirectory(store)) throw new UsageError(`${store} is a single run; name the store that holds it`);
+  const { storeServer } = await import('../tasks/serve/server.ts');
+  const server = await storeServer(store, host, baseline);
+  await once(server.listen(port, host), 'listening').catch((error: unknown) => {
+    throw new UsageError(
+      (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
+        ? `--port: ${port} is taken on ${host}; choose another, or --port 0 for any free one`
+        : `cannot listen on ${host}, port ${port}: ${messageOf(error)}; choose another --host or --port`,
+    );
+  });
+  const bound = server.address() as AddressInfo;
+  if (!isLoopback(bound.address)) {
+    process.stderr.write(`warning: there is no login; anyone who reaches ${host} can read and delete runs\n`);
+  }
+  process.stdout.write(
+    `Serving ${store} at http://${isIPv6(host) ? `[${host}]` : host}:${bound.port}/ until Ctrl-C\n`,
+  );
+  await once(server, 'close');
+}

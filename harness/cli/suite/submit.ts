@@ -1,0 +1,186 @@
+/**
+ * `splitbrain suite --kubernetes`: plans the suite here, runs its shards as a job, and merges what the pods have sent.
+ * The pods plan it again from their image. They get neither the digest nor the commit, so an image with different code
+ * is detected.
+ */
+import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { isAbsolute, join, relative, sep } from 'node:path';
+import { UsageError } from '../../base/errors.ts';
+import { Kubectl, NAMESPACE } from '../../engine/kubectl.ts';
+import { commitWords } from '../../suite/attempts.ts';
+import type { Header } from '../../suite/journal.ts';
+import { readDurations } from '../../suite/shards.ts';
+import { interruptibly } from '../../tasks/common/cluster-steps.ts';
+import { duration, outDirectory, wholeNumber } from '../../plan/values.ts';
+import { terminalObserver } from '../../tasks/common/terminal.ts';
+import { mergeShards } from './merge.ts';
+import { type SuitePlan, planSuite } from '../../tasks/suite/plan.ts';
+import { type SuiteOptions, selectionOf, sourceOf } from './suite.ts';
+import { clearVerdict } from './verdict.ts';
+import { runJob } from '../../tasks/suite/kubernetes/job.ts';
+import { readPodTemplate } from '../../tasks/suite/kubernetes/manifest.ts';
+
+/** What the submitter does in the namespace. */
+const RIGHTS = [
+  'get pods/log',
+  'create jobs.batch',
+  'list jobs.batch',
+  'delete jobs.batch',
+  'list pods',
+  'get pods',
+];
+
+export interface SubmitOptions extends SuiteOptions {
+  readonly kubernetes?: string;
+  readonly image?: string;
+  readonly shards?: string;
+  readonly podTemplate?: string;
+  readonly startTimeout?: string;
+  readonly deadline?: string;
+}
+
+/** The number of shards is limited because each running pod needs a kubectl process on this machine. */
+const SHARDS_MAX = 500;
+/** Long enough for a cluster to add nodes. */
+const START_TIMEOUT = '5m';
+/** The job's deadline is several budgets, because pods are replaced or wait for each other, plus time for reports. */
+const DEADLINE = { budgets: 3, extraMs: 10 * 60_000, withoutBudgetMs: 6 * 3_600_000 };
+
+/** Returns the exit code. */
+export async function submitSuite(given: string | undefined, options: SubmitOptions): Promise<number> {
+  const { kubectl, deadlineMs, ...settings } = settingsOf(options);
+  const observer = terminalObserver(options.json === true);
+  const source = await sourceOf(given);
+  const config = pathInImage(source.file ?? '');
+  observer.phase(`checking ${config}`);
+  const plan = await planSuite(source, selectionOf(options));
+  refuseContainers(plan);
+  const { header } = plan;
+  const store = outDirectory(options.out);
+  clearVerdict(store);
+  observer.phase(`checking the namespace ${kubectl.namespace} of ${kubectl.context}`);
+  await kubectl.requireContext();
+  await kubectl.requireRights(RIGHTS);
+  kubectl.detach();
+  const name = `splitbrain-${randomBytes(5).toString('hex')}`;
+  const usualMs =
+    header.budgetMs === undefined
+      ? DEADLINE.withoutBudgetMs
+      : DEADLINE.budgets * header.budgetMs + DEADLINE.extraMs;
+  const job = {
+    ...settings,
+    kubectl,
+    name,
+    suite: [...sharedFlags(options), `--seed=${header.seed}`, config],
+    deadlineMs: deadlineMs ?? settings.startTimeoutMs + usualMs,
+    // The directory is hidden, so that the store's pages and lists skip it.
+    directory: join(store, `.${name}`),
+    whyForeign: (theirs: Origin) => whyForeign(header, theirs, settings.image),
+  };
+  const merge = async (signal: AbortSignal): Promise<number> => {
+    const { problems, notes } = await runJob(job, observer, signal);
+    const expected = { plan: header.plan, ...(header.checkout && { commit: header.checkout.commit }) };
+    const all = { problems, notes: [...notes, ...doubtsAbout(header)] };
+    const code = await mergeShards([job.directory], { out: store, json: options.json, ...expected, ...all });
+    rmSync(job.directory, { recursive: true, force: true });
+    return code;
+  };
+  const consequence = 'deleting the job; finished runs are merged (once more to stop at once)';
+  return interruptibly((line) => observer.phase(line), merge, consequence);
+}
+
+/** Validates the options that need neither the configuration nor the cluster. */
+function settingsOf(options: SubmitOptions) {
+  const { kubernetes, image, podTemplate, startTimeout = START_TIMEOUT, deadline, durations, jobs } = options;
+  if (kubernetes === undefined)
+    throw new UsageError(
+      '--image, --shards, --pod-template, --start-timeout and --deadline need --kubernetes <context>/<namespace>. ' +
+        'On other machines, use --shard <i/n>',
+    );
+  const refuse = (problem: string): never => {
+    throw new UsageError(problem);
+  };
+  if (options.base)
+    refuse('--base: pods have no git history. Leave it out, or run the suite without --kubernetes');
+  if (options.lastFailed)
+    refuse('--last-failed: pods lack your store. Repeat the failures without --kubernetes');
+  if (options.shard !== undefined) refuse('--shard: each pod gets its own. Give their number with --shards');
+  if (options.list)
+    refuse('--list: shows the plan without a cluster. Leave out --kubernetes and its options');
+  if (image === undefined || !/^\S+$/.test(image))
+    return refuse(
+      '--kubernetes needs --image: an image of this project. `splitbrain init --ci kubernetes` writes its Dockerfile',
+    );
+  const shards = wholeNumber(
+    '--shards',
+    options.shards ?? refuse('--kubernetes needs --shards: the number of pods'),
+    1,
+  );
+  if (shards > SHARDS_MAX)
+    refuse(`--shards: at most ${SHARDS_MAX}. Give each pod more cores with --pod-template`);
+  if (jobs !== undefined) wholeNumber('--jobs', jobs, 1);
+  return {
+    kubectl: kubectlAt(kubernetes),
+    image,
+    shards,
+    template: podTemplate === undefined ? undefined : readPodTemplate(podTemplate),
+    durations:
+      durations === undefined ? undefined : JSON.stringify(Object.fromEntries(readDurations(durations))),
+    startTimeoutMs: duration('--start-timeout', startTimeout),
+    deadlineMs: deadline === undefined ? undefined : duration('--deadline', deadline),
+  };
+}
+
+function sharedFlags(options: SuiteOptions): string[] {
+  return (['profile', 'grep', 'runtime', 'budget', 'jobs'] as const).flatMap((name) =>
+    options[name] === undefined ? [] : `--${name}=${options[name]}`,
+  );
+}
+
+function pathInImage(file: string): string {
+  const steps = relative('', file).split(sep);
+  if (steps[0] !== '..' && !isAbsolute(steps.join(sep))) return `./${steps.join('/')}`;
+  throw new UsageError(
+    `--kubernetes: ${file} is outside this directory. Run the command at the top of the project that the image holds`,
+  );
+}
+
+function refuseContainers({ entries }: SuitePlan): void {
+  const names = entries.filter(({ about }) => about.runtime === 'docker').map(({ name }) => `"${name}"`);
+  if (names.length === 0) return;
+  const more = names.length === 1 ? 'needs' : `and ${names.length - 1} more need`;
+  throw new UsageError(
+    `--kubernetes: pods have no Docker engine, and ${names[0]} ${more} one. ` +
+      `Set runtime: 'process' or 'sim' there, or choose other entries with --runtime, --grep or --profile`,
+  );
+}
+
+type Origin = Partial<Pick<Header, 'plan' | 'checkout'>>;
+
+/** The digest does not cover the modules that a target imports. So an image must also name its commit. */
+function whyForeign(own: Origin, { plan, checkout }: Origin, image: string): string | undefined {
+  const again = 'Build it again from this commit, with a new tag';
+  if (own.checkout !== undefined && checkout === undefined)
+    return `the image ${image} does not say which commit it has. Set SPLITBRAIN_COMMIT in it`;
+  if (own.checkout !== undefined && checkout?.commit !== own.checkout.commit)
+    return `the image ${image} has ${commitWords(checkout)}, and this is ${commitWords(own.checkout)}. ${again}`;
+  if (plan === own.plan) return undefined;
+  return `the image ${image} differs from this directory in configuration, targets or splitbrain. ${again}`;
+}
+
+function doubtsAbout({ checkout }: Origin): string[] {
+  const unchecked = 'Only the configuration and the files of the targets were compared with the image.';
+  if (checkout === undefined) return [`This directory has no commit. ${unchecked}`];
+  return checkout.dirty ? [`This directory has changes that are not committed. ${unchecked}`] : [];
+}
+
+/** `place` is `<context>/<namespace>`. The name of a context may have slashes of its own. */
+export function kubectlAt(place: string): Kubectl {
+  const [, context = '', namespace = ''] = /^(.+)\/(.+)$/.exec(place) ?? [];
+  if (NAMESPACE.test(namespace)) return new Kubectl({ context, namespace }, '--kubernetes');
+  throw new UsageError(
+    `--kubernetes: expected <context>/<namespace>, such as staging/tests, got "${place}". ` +
+      '`kubectl config get-contexts` lists the contexts',
+  );
+}

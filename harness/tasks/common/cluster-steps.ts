@@ -1,0 +1,85 @@
+/**
+ * Steps of every command that runs clusters: require the runtime, remove the leftovers of dead runs, and shut down
+ * cleanly after Ctrl-C.
+ */
+import type { Runtime } from '../../cluster/cluster.ts';
+import { EXIT, HarnessError } from '../../base/errors.ts';
+import { exitNow, exitRefused } from '../../base/threads/exit-guard.ts';
+import { formatDuration } from '../../base/time.ts';
+import { runtimes } from '../../stock/registry.ts';
+import type { TerminalObserver } from './terminal.ts';
+
+/** The progress display of a run, and the signal that ends it early. */
+export interface Watch {
+  readonly observer: TerminalObserver;
+  readonly signal: AbortSignal;
+}
+
+/** Throws a HarnessError with the remedy when the runtime is not available here. */
+export async function requireRuntime(runtime: Runtime): Promise<void> {
+  const availability = await runtime.probe();
+  if (availability.available) return;
+  const others = runtimes.filter((other) => other !== runtime).map((other) => `--runtime ${other.name}`);
+  // An outside system has runtimes of its own, and may not run on the others.
+  const instead = runtimes.includes(runtime) ? `, or use ${others.join(' or ')}` : '';
+  throw new HarnessError(
+    `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}${instead}`,
+  );
+}
+
+/** Removes containers, networks and processes of runs whose harness is dead, and says so. */
+export async function reapLeftovers(runtime: Runtime, say: (line: string) => void): Promise<void> {
+  for (const line of await runtime.reap()) say(`cleaned up after a dead run: ${line}`);
+}
+
+/** A single Ctrl-C may arrive twice: from the terminal, and from the launcher or npm, which pass it on. */
+const SAME_INTERRUPT_MS = 500;
+
+/**
+ * Does the work with a signal that aborts at the first SIGINT or SIGTERM, so that a run shuts down cleanly. A second
+ * one ends the process at once. `consequence` tells the user what the first one does. The signal also aborts if a
+ * user's code calls `process.exit()`.
+ */
+export async function interruptibly<T>(
+  say: (line: string) => void,
+  work: (signal: AbortSignal) => Promise<T>,
+  consequence = 'stopping the cluster (once more to stop at once; the next start cleans up)',
+): Promise<T> {
+  exitRefused.throwIfAborted();
+  const controller = new AbortController();
+  let endsAtOnce = false;
+  const interrupt = (): void => {
+    if (controller.signal.aborted) {
+      if (endsAtOnce) exitNow(EXIT.harness);
+      return;
+    }
+    // A busy process may receive the copy of a signal long after it was sent. `setImmediate` lets Node deliver the
+    // signals that are already waiting, so that such a copy does not count as a second Ctrl-C.
+    setTimeout(() => setImmediate(() => (endsAtOnce = true)), SAME_INTERRUPT_MS).unref();
+    say(`interrupted: ${consequence}`);
+    controller.abort();
+  };
+  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+  try {
+    return await work(AbortSignal.any([controller.signal, exitRefused]));
+  } finally {
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  }
+}
+
+/** Does the work, and shows a live line of progress meanwhile. */
+export async function showing<T>(
+  phase: string,
+  { observer }: Watch,
+  work: () => Promise<T>,
+  line = (elapsedMs: number): string => `${phase}: ${formatDuration(elapsedMs)}`,
+): Promise<T> {
+  const begun = performance.now();
+  observer.phase(phase);
+  observer.watch((columns) => line(performance.now() - begun).slice(0, columns));
+  try {
+    return await work();
+  } finally {
+    observer.end();
+  }
+}

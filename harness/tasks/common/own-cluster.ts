@@ -1,0 +1,96 @@
+/**
+ * A cluster outside a test, for `up` and `job run`. It has no nemesis and no history, and lives as long as some work
+ * takes. Only the nodes' logs stay, in a directory of the store.
+ */
+import { randomUUID } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
+import { MEMORY_MIB_MIN } from '../../runtimes/docker/settings.ts';
+import { ownMark } from '../../engine/owner.ts';
+import { messageOf, UsageError } from '../../base/errors.ts';
+import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
+import type { Target } from '../../run/target.ts';
+import { RUN_FILES } from '../../store/directory.ts';
+import { noteFacts } from '../../store/running.ts';
+import { reapLeftovers, requireRuntime, type Watch } from './cluster-steps.ts';
+import { findRuntime } from '../../stock/registry.ts';
+
+interface Host extends Pick<ClusterPlan, 'settings'> {
+  readonly runtime: Runtime;
+}
+
+export interface OwnCluster extends Host {
+  readonly target: Target;
+  readonly variant?: string;
+  readonly nodes: number;
+  /** The number of nodes that run, but are no members at first. */
+  readonly spares?: number;
+  readonly directory: string;
+}
+
+/** Checks `--runtime` and `--memory`. */
+export function hostOf(
+  { runtime: name = 'docker', memory }: { readonly runtime?: string; readonly memory?: string },
+  runtime: Runtime = findRuntime(name),
+): Host {
+  if (runtime.simulates === true)
+    throw new UsageError('--runtime: simulated nodes exist only inside a test; use docker or process');
+  if (memory === undefined) return { runtime };
+  if (runtime.name !== 'docker')
+    throw new UsageError('--memory: only containers have a limit; use --runtime docker, or leave it out');
+  const [, amount, unit = 'm'] = /^(\d+(?:\.\d+)?) ?(?:([mg])(?:i?b)?)?$/.exec(memory.toLowerCase()) ?? [];
+  const memoryMiB = Math.round(Number(amount) * (unit === 'g' ? 1024 : 1));
+  if (memoryMiB >= MEMORY_MIB_MIN) return { runtime, settings: { memoryMiB } };
+  throw new UsageError(
+    `--memory: expected at least ${MEMORY_MIB_MIN}MB, such as 256MB or 1GB, got "${memory}"`,
+  );
+}
+
+/**
+ * Starts the cluster, does the work, and always removes the cluster. Returns undefined if the start was interrupted.
+ * Once the cluster is up, `work` must watch the abort signal itself.
+ */
+export async function withOwnCluster<T>(
+  { runtime, settings = {}, target, directory, ...rest }: OwnCluster,
+  { observer, signal }: Watch,
+  work: (cluster: Cluster) => Promise<T>,
+): Promise<T | undefined> {
+  const say = (line: string): void => observer.phase(line);
+  await requireRuntime(runtime);
+  await reapLeftovers(runtime, say);
+  // Keeps `splitbrain serve` from deleting the directory.
+  noteFacts(directory, { owner: ownMark() });
+  const nodes = nodesOn(runtime, rest.nodes);
+  const spares = nodeNames(rest.spares ?? 0, nodes.length);
+  const all = [...nodes, ...spares];
+  const seed = randomUUID().slice(0, 8);
+  const cluster = runtime.create({
+    ...clusterNodes({ ...rest, nodes, spares }, target, new Set()),
+    runId: `${target.name}-${seed}`,
+    seed,
+    settings,
+    directory,
+    progress: say,
+  });
+  try {
+    say(`starting ${all.join(' ')} on ${runtime.name}`);
+    const started = cluster.start().then(() => Promise.all(spares.map((spare) => cluster.restart(spare))));
+    await Promise.race([started, untilAborted(signal)]);
+    return signal.aborted ? undefined : await work(cluster);
+  } finally {
+    await cluster.collect({ disks: false }).catch((error: unknown) => {
+      say(`logs could not be collected: ${messageOf(error)}`);
+    });
+    await cluster.stop();
+    rmSync(join(directory, RUN_FILES.running), { force: true });
+    for (const node of all) rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
+  }
+}
+
+export function untilAborted(signal: AbortSignal): Promise<undefined> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve(undefined);
+    else signal.addEventListener('abort', () => resolve(undefined), { once: true });
+  });
+}

@@ -1,0 +1,160 @@
+/**
+ * Checks a run again from its directory, with the checkers of its workload and target. That is useful after a checker
+ * was repaired, or if the run was killed before it was checked.
+ */
+import { UsageError } from '../../base/errors.ts';
+import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
+import { withRepro } from '../../run/repro/run-repro.ts';
+import { leadLines, type Validity } from '../../history/checker.ts';
+import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../../run/checks/check-run.ts';
+import { withPlaces } from '../../run/checks/places.ts';
+import { advised } from '../../history/time-up.ts';
+import { placeLines } from '../../history/code-place.ts';
+import { locateTarget } from '../../run/checkout.ts';
+import { findWorkload, loadTarget, targetModuleOf } from '../../run/load-target.ts';
+import { type CheckResult, type ClaimResult, decides } from '../../store/results.ts';
+import { type Evidence, judgeRun, resultsOf } from '../../run/checks/verdicts.ts';
+import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';
+import { areWhole } from '../../store/node-logs.ts';
+import { releaseRoom } from '../../store/running.ts';
+import { saveRun, saveWarnings } from '../../store/save.ts';
+import { readFacts } from '../../store/shapes.ts';
+import { STANDARD_CHECKERS, targets } from '../../stock/registry.ts';
+import { withSystemKeys } from '../../../reports/system-keys.ts';
+
+export interface Rechecked {
+  readonly directory: string;
+  readonly valid: Validity;
+  readonly checks: readonly CheckResult[];
+  readonly claims: readonly ClaimResult[];
+  /** What the user should know about the run and its files. */
+  readonly notes: readonly string[];
+}
+
+/** Changes nothing. Throws a UsageError if the directory holds no run, or if the run's target cannot be loaded. */
+export async function recheck(directory: string, timeoutMs: number): Promise<Rechecked> {
+  const run = await loadRun(directory);
+  const evidence = await evidenceOf(run, timeoutMs);
+  const judged = judgeRun(evidence);
+  const { checks } = withSystemKeys({ ...run, results: { ...run.results, checks: judged.checks } }).results;
+  return {
+    directory,
+    valid: judged.valid,
+    checks,
+    claims: judged.claims,
+    notes: [
+      ...run.notes,
+      ...judged.problems.map(({ title, explanation }) => `${title}: ${explanation}`),
+      ...judged.doubts,
+    ],
+  };
+}
+
+/**
+ * Loads a run like `loadRun`. If it was killed or interrupted before its checks, they are made now, and its results are
+ * written. Such a run fails if it shows a violation, and never passes. It stays unchecked, with a note, while its
+ * harness is alive or its target cannot be loaded.
+ */
+export async function finishRun(directory: string, say?: (line: string) => void): Promise<LoadedRun> {
+  // Test this before loading. Otherwise a run that ends during the load would look as if it was killed.
+  const running = isRunning(directory);
+  const run = withRepro(await loadRun(directory));
+  const { plan, history, notes } = run;
+  if (run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS) return run;
+  if (running) return withNote(run, 'The run is still going on.');
+  releaseRoom(directory);
+  say?.(`checking the ${history.length} entries of history that were recorded`);
+  try {
+    const evidence = await evidenceOf(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
+    const checked = {
+      ...run,
+      results: resultsOf({ ...evidence, plan, checks: advised(evidence.checks, plan.command) }, run.results),
+      complete: true,
+    };
+    const trouble = saveWarnings(await saveRun(directory, checked, []));
+    return withRepro({ ...checked, notes: [...notes, ...trouble] });
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return withNote(run, `The history was not checked: ${error.message}`);
+  }
+}
+
+/** Adds the note twice: for the terminal, and for the reports. */
+function withNote({ results, notes, ...run }: LoadedRun, note: string): LoadedRun {
+  return {
+    ...run,
+    results: { ...results, notes: [note, ...(results.notes ?? [])] },
+    notes: [...notes, note],
+  };
+}
+
+async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
+  const { plan, history, logs } = run;
+  const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
+  const targetModule = targetModuleOf(locateTarget(plan, run.directory), targets);
+  const target = await loadTarget(targetModule);
+  const found = await checkRun({
+    targetModule,
+    workload: findWorkload(target, plan.workload).name,
+    standardModule: STANDARD_CHECKERS,
+    history,
+    logs: withErrorsExplained(logs, faults, problems),
+    faults,
+    known: plan.known,
+    startedMs: run.results.startedMs,
+    watched: run.results.watched,
+    gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
+    timeoutMs,
+  });
+  const checks = await withPlaces([...fatalChecks(run), ...found], { plan, target, targetModule });
+  return { plan, target, history, logs, checks, faults, stopped, problems };
+}
+
+/** A failed check if a simulated node crashed or blocked the harness's process. The history cannot show that. */
+function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
+  const { fatal } = readFacts(directory);
+  if (fatal === undefined) return results.checks.filter(({ checker }) => isFatal(checker));
+  const { kind, summary } = fatal;
+  const title =
+    kind === CRASH ? 'The simulation crashed its process' : 'Code in the simulation never returned';
+  const window = [results.durationNs, results.durationNs] as const;
+  // The summary of a crash has a stack. That of an endless loop names its frame in a sentence.
+  const stack = summary.replace(/, in ([^(]*\(.+:\d+\))\. /, '\n    at $1\n');
+  return [
+    {
+      checker: kind,
+      valid: false,
+      summary,
+      problems: [{ title, explanation: summary, kind, window, stack }],
+      tookMs: 0,
+    },
+  ];
+}
+
+/** A line for each checker and each claim that was not tested, and the first problems. */
+export function renderRechecked({ directory, valid, checks, claims, notes }: Rechecked): string {
+  const word = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
+  const width = Math.max(...checks.map((check) => check.checker.length));
+  const problems = checks.flatMap((check) => (check.valid === true ? [] : check.problems));
+  return [
+    `${directory}: ${word[`${valid}`]}`,
+    ...checks.map(({ checker, valid: own, summary }) => {
+      const verdict = decides(checker, claims) ? word[`${own}`] : 'NOT CLAIMED';
+      return `  ${checker.padEnd(width)}  ${verdict.padEnd(7)}  ${summary}`;
+    }),
+    ...claims.flatMap(({ property, why }) =>
+      why === undefined ? [] : [`  NOT TESTED: ${property} (${why})`],
+    ),
+    ...notes.map((note) => `  Note: ${note}`),
+    ...problems
+      .slice(0, 3)
+      .flatMap((problem) => [
+        '',
+        problem.title,
+        ...leadLines(problem),
+        ...placeLines(problem.place),
+        problem.explanation,
+      ]),
+    ...(problems.length > 3 ? [`\n… and ${problems.length - 3} more; --json has them all.`] : []),
+  ].join('\n');
+}

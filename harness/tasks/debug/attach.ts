@@ -1,0 +1,88 @@
+/** Opens the inspector of Node.js to a person's debugger, and runs a scenario under it. */
+import inspector from 'node:inspector';
+import { UsageError } from '../../base/errors.ts';
+import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
+import type { Testbed } from '../../explore/testbed.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
+import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
+import type { Stop } from './first-line.ts';
+import { asRehearsed, type Rehearsal } from './rehearsal.ts';
+
+/** A client of the inspector can run any code, so it listens only here. */
+const HOST = '127.0.0.1';
+/** Chrome and VS Code look here by themselves. */
+const USUAL_PORT = '9229';
+const PORT_MAX = 65_535;
+
+export interface Attachment {
+  readonly port: number;
+  readonly stop?: Stop;
+  readonly timeouts: Rehearsal['timeouts'];
+}
+
+export function parsePort(text = USUAL_PORT): number {
+  if (/^\d+$/.test(text) && Number(text) <= PORT_MAX) return Number(text);
+  throw new UsageError(
+    `--debug-port: expected a port from 1 to ${PORT_MAX}, or 0 for a free one, got "${text}"`,
+  );
+}
+
+/** Waits for a debugger, runs the scenario, and ends the connection. Rejects with a UsageError if the port is taken. */
+export async function runAttached(
+  scenario: Scenario,
+  testbed: Testbed,
+  { port, stop, timeouts }: Attachment,
+): Promise<{ readonly run: SimulatedRun; readonly isReached: boolean }> {
+  const own = new inspector.Session();
+  let isReached = false;
+  let number = 0;
+  // V8 stays paused while any session could resume it. This one leaves, so that detaching lets the run go on.
+  own.on('Debugger.paused', ({ params: { hitBreakpoints = [] } }) => {
+    if (hitBreakpoints.length === 0) return;
+    isReached = true;
+    own.post('Debugger.disable');
+  });
+  const stopping: Supervisor = {
+    isInteractive: true,
+    call: asRehearsed(timeouts),
+    turn({ world }, _cause, begin) {
+      if (number++ === stop?.turn.number) {
+        own.connect();
+        own.post('Debugger.enable');
+        own.post('Debugger.setBreakpoint', { location: stop.location });
+        world.whenSettled(() => own.disconnect());
+      }
+      return begin();
+    },
+  };
+  waitForDebugger(port);
+  try {
+    const run = await withoutEventLimit(() => supervised(stopping, () => simulate(scenario, testbed)));
+    return { run, isReached };
+  } finally {
+    // Otherwise Node.js would not exit before the debugger detaches.
+    inspector.close();
+  }
+}
+
+function waitForDebugger(asked: number): void {
+  // No listener can run while the thread waits or is paused. Without listeners, Ctrl-C ends the process at once.
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.removeAllListeners(signal);
+  inspector.open(asked, HOST);
+  const url = inspector.url();
+  if (url === undefined)
+    throw new UsageError(
+      `port ${asked} of ${HOST} is taken or not allowed; name another with --debug-port, or 0 for a free one`,
+    );
+  const { host, port } = new URL(url);
+  const configure = port === USUAL_PORT ? '' : `add ${host} under "Configure", `;
+  process.stderr.write(
+    `· waiting for a debugger on ${host}; Ctrl-C ends the command\n` +
+      `    Chrome:  open chrome://inspect, ${configure}and click "inspect"\n` +
+      '    VS Code: start this configuration of launch.json:\n' +
+      `             { "name": "splitbrain", "type": "node", "request": "attach", "port": ${port},\n` +
+      '               "resolveSourceMapLocations": null }\n',
+  );
+  inspector.waitForDebugger();
+}

@@ -1,0 +1,83 @@
+/**
+ * Finds the first line of the node program that a turn runs. Only V8 knows where a program goes on after an `await`.
+ * So a thread steps into the turn, as a debugger does that ignores the harness. An attached debugger would show each of
+ * these steps, so they get a run of their own.
+ */
+import { EventEmitter, once } from 'node:events';
+import type { Debugger } from 'node:inspector';
+import { runInThisContext } from 'node:vm';
+import { HarnessError } from '../../base/errors.ts';
+import { moduleBeside } from '../../base/module-url.ts';
+import { sourceOf, type StackFrame } from '../../base/stack.ts';
+import { startThread } from '../../base/threads/thread.ts';
+import { simulate } from '../../explore/evaluate/simulate.ts';
+import type { Testbed } from '../../explore/testbed.ts';
+import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
+import { asRehearsed, type Rehearsal, type Turn } from './rehearsal.ts';
+import { TARGETS } from './sources.ts';
+import type { FirstFrame, StepPlan } from './stepper-main.ts';
+
+/** The debugger stops when this turn first comes to this location. */
+export interface Stop {
+  readonly turn: Turn;
+  readonly location: Debugger.Location;
+  readonly place: Pick<StackFrame, 'file' | 'line'>;
+}
+
+/** The stop in the first of these turns that runs code of the program. */
+export async function firstLine(
+  turns: readonly Turn[],
+  { run, timeouts }: Rehearsal,
+  testbed: Testbed,
+): Promise<Stop | undefined> {
+  const [inTurn, found] = [sharedFlag(), sharedFlag()];
+  const over = new AbortController();
+  let [number, passed] = [0, 0];
+  let turn = turns[0];
+  const stepping: Supervisor = {
+    isInteractive: false,
+    call: asRehearsed(timeouts),
+    turn({ world }, _cause, begin) {
+      if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
+      passed++;
+      // One event can end several disk operations. The stepping covers all of them.
+      if (Atomics.load(inTurn, 0) === 1) return begin();
+      turn = turns[passed - 1];
+      world.whenSettled(() => {
+        Atomics.store(inTurn, 0, 0);
+        if (passed === turns.length || Atomics.load(found, 0) === 1) over.abort();
+      });
+      Atomics.store(inTurn, 0, 1);
+      runInThisContext('debugger', { filename: '' });
+      return begin();
+    },
+  };
+  const plan = { inTurn, found, targets: TARGETS, isBuiltIn: testbed.target.nodeModule.startsWith(TARGETS) };
+  const frame = await withStepper(plan, () =>
+    supervised(stepping, () => simulate(run.scenario, testbed, { signal: over.signal })),
+  );
+  return frame && { turn, location: frame.location, place: sourceOf(frame.file, frame.location) };
+}
+
+function sharedFlag(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+}
+
+async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<FirstFrame> {
+  const heard = new EventEmitter();
+  const thread = startThread(moduleBeside(import.meta.url, './stepper-main'), {
+    data: plan,
+    isUnwatched: true,
+    onMessage: (frame) => heard.emit('answer', frame),
+    onEnded: (why) => heard.emit('error', new HarnessError(`cannot find the line to stop at: ${why}`)),
+  });
+  try {
+    await once(heard, 'answer');
+    await work();
+    thread.post(undefined);
+    const [frame] = (await once(heard, 'answer')) as [FirstFrame];
+    return frame;
+  } finally {
+    await thread.end();
+  }
+}

@@ -1,0 +1,145 @@
+/** Chooses the turns of a rehearsed run at which a debugger should stop. All functions are pure. */
+import { periodOf, sceneOf, timeOf } from '../../../reports/scene.ts';
+import { UsageError } from '../../base/errors.ts';
+import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../base/time.ts';
+import type { Problem } from '../../history/checker.ts';
+import { callsAt, type Call } from '../../history/operation.ts';
+import type { Repro } from '../../run/repro/repro.ts';
+import type { Rehearsal, Turn } from './rehearsal.ts';
+
+/** The times of log entries are rounded by less than this. */
+const LOG_ROUNDING_NS = 1000;
+const EARLIER_TURNS = 5;
+
+/** A time in nanoseconds since the start of the test, or the index of an entry in the history. */
+export type Point = { readonly node: string | undefined } & (
+  | { readonly time: number }
+  | { readonly index: number }
+);
+
+/** The debugger stops in the first of these turns that runs code of the program. */
+export interface Choice {
+  readonly turns: readonly Turn[];
+  /** Completes "stops …". */
+  readonly why: string;
+}
+
+/** Throws a UsageError unless the text is a value of `--break-at`. */
+export function parsePoint(text: string): Point {
+  const parts: (string | undefined)[] = /^(?:(.+)@)?(?:(\d+)|(-?)([\d.]+) ?([a-z]+))$/.exec(text) ?? [];
+  const [, node, index, sign, amount = '', unit = ''] = parts;
+  if (index !== undefined) return { node, index: Number(index) };
+  const ms = parseDuration(amount + unit);
+  if (ms !== undefined) return { node, time: Math.round((sign === '-' ? -ms : ms) * NANOS_PER_MS) };
+  throw new UsageError(
+    '--break-at: expected a time with its unit (1.25s, n3@1.25s) or the index of an operation (17, n3@17), ' +
+      `got "${text}"`,
+  );
+}
+
+/** An exact time, as `--break-at` takes it. */
+export function timeWords(nanos: number): string {
+  return `${(nanos / NANOS_PER_SECOND).toFixed(9).replace(/\.?0+$/, '')}s`;
+}
+
+export function neverReached(why: string): UsageError {
+  return new UsageError(`--break-at: the run never reaches this point: ${why}`);
+}
+
+/** Throws a UsageError if the run never reaches the point. */
+export function choiceAt(point: Point, rehearsal: Rehearsal): Choice {
+  const { node } = point;
+  const turns = rehearsal.turns.filter((turn) => node === undefined || turn.node === node);
+  const last = turns.at(-1);
+  if (last === undefined) {
+    const nodes = new Set(rehearsal.turns.map((turn) => turn.node));
+    throw neverReached(`it starts no node "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
+  }
+  if ('index' in point) return atOperation(point.index, node, { ...rehearsal, turns });
+  const whose = node ?? 'any node';
+  if (last.time < point.time) throw neverReached(`the last turn of ${whose} is at ${timeWords(last.time)}`);
+  return {
+    turns: turns.filter(({ time }) => time >= point.time),
+    why: `in the first turn of ${whose} from ${timeWords(point.time)} on`,
+  };
+}
+
+function atOperation(index: number, node: string | undefined, rehearsal: Rehearsal): Choice {
+  const { history } = rehearsal.run;
+  const entry = history.at(index);
+  if (entry === undefined) throw neverReached(`its history ends before index ${history.length}`);
+  const call = callsAt([index], history).at(0);
+  const remedy = `use its time, --break-at ${timeWords((call?.invoke ?? entry).time)}`;
+  if (call === undefined) throw neverReached(`entry ${index} (${entry.f}) is of the nemesis; ${remedy}`);
+  const turns = handling(call, rehearsal);
+  if (turns.length > 0) return { turns, why: `at ${callWords(call)}` };
+  throw neverReached(`no request of ${callWords(call)} reaches ${node ?? 'a node'}; ${remedy}`);
+}
+
+/** Where to stop if the user names no point, the best choice first. */
+export function usualChoices(
+  rehearsal: Rehearsal,
+  certain: Repro['certain'],
+  problem: Problem | undefined,
+): Choice[] {
+  const { turns, answers } = rehearsal;
+  const start = { turns, why: 'at the start, because no failure of this run names an operation or a time' };
+  const from = (certain?.isAnswer === true ? answers : turns).filter(
+    ({ node, time }) => node === certain?.node && time >= certain.time,
+  );
+  const tied = from
+    .filter(({ time, what }) => time === certain?.time && what !== 'disk')
+    .at(certain?.tied ?? 0);
+  const choices = [
+    {
+      turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
+      why: 'where the bug became certain',
+    },
+    ...(problem === undefined ? [] : showing(problem, rehearsal)),
+    start,
+  ];
+  return choices.filter((choice) => choice.turns.length > 0);
+}
+
+/** The problem's impossible operation, and then the last turn up to its time. */
+function showing(problem: Problem, rehearsal: Rehearsal): Choice[] {
+  const { plan, history, startedMs } = rehearsal.run;
+  const run = { plan, history, results: { startedMs } };
+  const { culprit, period, nodes, figures } = sceneOf(problem, run);
+  const marks = figures
+    .slice(0, 1)
+    .flatMap((figure) => (figure.shape === 'lanes' ? figure.lanes : []))
+    .flatMap((lane) => lane.marks);
+  // A contradiction exists from the moment at which its last side begins.
+  const wrong = periodOf(marks.filter(({ look }) => look === 'wrong').map(({ from }) => timeOf(from, run)));
+  const end = ((wrong ?? period)?.[1] ?? -Infinity) + LOG_ROUNDING_NS;
+  const before = rehearsal.turns.filter(
+    ({ node, time }) => time <= end && (nodes.length === 0 || nodes.includes(node)),
+  );
+  const why = `where the problem shows (${problem.title})`;
+  const atCulprit = culprit && {
+    turns: handling(culprit, rehearsal),
+    why: `${why}, at ${callWords(culprit)}`,
+  };
+  // The last turn may run no code of the program, so the ones before it are candidates too.
+  const atTime = before
+    .slice(-EARLIER_TURNS)
+    .reverse()
+    .map((turn) => ({ turns: [turn], why: `${why}, at its time` }));
+  return atCulprit === undefined ? atTime : [atCulprit, ...atTime];
+}
+
+/** The turns that handle an operation's requests. Refused ones count last: most only lead a client to the leader. */
+function handling({ invoke, completion }: Call, { run, turns }: Rehearsal): Turn[] {
+  const begun = run.history.filter(
+    ({ process, type, index }) => process === invoke.process && type === 'invoke' && index <= invoke.index,
+  ).length;
+  const all = turns.filter(({ request }) => request?.process === invoke.process && request.begun === begun);
+  const taken = all.filter(({ request }) => request?.reply !== 'refused');
+  const answering = taken.filter(({ node }) => node === completion?.node);
+  return [answering, taken].find(({ length }) => length > 0) ?? all;
+}
+
+function callWords({ invoke }: Call): string {
+  return `operation ${invoke.index} (${invoke.f} of process ${invoke.process})`;
+}

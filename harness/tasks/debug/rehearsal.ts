@@ -1,0 +1,149 @@
+/**
+ * Runs a scenario before any debugger is attached, under all guards and deadlines. Runs repeat, so the rehearsal tells
+ * which turns every later run will have, and which calls of functions exceed their deadlines.
+ */
+import { isJsonObject } from '../../base/json.ts';
+import { plainClient, type ClientContext, type ClientFactory } from '../../client/client.ts';
+import type { Reply } from '../../cluster/cluster.ts';
+import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
+import type { Testbed } from '../../explore/testbed.ts';
+import { typeOf } from '../../node/message-type.ts';
+import type { FunctionOutcome, NodeId } from '../../node/program.ts';
+import { findWorkload } from '../../run/load-target.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { supervised, type Supervisor, type TurnCause } from '../../runtimes/sim/guard/supervisor.ts';
+
+/** Equal requests overtake each other, so each carries its number in this field until it reaches its node. */
+const MARK = 'splitbrain: request';
+
+interface Request {
+  readonly process: number;
+  /** The number of operations that the process had begun, including the one that made this request. */
+  readonly begun: number;
+  reply?: Reply['kind'];
+}
+
+/** An event that a node's program handles, with all continuations that follow from it. */
+export interface Turn {
+  /** Position among the turns of all nodes and clients. */
+  readonly number: number;
+  readonly node: NodeId;
+  /** Nanoseconds since the start of the test. */
+  time: number;
+  /** Completes "n1 …". */
+  readonly does: string;
+  readonly what: TurnCause['what'];
+  readonly request: Request | undefined;
+}
+
+export interface Rehearsal {
+  readonly run: SimulatedRun;
+  /** The turns of nodes. */
+  readonly turns: readonly Turn[];
+  /** The turns of clients, each under the node whose answer it handles. */
+  readonly answers: readonly Turn[];
+  /** For each call of a function, its outcome if it timed out. */
+  readonly timeouts: readonly (FunctionOutcome | undefined)[];
+}
+
+export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Rehearsal> {
+  const requests: Request[] = [];
+  const turns: Turn[] = [];
+  const answers: Turn[] = [];
+  const timeouts: (FunctionOutcome | undefined)[] = [];
+  const recording: Supervisor = {
+    isInteractive: false,
+    turn({ id, world }, cause, run) {
+      const request = unmark(cause, requests);
+      (cause.what === 'answer' ? answers : turns).push({
+        number: turns.length + answers.length,
+        node: id,
+        time: world.now,
+        does: causeWords(cause),
+        what: cause.what,
+        request,
+      });
+      return run();
+    },
+    call(deadlineMs, run) {
+      const outcome = run(deadlineMs);
+      timeouts.push(outcome.kind === 'timed-out' ? outcome : undefined);
+      return outcome;
+    },
+  };
+  const marked = withClients(scenario, testbed, (factory) => marking(factory, requests));
+  const run = await supervised(recording, () => simulate(scenario, marked));
+  for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
+  return { run, turns, answers, timeouts };
+}
+
+/** Calls the functions of a later run without deadlines. A call that timed out in the rehearsal does so at once. */
+export function asRehearsed(timeouts: Rehearsal['timeouts']): Supervisor['call'] {
+  let calls = 0;
+  return (_deadlineMs, run) => timeouts[calls++] ?? run(Infinity);
+}
+
+function causeWords(cause: TurnCause): string {
+  switch (cause.what) {
+    case 'start':
+      return 'starts';
+    case 'timer':
+      return 'handles a timer';
+    case 'disk':
+      return 'goes on after a disk operation';
+    case 'message':
+      return `handles a message from ${cause.from} (${typeOf(cause.message)})`;
+    case 'answer':
+      return `has answered "${cause.path}", and its client goes on`;
+    case 'request':
+      return `handles the request "${cause.path}"`;
+  }
+}
+
+function withClients(
+  { variant: name = '', workload }: Scenario,
+  testbed: Testbed,
+  change: (factory: ClientFactory) => ClientFactory,
+): Testbed {
+  const { target } = testbed;
+  const variant = target.variants?.[name];
+  const client = change(
+    variant?.client ?? target.client ?? findWorkload(target, workload).client ?? plainClient,
+  );
+  const variants = { ...target.variants, ...(variant && { [name]: { ...variant, client } }) };
+  return { ...testbed, target: { ...target, client, variants } };
+}
+
+/** Clients that mark their requests. They pass on the same promises, because another `await` would change the run. */
+function marking(factory: ClientFactory, requests: Request[]): ClientFactory {
+  const begun = new Map<number, number>();
+  return (context) => {
+    const { process } = context;
+    const send = context.call.bind(context);
+    const call: ClientContext['call'] = (node, path, body, timeoutMs) => {
+      const request: Request = { process, begun: begun.get(process) ?? 0 };
+      const marked = isJsonObject(body) ? { ...body, [MARK]: requests.push(request) - 1 } : body;
+      const reply = send(node, path, marked, timeoutMs);
+      reply.then(
+        ({ kind }) => (request.reply = kind),
+        () => undefined,
+      );
+      return reply;
+    };
+    const client = factory(Object.assign(context, { call }));
+    return {
+      invoke(invocation, timeoutMs) {
+        begun.set(process, (begun.get(process) ?? 0) + 1);
+        return client.invoke(invocation, timeoutMs);
+      },
+    };
+  };
+}
+
+/** Removes the mark before the program sees it, and returns the request that it names. */
+function unmark(cause: TurnCause, requests: readonly Request[]): Request | undefined {
+  if (cause.what !== 'request' || !isJsonObject(cause.body)) return undefined;
+  const mark = cause.body[MARK];
+  Reflect.deleteProperty(cause.body, MARK);
+  return typeof mark === 'number' ? requests[mark] : undefined;
+}

@@ -1,0 +1,32 @@
+/**
+ * Shows a debugger the built-in targets as they were written. Otherwise it would see blanks in place of all types in a
+ * checkout, and compiled JavaScript in the installed package. A user's program has a source map anyway (instances.ts).
+ */
+import { readFileSync } from 'node:fs';
+import module from 'node:module';
+import { transformSync } from 'esbuild';
+
+/** The URL of the folder from which the built-in targets are loaded. */
+export const TARGETS = new URL('../../../targets/', import.meta.url).href;
+const IS_BUILT = import.meta.url.endsWith('.js');
+const SOURCES = IS_BUILT ? new URL('../../targets/', TARGETS).href : TARGETS;
+const IMPORTED_EXTENSION = /(?<=(?:from |import\()"\.[^"]*)\.ts"/g;
+
+/** From this call on, the modules of built-in targets are compiled from their sources, with source maps. */
+export function mapTargetsToSources(): void {
+  module.setSourceMapsSupport(true, { nodeModules: true });
+  module.registerHooks({
+    load(url, context, next) {
+      if (!url.startsWith(TARGETS)) return next(url, context);
+      const original = new URL(url.slice(TARGETS.length).replace(/\.js$/, '.ts'), SOURCES);
+      const { code } = transformSync(readFileSync(original), {
+        loader: 'ts',
+        target: `node${process.versions.node}`,
+        sourcemap: 'inline',
+        sourcefile: original.href,
+      });
+      const source = IS_BUILT ? code.replaceAll(IMPORTED_EXTENSION, '.js"') : code;
+      return { format: 'module', source, shortCircuit: true };
+    },
+  });
+}

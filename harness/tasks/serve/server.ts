@@ -1,0 +1,173 @@
+/**
+ * The routes of `splitbrain serve`. A request names a run and a file, and both must be on the store's own listing. So
+ * neither `..`, an encoding nor a link leads out of the store.
+ */
+import { createReadStream, lstatSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { createGzip } from 'node:zlib';
+import { createAdaptorServer, type ServerType } from '@hono/node-server';
+import { Hono, type Context } from 'hono';
+import { HTTPException } from 'hono/http-exception';
+import { streamSSE } from 'hono/streaming';
+import { create, type Pack } from 'tar';
+import { hashOf } from '../../../reports/html/markup.ts';
+import { html } from '../../stock/html-report.ts';
+import { compareView } from '../../../reports/suite/compare-view.ts';
+import { deleteView, goneView, runView, type StoredFile } from '../../../reports/suite/run-view.ts';
+import type { SuiteRun } from '../../../reports/suite/runs.ts';
+import { suiteView } from '../../../reports/suite/suite-view.ts';
+import { errorView, viewPage, type View } from '../../../reports/suite/view.ts';
+import { UsageError } from '../../base/errors.ts';
+import { listFiles, removeFromStore } from '../../store/list.ts';
+import { isRunning } from '../../store/load.ts';
+import { Catalogue } from '../pages/catalogue.ts';
+import { slowProgress } from '../pages/suite-page.ts';
+import { SAFE_HEADERS, STORED_FILE_POLICY, refusalOf } from './guard.ts';
+import { ProgressReader } from './progress.ts';
+
+/** The pause between two polls of the store. It grows with a large store, to leave the processor to the tests. */
+const PAUSE_MS_MIN = 500;
+const PAUSE_MS_MAX = 5000;
+const PAUSE_PER_WORK = 10;
+
+/** Reads the store, and returns a server that does not listen yet. */
+export async function storeServer(store: string, host: string, baseline?: string): Promise<ServerType> {
+  const catalogue = new Catalogue(store, { baseline, served: true });
+  await catalogue.suite(slowProgress());
+  const app = new Hono();
+  app.use(async (context, next) => {
+    for (const [name, value] of Object.entries(SAFE_HEADERS)) context.header(name, value);
+    const refusal = refusalOf(context.req.raw, host);
+    return refusal === undefined ? next() : context.text(refusal, 403);
+  });
+  app.get('/', (context) => live(context, async () => suiteView(await catalogue.suite(), true)));
+  app.get('/run', (context) => watch(context, catalogue));
+  app.get('/file', (context) => file(context, catalogue));
+  app.get('/compare', (context) => compare(context, catalogue));
+  app.get('/archive', (context) => archive(context, catalogue));
+  app.get('/delete', (context) => context.html(viewPage(deleteView(endedRun(context, catalogue)), 'served')));
+  app.post('/delete', (context) => {
+    removeFromStore(catalogue.store, endedRun(context, catalogue).path);
+    return context.redirect('/', 303);
+  });
+  app.get('/favicon.ico', (context) => context.body(null, 204));
+  app.notFound((context) => context.html(viewPage(errorView('There is no such page.'), 'served'), 404));
+  app.onError((error, context) => {
+    const status = error instanceof HTTPException ? error.status : error instanceof UsageError ? 422 : 500;
+    return context.html(viewPage(errorView(error.message), 'served'), status);
+  });
+  return createAdaptorServer({ fetch: app.fetch });
+}
+
+function listedRun(catalogue: Catalogue, path = ''): SuiteRun {
+  const run = catalogue.find(path);
+  if (run === undefined) throw new HTTPException(404, { message: `The store has no run "${path}".` });
+  return run;
+}
+
+function endedRun(context: Context, catalogue: Catalogue): SuiteRun {
+  const run = listedRun(catalogue, context.req.query('run'));
+  if (!isRunning(join(catalogue.store, run.path))) return run;
+  throw new HTTPException(409, { message: `${run.path} is still running. Wait for its end, or stop it.` });
+}
+
+/**
+ * Answers with the page, or with a stream of its changed regions if the page's script asks. The server polls the store,
+ * because no file system event tells that a harness was killed.
+ */
+async function live(context: Context, look: () => Promise<View>): Promise<Response> {
+  if (context.req.method !== 'GET' || context.req.header('accept') !== 'text/event-stream') {
+    return context.html(viewPage(await look(), 'live'));
+  }
+  context.header('Vary', 'Accept');
+  return streamSSE(context, async (stream) => {
+    const sent = new Map<string, string>();
+    while (!stream.aborted) {
+      const begun = performance.now();
+      const changed = Object.entries((await look()).regions)
+        .map(([name, part]) => ({ name, hash: hashOf(part.html), ...part }))
+        .filter(({ name, hash }) => sent.get(name) !== hash);
+      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_WORK * (performance.now() - begun));
+      if (changed.length > 0) await stream.writeSSE({ data: JSON.stringify(changed) });
+      for (const { name, hash } of changed) sent.set(name, hash);
+      await stream.sleep(Math.max(PAUSE_MS_MIN, pauseMs));
+    }
+  });
+}
+
+function watch(context: Context, catalogue: Catalogue): Promise<Response> {
+  const { path } = listedRun(catalogue, context.req.query('run'));
+  const directory = join(catalogue.store, path);
+  const progress = new ProgressReader(directory);
+  return live(context, async () => {
+    const run = catalogue.find(path);
+    if (run === undefined) return goneView(path);
+    return runView(run, filesIn(directory), run.state === 'running' ? await progress.read() : undefined);
+  });
+}
+
+/** Lists a run's files, except hidden ones: the harness's reserve of disk space, and half-written files. */
+function filesIn(directory: string): StoredFile[] {
+  return listFiles(directory).flatMap((name) => {
+    const stats = lstatSync(join(directory, name), { throwIfNoEntry: false });
+    return stats === undefined || name.startsWith('.') ? [] : [{ name, bytes: stats.size }];
+  });
+}
+
+/** Only HTML at the top of a run is a page. Everything else is text, whatever a node has named it. */
+async function file(context: Context, catalogue: Catalogue): Promise<Response> {
+  const run = listedRun(catalogue, context.req.query('run'));
+  const directory = join(catalogue.store, run.path);
+  const name = context.req.query('name') ?? '';
+  const headers = {
+    'Content-Security-Policy': STORED_FILE_POLICY,
+    'Content-Type': `text/${/^[^/]+\.html$/.test(name) ? 'html' : 'plain'}; charset=utf-8`,
+    'Content-Disposition': `inline; filename="${safeName(name)}"`,
+  };
+  if (listFiles(directory).includes(name)) {
+    return send(context, headers, () => createReadStream(join(directory, name)));
+  }
+  if (name === html.file) return context.body(await html.render(await catalogue.load(run)), 200, headers);
+  throw new HTTPException(404, { message: `${run.path} has no file "${name}".` });
+}
+
+function archive(context: Context, catalogue: Catalogue): Response {
+  const { path } = endedRun(context, catalogue);
+  const cwd = join(catalogue.store, path);
+  const prefix = safeName(path);
+  // To tar, a name that begins with "@" means another archive whose entries it should copy.
+  const names = filesIn(cwd).map(({ name }) => name.replace(/^@/, './@'));
+  if (names.length === 0) throw new HTTPException(404, { message: `${path} has no files.` });
+  const headers = {
+    'Content-Type': 'application/gzip',
+    'Content-Disposition': `attachment; filename="${prefix}.tar.gz"`,
+  };
+  return send(context, headers, () => gzipped(create({ cwd, prefix, portable: true }, names)));
+}
+
+/** Compresses the archive. After a cancelled download it drains the rest, so that tar closes its open files. */
+function gzipped(pack: Pack): Readable {
+  const gzip = createGzip().on('close', () => {
+    pack.unpipe(gzip);
+    pack.resume();
+  });
+  return pack.on('error', (error) => gzip.destroy(error as Error)).pipe(gzip);
+}
+
+/** Streams a body. For HEAD it does not open the stream, because no reader would close it. */
+function send(context: Context, headers: Record<string, string>, open: () => Readable): Response {
+  if (context.req.method === 'HEAD') return context.body(null, 200, headers);
+  return context.body(Readable.toWeb(open()) as ReadableStream, 200, headers);
+}
+
+function safeName(path: string): string {
+  return path.replaceAll(/[^\w.-]/g, '_');
+}
+
+async function compare(context: Context, catalogue: Catalogue): Promise<Response> {
+  const runs = (context.req.queries('run') ?? []).map((path) => listedRun(catalogue, path));
+  if (runs.length !== 2) throw new HTTPException(400, { message: 'Tick two runs to compare them.' });
+  const [a, b] = await Promise.all(runs.map(async (run) => ({ run, record: await catalogue.load(run) })));
+  return context.html(viewPage(compareView(a, b), 'served'));
+}

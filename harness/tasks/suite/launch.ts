@@ -1,0 +1,76 @@
+/**
+ * Makes one run in a process of its own, by the command that a user would type. A real run needs an event loop for
+ * itself, or its clients and probes would time out on the work of other runs.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { EXIT } from '../../base/errors.ts';
+import type { AssertionsReached } from '../../explore/coverage/tally.ts';
+import type { RunResults, TestPlan } from '../../store/results.ts';
+import { suiteRunEnvironment } from '../common/suite-run.ts';
+
+/** The launcher is not compiled, so the build in dist/ finds it among the sources. */
+export const LAUNCHER = ['../../cli/splitbrain.js', '../../../../harness/cli/splitbrain.js']
+  .map((path) => fileURLToPath(new URL(path, import.meta.url)))
+  .reduce((first, second) => (existsSync(first) ? first : second));
+
+const ERRORS_MAX = 2000;
+/** Begins the line that `--json` prints. A target may print lines of its own. */
+const RESULT = '{"directory":';
+
+export interface Launched {
+  /** Absent if the command ended without a verdict. */
+  readonly run?: {
+    readonly directory: string;
+    readonly plan: TestPlan;
+    readonly results: RunResults;
+    readonly asserted?: AssertionsReached;
+  };
+  readonly code: number | null;
+  /** The command's error message, if it has no verdict. */
+  readonly error: string;
+}
+
+export interface Launching {
+  readonly store: string;
+  readonly known?: TestPlan['known'] | undefined;
+  /** Interrupts the command, which then removes its cluster. */
+  readonly signal: AbortSignal;
+  readonly cwd?: string;
+  readonly launcher?: string;
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Never rejects. */
+export async function launch(words: readonly string[], launching: Launching): Promise<Launched> {
+  const { store, signal, cwd, env, launcher = LAUNCHER } = launching;
+  const child = spawn(process.execPath, [launcher, ...words, '--json', `--out=${store}`], {
+    cwd,
+    // A suite shrinks within a budget of its own. The launcher of a base may be too old for the option.
+    env: { ...process.env, ...env, ...suiteRunEnvironment(launching.known), SPLITBRAIN_NO_SHRINK: '1' },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  const interrupt = (): void => void child.kill('SIGINT');
+  signal.addEventListener('abort', interrupt);
+  let [output, errors] = ['', ''];
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+  child.stderr
+    .setEncoding('utf8')
+    .on('data', (text: string) => (errors = (errors + text).slice(-ERRORS_MAX)));
+  try {
+    const [code, killedBy] = (await once(child, 'close')) as [number | null, string | null];
+    const [at, said] = [output.lastIndexOf(RESULT), errors.lastIndexOf('splitbrain: ')];
+    const ended = `the process of the run ended with ${killedBy ?? `exit code ${String(code)}`}`;
+    const error =
+      said < 0 ? `${ended} ${errors}`.trim() : errors.slice(said).replace('splitbrain: ', '').trim();
+    // A run that a user's `process.exit()` has cut short is printed too, but only the error explains it.
+    if (at < 0 || code === EXIT.usage) return { code, error };
+    return { code, error, run: JSON.parse(output.slice(at).split('\n')[0]) as NonNullable<Launched['run']> };
+  } catch (error) {
+    return { code: EXIT.harness, error: `the process of the run gave no result: ${String(error)}` };
+  } finally {
+    signal.removeEventListener('abort', interrupt);
+  }
+}

@@ -1,0 +1,302 @@
+/**
+ * From a configuration to the plan of one shard: which entries, which of their runs, and with which seeds. Everything
+ * is checked here, before anything starts.
+ */
+import { createHash, randomInt } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { UsageError, didYouMean } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { isPath } from '../../run/load-target.ts';
+import { fromHere } from '../../base/shell.ts';
+import { entriesOf as filesIn } from '../../store/list.ts';
+import { DEFAULT_PROFILE, type Place, requireProfile } from '../../suite/config-shape.ts';
+import type { Profile, SuiteConfig } from '../../suite/config.ts';
+import { type Entry, entriesOf } from '../../suite/entries.ts';
+import { type Revision, revisionAt } from '../../suite/git.ts';
+import type { JournalEntry, ShardPlan } from '../../suite/journal.ts';
+import type { Queued } from '../../suite/queue.ts';
+import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shards.ts';
+import { version } from '../../base/version.ts';
+import { duration } from '../../plan/values.ts';
+import { type PlannedEntry, planEntry, plannedFaults, requiring, targetHere } from './entry.ts';
+import { findRegressions, planRegression } from './regressions.ts';
+
+export interface SuiteSource {
+  readonly config: SuiteConfig;
+  /** The directory that the configuration's paths are relative to. */
+  readonly home: string;
+  /** Absent if the configuration was made by a program. It then has neither regressions nor durations. */
+  readonly file?: string;
+  readonly place: Place;
+}
+
+export interface Selection {
+  readonly shard: Shard;
+  readonly profile?: string | undefined;
+  readonly grep?: RegExp | undefined;
+  readonly runtime?: string | undefined;
+  /** Selects entries by name. If an entry's list has seeds, only those seeds are run. */
+  readonly only?: ReadonlyMap<string, readonly string[]> | undefined;
+  readonly seed?: string | undefined;
+  readonly budget?: string | undefined;
+  readonly durations?: string | undefined;
+  /** Whether failures will be tried on a base commit. */
+  readonly hasBase?: boolean;
+}
+
+export interface SuitePlan {
+  readonly header: ShardPlan;
+  readonly entries: readonly (PlannedEntry & Queued)[];
+}
+
+/** An entry that is not planned yet. Planning loads the target, so entries are filtered first. */
+interface Candidate {
+  readonly name: string;
+  /** The inputs that decide what this entry tests, except the modules that its target imports. */
+  readonly content: unknown;
+  readonly plan: (seed: string) => Promise<PlannedEntry>;
+}
+
+const DURATIONS = 'splitbrain.durations.json';
+/** Estimated number of runs until a variant is caught. */
+const RUNS_TO_CATCH = 5;
+
+export function regressionsOf({ config, home }: Pick<SuiteSource, 'config' | 'home'>): string {
+  return resolve(home, config.regressions ?? 'regressions');
+}
+
+export function digestOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
+}
+
+/** What shards must agree on for their coverage and assertions to add up. Paths may differ between machines. */
+export function reachOf({ required, points }: JournalEntry): unknown[] {
+  return [required, points?.map((file) => file.points)].filter((part) => part !== undefined);
+}
+
+/** The text of a target's own file, with normalised line endings. */
+export function contentOf(path: string): string | undefined {
+  return isPath(path) && existsSync(path) ? readFileSync(path, 'utf8').replaceAll('\r\n', '\n') : undefined;
+}
+
+/** Throws a UsageError that names the file and the field, or the option. */
+export async function planSuite(source: SuiteSource, selection: Selection): Promise<SuitePlan> {
+  const { config, home, file } = source;
+  const { profile = DEFAULT_PROFILE, shard } = selection;
+  requireProfile(config, profile, '--profile');
+  const settings: Profile = { ...config, ...config.profiles?.[profile] };
+  const budget = selection.budget ?? settings.budget;
+  const budgetMs = budget === undefined ? undefined : duration('--budget', budget);
+  const durations = durationsOf(source, selection);
+  const candidates = [...regressionsIn(source), ...testsIn(source, profile, settings)];
+  const revision = revisionAt(home);
+  const seeds = seedOf(selection, settings, revision, candidates);
+  const chosen = await choose(candidates, selection, seeds.seed);
+  if (chosen.length === 0) throw new UsageError(nothingChosen(candidates, profile));
+  const work = chosen.map(({ entry }) => workOf(entry, durations));
+  const shares = sharesOf(work, shard);
+  const entries = chosen.map(({ entry }, place) => ({
+    ...entry,
+    name: entry.about.name,
+    kind: entry.about.kind,
+    share: shares[place],
+    runMs: work[place].together === undefined ? work[place].costMs : entry.runMs,
+    isExclusive: isExclusive(entry),
+  }));
+  const rules = { oldFailures: settings.oldFailures ?? 'block', known: knownOf(source, entries) };
+  const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
+  return {
+    entries: entries.map((entry, place) => withKnown(entry, place, rules.known, mayBeOld)),
+    header: {
+      shard,
+      plan: digestOf([
+        version(),
+        rules,
+        work,
+        chosen.map(({ content }) => content),
+        ...entries.flatMap(({ about }) => reachOf(about)),
+      ]),
+      config: file && fromHere(resolve(file)),
+      profile: profile === DEFAULT_PROFILE ? undefined : profile,
+      checkout: revision.checkout,
+      ...seeds,
+      budgetMs,
+      leftOut: candidates.length - chosen.length,
+      ...rules,
+      warnings: warnOfMissingFolder(source),
+      entries: entries.map(({ about, share }) => ({ ...about, share: share.count })),
+    },
+  };
+}
+
+/** Lets the entry's runs go on past a failure that the gate may excuse, so that the other checks see a whole run. */
+function withKnown<Planned extends PlannedEntry>(
+  entry: Planned,
+  place: number,
+  all: ShardPlan['known'],
+  mayBeOld: boolean,
+): Planned {
+  const { about, scenarioOf } = entry;
+  const known = all.filter(({ entries }) => entries.includes(place)).flatMap(({ failures }) => failures);
+  if (about.kind === 'caught' || (known.length === 0 && !mayBeOld)) return entry;
+  return {
+    ...entry,
+    known,
+    ...(scenarioOf && { scenarioOf: (seed: string) => ({ ...scenarioOf(seed), known }) }),
+  };
+}
+
+function regressionsIn(source: SuiteSource): Candidate[] {
+  const directory = regressionsOf(source);
+  return (source.file === undefined ? [] : findRegressions(directory)).map((path) => {
+    const file = join(directory, path);
+    const name = `regression ${path}`;
+    return { name, content: [name, contentOf(file)], plan: () => planRegression(file, name) };
+  });
+}
+
+/** A missing folder is not an error, because git keeps no empty one. */
+function warnOfMissingFolder(source: SuiteSource): string[] | undefined {
+  const directory = regressionsOf(source);
+  if (source.file === undefined || existsSync(directory)) return undefined;
+  let missing = directory;
+  while (!existsSync(dirname(missing))) missing = dirname(missing);
+  const folders = filesIn(dirname(missing)).flatMap((entry) => (entry.isDirectory() ? entry.name : []));
+  const hint = didYouMean(basename(missing), folders);
+  if (source.config.regressions === undefined && hint === '') return undefined;
+  const where = source.place(['regressions']);
+  return [`${where}: the folder ${fromHere(directory)} does not exist${hint}, so no regression was run.`];
+}
+
+function testsIn({ config, home, place }: SuiteSource, profile: string, { scale }: Profile): Candidate[] {
+  const places = new Map<string, number>();
+  return config.tests.flatMap((test, index) => {
+    if (test.profiles?.includes(profile) === false) return [];
+    const at: Place = (path) => place(['tests', index, ...path]);
+    return entriesOf(test, scale).map((entry) => {
+      const { name, target, schedule = '', runs } = entry;
+      if (places.has(name))
+        throw new UsageError(
+          `${at([])}: "${name}" is in tests[${String(places.get(name))}] already; remove one, or give it a name`,
+        );
+      if (runs > LIMITS.runs.most)
+        throw new UsageError(`${at(['runs'])}: scaled, they exceed ${LIMITS.runs.most}; lower the scale`);
+      places.set(name, index);
+      const files = [targetHere(home, target), schedule && resolve(home, schedule)].map(contentOf);
+      return { name, content: [entry, files], plan: (seed: string) => planAt(at, entry, home, seed) };
+    });
+  });
+}
+
+/** Rewrites errors, which name flags, to name the fields that the user has written. */
+async function planAt(at: Place, entry: Entry, home: string, seed: string): Promise<PlannedEntry> {
+  try {
+    return await planEntry(entry, home, seed);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    const fieldOf = (flag: string): string =>
+      flag.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+    const [, flag = 'target', rest = error.message] = /^--([\w-]+): (.*)$/s.exec(error.message) ?? [];
+    const words = rest
+      .replaceAll(/--runtime (\w+)/g, "runtime: '$1'")
+      .replaceAll(/(?<= )--([a-z][a-z-]+)/g, (_, other: string) => fieldOf(other));
+    throw new UsageError(`${at([fieldOf(flag)])}: ${words}`, { cause: error });
+  }
+}
+
+async function choose(
+  candidates: readonly Candidate[],
+  { grep, runtime, only }: Selection,
+  seed: string,
+): Promise<{ readonly entry: PlannedEntry; readonly content: unknown }[]> {
+  const chosen = [];
+  for (const { name, content, plan } of candidates) {
+    if (grep?.test(name) === false || only?.has(name) === false) continue;
+    const entry = await plan(seed);
+    if (runtime !== undefined && entry.about.runtime !== runtime) continue;
+    const seeds = entry.about.kind === 'test' ? (only?.get(name) ?? []) : [];
+    // A repetition of some seeds can show only the faults of those seeds.
+    const planned = seeds.map((one) => entry.scenarioOf && plannedFaults(entry.scenarioOf(one)));
+    const requires = entry.about.requires?.filter((one) =>
+      planned.some((faults) => faults?.has(one) !== false),
+    );
+    const again = {
+      runs: seeds.length,
+      seedOf: (run: number) => seeds[run],
+      about: { ...entry.about, ...requiring(requires ?? []), required: undefined },
+    };
+    chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });
+  }
+  return chosen;
+}
+
+function nothingChosen(candidates: readonly Candidate[], profile: string): string {
+  if (candidates.length === 0)
+    return `--profile: no test belongs to the profile ${profile}; name another one`;
+  return 'no entry fits the filters, so nothing would be tested; --list without them names all entries';
+}
+
+function seedOf(
+  { seed }: Selection,
+  { seeds }: Profile,
+  { tree, checkout }: Revision,
+  candidates: readonly Candidate[],
+): Pick<ShardPlan, 'seed' | 'seedFrom'> {
+  if (seed?.trim() === '') throw new UsageError('--seed: expected a number or a word');
+  if (seed !== undefined) return { seed, seedFrom: 'given' };
+  if (seeds === 'fresh') return { seed: String(randomInt(2 ** 40)), seedFrom: 'fresh' };
+  if (tree !== undefined) return { seed: tree.slice(0, 12), seedFrom: 'tree' };
+  if (checkout !== undefined) return { seed: checkout.commit.slice(0, 12), seedFrom: 'commit' };
+  return { seed: digestOf(candidates.map(({ content }) => content)).slice(0, 12), seedFrom: 'plan' };
+}
+
+function durationsOf(
+  { config, home, file }: SuiteSource,
+  { durations }: Selection,
+): ReadonlyMap<string, number> {
+  if (durations !== undefined) return readDurations(durations);
+  const path = fromHere(resolve(home, config.durations ?? DURATIONS));
+  return config.durations !== undefined || (file !== undefined && existsSync(path))
+    ? readDurations(path)
+    : new Map();
+}
+
+function isExclusive({ about }: PlannedEntry): boolean {
+  return about.runtime === 'running';
+}
+
+/**
+ * The entry's cost, and which of its runs must share a shard. The runs of a broken variant must, so that they can stop
+ * once it is caught. So must all runs on an already running cluster.
+ */
+function workOf(entry: PlannedEntry, durations: ReadonlyMap<string, number>): Work {
+  const { runs, runMs, about } = entry;
+  const measured = durations.get(about.name);
+  const together = isExclusive(entry)
+    ? 'running'
+    : about.kind === 'caught'
+      ? `caught ${about.name}`
+      : undefined;
+  if (about.kind === 'caught')
+    return { runs, costMs: measured ?? runMs * Math.min(runs, RUNS_TO_CATCH), together };
+  return { runs, costMs: (measured ?? runMs) * (together === undefined ? 1 : runs), together };
+}
+
+/** Refuses a known failure that matches no test: it is a typing mistake that would later turn the gate red. */
+function knownOf({ config, home, place }: SuiteSource, entries: readonly PlannedEntry[]): ShardPlan['known'] {
+  const targets = config.tests.flatMap(({ target }) => target);
+  return (config.knownFailures ?? []).flatMap(({ target, variant, failure, reason, expires }, index) => {
+    const here = targetHere(home, target);
+    const own = [...entries.keys()].filter((at) => {
+      const { about } = entries[at];
+      return about.target === here && about.variant === variant && about.kind !== 'caught';
+    });
+    if (own.length > 0) return { entries: own, failures: [failure].flat(), reason, expires };
+    if (targets.some((other) => targetHere(home, other) === here)) return [];
+    throw new UsageError(
+      `${place(['knownFailures', index, 'target'])}: no test has the target "${target}"` +
+        `${didYouMean(target, targets)}; write it as in the tests, or remove the known failure`,
+    );
+  });
+}

@@ -1,0 +1,96 @@
+/** Finds the regressions of a suite, and turns each into runs: its replay, and then its neighbours. */
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { testbedFor } from '../../stock/testbed.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import { fromHere, quoted } from '../../base/shell.ts';
+import { countNeighbours, makeNeighbour } from '../../explore/regression/neighbours.ts';
+import { regressionRequirements } from '../../explore/regression/regression.ts';
+import { readEarlier } from '../../explore/replay.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
+import { runtimeFor } from '../../stock/registry.ts';
+import { type PlannedEntry, aboutOf, estimateRunMs, requiring } from './entry.ts';
+import { writeRunFile } from '../../base/run-file.ts';
+import { fnv1a } from '../../base/fnv.ts';
+import { checkerInName } from '../../history/failure-name.ts';
+import { reproFor, reproText } from '../../run/repro/repro.ts';
+import type { JournalEntry } from '../../suite/journal.ts';
+
+/** A failure on real nodes does not show every time, and each run there takes seconds. */
+const REAL_RUNS = { replays: 3, neighbours: 2 };
+
+/** The JSON files in and below a directory, relative to it. Of a run's directory, only its repro counts. */
+export function findRegressions(directory: string, seen = new Set<string>()): string[] {
+  if (!existsSync(directory) || seen.has(realpathSync(directory))) return [];
+  seen.add(realpathSync(directory));
+  if (isRunDirectory(directory) && existsSync(join(directory, RUN_FILES.history))) return [RUN_FILES.repro];
+  return listDirectory(directory).flatMap((name) => {
+    const path = join(directory, name);
+    if (name.startsWith('.') || name === 'node_modules') return [];
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true)
+      return findRegressions(path, seen).map((below) => `${name}/${below}`);
+    return /\.json$/i.test(name) ? name : [];
+  });
+}
+
+function listDirectory(directory: string): string[] {
+  try {
+    return readdirSync(directory).sort();
+  } catch (error) {
+    const message = `${fromHere(directory)}: expected a readable directory of regressions: ${messageOf(error)}`;
+    throw new UsageError(message, { cause: error });
+  }
+}
+
+/** Throws a UsageError that names the file if it is not a repro, or if its target has changed. */
+export async function planRegression(file: string, name: string): Promise<PlannedEntry> {
+  const earlier = await readEarlier(file);
+  // The suite's present list of known failures replaces the one with which the failure was found.
+  const { known: _known, ...scenario } = earlier.scenario;
+  const testbed = await testbedFor(earlier);
+  const { name: runtime } = await runtimeFor(testbed.target, testbed.modules.targetModule, {
+    runtime: earlier.runtime ?? (testbed.target.system === undefined ? 'sim' : undefined),
+    variant: scenario.variant,
+  });
+  const isSimulated = runtime === 'sim';
+  const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
+  const { replays, neighbours } = isSimulated
+    ? { replays: 1, neighbours: countNeighbours(scenario) }
+    : REAL_RUNS;
+  const scenarioOf = (seed: string): Scenario =>
+    seed === scenario.seed ? scenario : makeNeighbour(scenario, Number(seed.split('-').at(-1)));
+  return {
+    about: {
+      ...aboutOf(scenario.target, testbed, scenario.variant),
+      ...requiring(regressionRequirements({ ...earlier.repro, scenario })),
+      name,
+      kind: 'regression',
+      runtime,
+      kept: { seed: scenario.seed, failure: earlier.repro?.kept?.failure ?? earlier.failure?.kind ?? '' },
+      command: `npx splitbrain ${words.map(quoted).join(' ')}`,
+    },
+    testbed,
+    runs: replays + neighbours,
+    runMs: estimateRunMs(runtime, scenario.timeLimitMs) + 1,
+    seedOf: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
+    scenarioOf,
+    words: () => words,
+    failFast: true,
+  };
+}
+
+/** Writes one run of a regression into the store, and returns the command that makes it on real nodes. */
+export function writeReplay(
+  scenario: Scenario,
+  { name, runtime, kept }: JournalEntry,
+  store: string,
+): string[] {
+  const home = join(store, 'gate');
+  const failure = { kind: checkerInName(kept?.failure ?? ''), summary: name };
+  const text = reproText(reproFor(home, { scenario, failure, runtime }));
+  const file = `regression-${fnv1a(text)}.json`;
+  makeDirectory(home);
+  writeRunFile(home, file, text);
+  return ['replay', join(home, file), '--runtime', runtime, '--times=1'];
+}

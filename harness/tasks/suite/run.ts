@@ -1,0 +1,217 @@
+/**
+ * Runs one shard of a suite: a run on each core, until the queue or the budget is spent. Simulated runs go to one pool
+ * of processes and are not stored; other runs are commands. Reports, shrinking and the base wait until all runs have
+ * ended, because they take the cores.
+ */
+import { resolve } from 'node:path';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
+import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import type { TestbedModules } from '../../explore/testbed.ts';
+import { plural, printable } from '../../base/words.ts';
+import { createRun } from '../../run/run.ts';
+import { leadOf } from '../../suite/findings.ts';
+import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
+import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
+import { formatDuration } from '../../base/time.ts';
+import type { Watch } from '../common/cluster-steps.ts';
+import { keepRepro } from '../failure/failed-run.ts';
+import type { BaseSettings } from './base-checkout.ts';
+import { tryOnBase } from './base.ts';
+import { type FirstFailure, keepFirstFailures } from './failures.ts';
+import { launch } from './launch.ts';
+import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
+import type { SuitePlan } from './plan.ts';
+import { writeReplay } from './regressions.ts';
+
+/**
+ * One pool for all targets, and one for the runs that count coverage, because counting slows a process down. A pool
+ * starts a process only when there is a simulated run for it.
+ */
+export class Simulators {
+  readonly jobs: number;
+  readonly #pools = new Map<boolean, Evaluator>();
+
+  constructor(jobs: number) {
+    this.jobs = jobs;
+  }
+
+  of(modules: TestbedModules, coverage = false): Evaluator {
+    const pool = this.#pools.get(coverage) ?? poolEvaluator(modules, { jobs: this.jobs, warm: 0, coverage });
+    this.#pools.set(coverage, pool);
+    return {
+      width: pool.width,
+      evaluate: (scenario, extras) => pool.evaluate(scenario, { ...extras, modules }),
+      close: () => this.close(),
+    };
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#pools.values()].map((pool) => pool.close()));
+  }
+}
+
+export interface Running {
+  readonly store: string;
+  /** The caller closes the pool. */
+  readonly simulators: Simulators;
+  readonly base?: BaseSettings | undefined;
+  readonly watch: Watch;
+}
+
+/** Rejects only if the journal cannot be written. After an interruption, the journal has no end. */
+export function runShard(plan: SuitePlan, running: Running): Promise<Journal> {
+  return new ShardRun(plan, { ...running, store: resolve(running.store) }).run();
+}
+
+class ShardRun {
+  readonly #plan: SuitePlan;
+  readonly #running: Running;
+  readonly #journal: JournalWriter;
+  readonly #queue: RunQueue;
+  readonly #begun = performance.now();
+  /** The first failure for each entry and kind of failure. */
+  readonly #firsts = new Map<string, FirstFailure>();
+  readonly #told = new Set<string>();
+  readonly #underWay = new Set<QueuedRun>();
+  #failed = 0;
+
+  constructor(plan: SuitePlan, running: Running) {
+    this.#plan = plan;
+    this.#running = running;
+    this.#journal = new JournalWriter(running.store, plan.header);
+    this.#queue = new RunQueue(plan.entries, plan.header.seed);
+  }
+
+  async run(): Promise<Journal> {
+    const { simulators, base, watch } = this.#running;
+    // Stop the runs in progress, so that the user need not wait for them.
+    const stop = (): void => void simulators.close();
+    watch.signal.addEventListener('abort', stop);
+    try {
+      const entries = plural(
+        this.#plan.entries.filter(({ share }) => share.count > 0).length,
+        'entry',
+        'entries',
+      );
+      this.#say(`running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`);
+      await Promise.all(Array.from({ length: simulators.jobs }, () => this.#lane()));
+      watch.observer.end();
+      const firsts = [...this.#firsts.values()];
+      await keepFirstFailures(firsts, this.#journal, ({ modules }) => simulators.of(modules), watch);
+      if (base !== undefined)
+        await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });
+      if (!watch.signal.aborted) this.#journal.close(this.#queue.left);
+      return this.#journal;
+    } finally {
+      watch.signal.removeEventListener('abort', stop);
+      watch.observer.end();
+    }
+  }
+
+  get #leftMs(): number {
+    if (this.#running.watch.signal.aborted) return 0;
+    return (this.#plan.header.budgetMs ?? Infinity) - (performance.now() - this.#begun);
+  }
+
+  async #lane(): Promise<void> {
+    for (
+      let queued = this.#queue.take(this.#leftMs);
+      queued !== undefined;
+      queued = this.#queue.take(this.#leftMs)
+    ) {
+      const begun = performance.now();
+      const seed = this.#plan.entries[queued.entry].seedOf(queued.run);
+      this.#underWay.add(queued);
+      const facts = await this.#make(queued, seed).catch((error: unknown) =>
+        troubleFacts(error instanceof UsageError ? 'usage' : 'harness', messageOf(error)),
+      );
+      this.#underWay.delete(queued);
+      // An interrupted run counts only if it has failed.
+      if (this.#running.watch.signal.aborted && facts.valid === 'unknown') return;
+      const line = {
+        line: 'run',
+        ...queued,
+        seed,
+        ms: Math.round(performance.now() - begun),
+        ...facts,
+      } as const;
+      this.#journal.add(line);
+      this.#tell(line);
+      this.#queue.end(queued, line.ms, this.#isLast(line));
+    }
+  }
+
+  async #make({ entry: place }: QueuedRun, seed: string): Promise<RunFacts> {
+    const { store, simulators, watch } = this.#running;
+    const entry = this.#plan.entries[place];
+    const { about, known } = entry;
+    const scenario = entry.scenarioOf?.(seed);
+    if (scenario === undefined || about.runtime !== 'sim') {
+      const words = scenario === undefined ? entry.words(seed) : writeReplay(scenario, about, store);
+      return launchedFacts(about, await launch(words, { store, known, signal: watch.signal }), store);
+    }
+    const evaluator = simulators.of(entry.testbed.modules, entry.extras?.counted !== undefined);
+    const outcome = await evaluator.evaluate(scenario, entry.extras);
+    const facts = simulatedFacts(about, scenario, outcome);
+    const { failure } = outcome;
+    const lead = leadOf(this.#plan.header, { entry: place, ...facts });
+    // The replay of a regression is its best example, even if a neighbour has ended first.
+    const key = `${place} ${lead.failure} ${String(seed === about.kept?.seed)}`;
+    if (failure === undefined || entry.kind === 'caught' || this.#firsts.has(key)) return facts;
+    try {
+      // The repro is written now, because the shard may be killed before it writes reports.
+      const run = createRun(store, entry.about.targetName, seed);
+      keepRepro(run.directory, { scenario, failure });
+      this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
+      return { ...facts, directory: inStore(store, run.directory) };
+    } catch (error) {
+      this.#say(`not stored: ${messageOf(error)}`);
+      return facts;
+    }
+  }
+
+  /**
+   * Whether the entry stops after this run. It stops if it cannot be run, if its variant was caught, or at a failure
+   * under `failFast`. With a base it ignores `failFast`: the failure may be old, and a new one may follow.
+   */
+  #isLast(line: RunLine): boolean {
+    if (line.trouble !== undefined) return true;
+    if (line.valid !== false) return false;
+    const { kind, failFast = false } = this.#plan.entries[line.entry];
+    const { status } = leadOf(this.#plan.header, line);
+    return kind === 'caught'
+      ? status === 'caught'
+      : failFast && status === 'failed' && this.#running.base === undefined;
+  }
+
+  /** Names each kind of failure when it first shows. */
+  #tell(line: RunLine): void {
+    const { name } = this.#plan.entries[line.entry];
+    if (line.valid !== false) {
+      if (line.trouble !== undefined) this.#say(`${name}: could not be run`);
+      return;
+    }
+    const { failure, status } = leadOf(this.#plan.header, line);
+    if (status === 'failed') this.#failed++;
+    const words = printable(`${name}: ${status}: ${failure}`);
+    if (!this.#told.has(words)) this.#say(`${words}, seed ${line.seed}`);
+    this.#told.add(words);
+  }
+
+  #say(line: string): void {
+    const { observer } = this.#running.watch;
+    observer.phase(line);
+    observer.watch((columns) => this.#liveLine().slice(0, columns));
+  }
+
+  #liveLine(): string {
+    const { entries } = this.#plan;
+    const done = this.#journal.lines.length;
+    const left = this.#queue.left.filter((_, at) => entries[at].kind !== 'caught');
+    const all = left.reduce((sum, runs) => sum + runs, done + this.#underWay.size);
+    const time = Number.isFinite(this.#leftMs) ? `, ${formatDuration(Math.max(0, this.#leftMs))} left` : '';
+    const names = new Set([...this.#underWay].map(({ entry }) => entries[entry].name));
+    return `${done} of ${plural(all, 'run')}, ${this.#failed} failed${time}: ${[...names].join('; ')}`;
+  }
+}

@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict';
+import { cellOf, validityOf, type Trial } from '../../../../../harness/tasks/cap/cell.ts';
+import type { Outcome } from '../../../../../harness/explore/evaluate/evaluate.ts';
+import type { TrialResult } from '../../../../../harness/explore/trial.ts';
+import { madeUp, outcomeOf } from '../../explore/scenarios.ts';
+
+const KEPT = { property: 'linearizable', checker: 'linearizable', valid: true, claimed: 'yes' } as const;
+const SEEN = { description: 'n1 killed', confirmed: true, evidence: 'n1 down' };
+const CLIENT = { thread: 0, quiet: 1, fault: 1, backMs: 10 };
+
+const trial = (result: Partial<TrialResult> = {}, outcome: Partial<Outcome> = {}): Trial => {
+  const scenario = madeUp('1');
+  return {
+    scenario,
+    outcome: {
+      ...outcomeOf(scenario, undefined),
+      trial: { claims: [KEPT], succeeded: 500, clients: [CLIENT], fault: SEEN, ...result },
+      ...outcome,
+    },
+  };
+};
+
+describe('a cell of the table', () => {
+  const verdictOf = (...trials: readonly Trial[]): string => cellOf('kill', trials).verdict;
+
+  it('should count a promise as kept if the fault was confirmed and enough happened', () => {
+    assert.equal(verdictOf(trial()), 'kept');
+    assert.equal(verdictOf(trial({ fault: { ...SEEN, confirmed: false } })), 'not tested');
+    assert.equal(verdictOf(trial({ succeeded: 3 })), 'not tested');
+    assert.equal(verdictOf(trial({ claims: [{ ...KEPT, valid: 'unknown', untested: true }] })), 'not tested');
+    assert.equal(verdictOf(trial({ succeeded: 3 }), trial()), 'kept', 'one run tested it');
+    const { finding } = cellOf('kill', [
+      trial({ fault: { ...SEEN, confirmed: false, evidence: 'n1 answers' } }),
+    ]);
+    assert.equal(finding, 'n1 answers');
+  });
+
+  it('should be undecided if a check was, or if the harness failed', () => {
+    assert.equal(verdictOf(trial({ claims: [{ ...KEPT, valid: 'unknown' }] }), trial()), 'unknown');
+    assert.equal(verdictOf(trial({}, { valid: 'unknown', harnessFailed: true }), trial()), 'unknown');
+  });
+
+  it('should be broken by a single run, and name what was found', () => {
+    const failure = { kind: 'linearizable', summary: 'two values at once' };
+    const broken = trial({ claims: [{ ...KEPT, valid: false }] }, { valid: false, failure });
+    const { verdict, finding, claims } = cellOf('kill', [trial(), broken]);
+    assert.deepEqual(
+      [verdict, finding, claims.map((claim) => claim.verdict)],
+      ['broken', 'two values at once', ['broken']],
+    );
+  });
+
+  it('should tell promises that are not made from those that are, and whether they would have held', () => {
+    const unclaimed = { ...KEPT, claimed: 'no', valid: false } as const;
+    const { verdict, claims } = cellOf('kill', [trial({ claims: [unclaimed] })]);
+    assert.deepEqual([verdict, claims[0].failedUnclaimed], ['not claimed', true]);
+    const other = { ...unclaimed, property: 'durable' };
+    assert.equal(verdictOf(trial({ claims: [KEPT, other] })), 'kept');
+  });
+
+  it('should not apply if the fault struck in no run, and say why', () => {
+    const skipped = trial({ skipped: 'no node says that it leads' });
+    assert.equal(cellOf('hunt', [skipped, skipped]).notApplicable, 'no node says that it leads');
+    assert.equal(cellOf('hunt', [skipped, trial()]).notApplicable, undefined);
+    const failure = { kind: 'linearizable', summary: 'two values at once' };
+    const broken = { ...skipped, outcome: { ...skipped.outcome, valid: false, failure } as const };
+    assert.equal(cellOf('hunt', [skipped, broken]).verdict, 'broken', 'a violation counts in any case');
+  });
+
+  it('should show a minority without service even if the majority gets more done than before', () => {
+    const busy = { ...CLIENT, quiet: 0.4, fault: 0.8, side: 'majority' as const };
+    const refused = { ...CLIENT, quiet: 0.4, fault: 0, backMs: null, side: 'minority' as const };
+    const { served, majority, minority, recoveryMs } = cellOf('partition', [
+      trial({ clients: [busy, busy, busy, refused] }),
+    ]);
+    assert.deepEqual([served, majority, minority, recoveryMs], [0.75, 1, 0, null]);
+  });
+
+  it('should leave the table without a pass if it was not tested', () => {
+    const [kept, unclaimed, untested] = (['kept', 'not claimed', 'not tested'] as const).map((verdict) => ({
+      verdict,
+    }));
+    assert.equal(validityOf([kept, unclaimed]), true);
+    assert.equal(validityOf([kept, untested]), 'unknown');
+    assert.equal(validityOf([unclaimed]), 'unknown');
+    assert.equal(validityOf([kept, untested, { verdict: 'broken' }]), false);
+  });
+
+  it('should give the median time of the runs, where a client that never returns takes longest', () => {
+    const after = (backMs: number | null): Trial => trial({ clients: [{ ...CLIENT, backMs }] });
+    assert.equal(cellOf('kill', [after(null), after(50), after(20)]).recoveryMs, 50);
+    assert.equal(cellOf('kill', [after(null), after(50), after(null)]).recoveryMs, null);
+  });
+});

@@ -1,0 +1,141 @@
+/** Runs and workloads of other tools, and the notes that explain a verdict to their users. */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { findJobs } from '../../../../../harness/tasks/check/files.ts';
+import { optionsOf } from '../../../../../harness/cli/check/options.ts';
+import { checkFile } from '../../../../../harness/tasks/check/questions.ts';
+import { done, found, put, range, txn } from '../../../checkers/models/etcd-calls.ts';
+
+const call = (f: string, argument: string, result = argument, type = 'ok'): string =>
+  `{:process 0 :type :invoke :f :${f} :value ${argument}}\n{:process 0 :type :${type} :f :${f} :value ${result}}\n`;
+const GOOD = call('write', '1') + call('read', 'nil', '1');
+const CSV = 'client,op,value,start,end\n1,write,1,1,2\n2,read,1,3,4\n';
+
+describe('files of other tools', () => {
+  let directory = '';
+  before(() => (directory = mkdtempSync(join(tmpdir(), 'splitbrain-tools-'))));
+  after(() => rmSync(directory, { recursive: true }));
+
+  function file(name: string, text: string): string {
+    const path = join(directory, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+    return path;
+  }
+  const check = (text: string, options: object = { model: 'register' }) =>
+    checkFile(file('h', text), options);
+  const notesOf = async (text: string): Promise<string> => (await check(text)).notes.join();
+  const jobsIn = async (name: string): Promise<number> =>
+    (await findJobs([join(directory, name)], true)).jobs.length;
+
+  it('should be one history for each run of Jepsen, and one for each file elsewhere', async () => {
+    for (const name of ['history.edn', 'other.edn', 'independent/1/history.edn'])
+      file(`store/a/${name}`, GOOD);
+    assert.equal(await jobsIn('store'), 3);
+    const test = file('store/a/test.jepsen', 'JEPSEN\0');
+    assert.equal(await jobsIn('store'), 1);
+    for (const path of [test, dirname(test)]) assert.equal((await checkFile(path)).valid, true);
+    await assert.rejects(checkFile(file('bare/test.jepsen', 'JEPSEN\0')), /expected the history.edn/);
+  });
+
+  it("should check the clients of etcd's report together", async () => {
+    const save = (ClientId: number, Input: object, Output: object): string =>
+      file(
+        `etcd/client-${ClientId}/operations.json`,
+        JSON.stringify({ ClientId, Input, Output, Call: 2 * ClientId, Return: 2 * ClientId + 1 }),
+      );
+    save(1, txn([put('a', '1')]), done(2));
+    save(2, range('a'), { Revision: 2, Range: found(['a', '1', 2]) });
+    file('etcd/client-3/watch.json', '{}');
+    assert.equal(await jobsIn('etcd'), 1);
+    const { valid, notes } = await checkFile(join(directory, 'etcd'));
+    assert.equal(valid, true);
+    assert.match(notes.join(), /watches.* were not checked/);
+    save(2, range('a'), { Revision: 1, Range: found() });
+    assert.equal((await checkFile(join(directory, 'etcd'))).valid, false);
+  });
+
+  it('should find tables of calls in a directory, even ambiguous ones, and skip other tables', async () => {
+    file('tables/calls.csv', CSV);
+    file('tables/ambiguous.csv', CSV.replace('value', 'thread'));
+    file('tables/load.csv', 'time,node,value\n1,n1,0.5\n');
+    assert.equal(await jobsIn('tables'), 2);
+  });
+
+  it('should read --field, and refuse it the wrong way round', () => {
+    const fieldsOf = (...field: string[]) => optionsOf({ timeout: '1s', field }).fields;
+    assert.deepEqual(fieldsOf('process=:who,key=', 'f=a.b'), { process: 'who', key: '', f: 'a.b' });
+    assert.throws(() => fieldsOf('who=process'), /no field "who".*comes second/);
+  });
+
+  it('should ask for the clients only if the verdict depends on them', async () => {
+    const text = CSV.replace('client', 'who');
+    assert.equal((await check(text)).valid, true);
+    for (const consistency of ['sequential', 'sessions']) {
+      await assert.rejects(check(text, { model: 'register', consistency }), /--field process=.*who/);
+    }
+    await assert.rejects(check('{"who":1,"type":"ok","value":[["r",1,1]]}\n', {}), /--field process=/);
+  });
+
+  it("should read named clients in Jepsen's text", async () => {
+    for (const name of ['c1', ':c1', '"c1"', 'INFO  my.log - worker-1']) {
+      const log = (value: string): string => `${name}\t:invoke\t:read\tnil\n${name}\t:ok\t:read\t${value}\n`;
+      assert.deepEqual([(await check(log('nil'))).valid, (await check(log('7'))).valid], [true, false]);
+    }
+  });
+
+  it('should say when no write succeeded', async () => {
+    const [failed, read] = [call('write', '1', '1', 'fail'), call('read', 'nil')];
+    assert.match(await notesOf(failed + read), /every write failed \(1\)/);
+    assert.match(await notesOf(failed + read + call('write', '2', '2', 'info')), /no write is known/);
+    assert.doesNotMatch(await notesOf(failed + GOOD), /write/);
+  });
+
+  it('should name Knossos only if reads of nil are the only violation', async () => {
+    const lost = GOOD + call('read', 'nil');
+    assert.match(await notesOf(lost), /Knossos/);
+    assert.doesNotMatch(await notesOf(lost + call('read', 'nil', '9')), /Knossos/);
+  });
+
+  it("should apply Knossos's rule only to Jepsen's entries", async () => {
+    const [lost, options] = [GOOD + call('read', 'nil'), { model: 'register', init: '0' }];
+    assert.equal((await check(lost, options)).valid, true);
+    assert.equal((await check(lost.replaceAll(':process', ':client'), options)).valid, false);
+  });
+
+  it('should take balances as a list', async () => {
+    const bank = (last: string): string =>
+      call('read', 'nil', '[5 5]') +
+      call('transfer', '{:from 0 :to 1 :amount 2}') +
+      call('read', 'nil', last);
+    for (const options of [{ checker: 'bank' }, { model: 'bank', init: '[5,5]' }]) {
+      assert.equal((await check(bank('[3 7]'), options)).valid, true);
+      assert.equal((await check(bank('[3 5]'), options)).valid, false);
+    }
+    assert.equal((await check(call('read', 'nil', '[]'), { checker: 'bank' })).valid, 'unknown');
+  });
+
+  const sends = [0, 1, 2]
+    .map((at) => call('send', `[[:send "a" ${at}]]`, `[[:send "a" [${at} ${at}]]]`))
+    .join('');
+  const poll = (...offsets: number[]): string =>
+    call('poll', '[[:poll]]', `[[:poll {"a" [${offsets.map((at) => `[${at} ${at}]`).join(' ')}]}]]`);
+  const assign = call('assign', '["a"]');
+  const polls = {
+    'that go on': [poll(0) + poll() + poll(1, 2), true],
+    'that go back': [poll(0, 1) + poll(1, 2), false],
+    'that go back after an assign': [poll(0, 1) + assign + poll(1, 2), true],
+    'that go back under subscribe': [call('subscribe', '["a"]') + poll(0, 1) + poll(1, 2), true],
+    'that skip a message': [poll(0) + poll(2) + assign + poll(1), false],
+    'that begin behind a lost message': [poll(1, 2), false],
+    'that end early': [poll(0, 1), 'unknown'],
+    'beside transactions': [poll(0, 1, 2) + call('txn', '[[:poll]]'), 'unknown'],
+  };
+  for (const [name, [text, valid]] of Object.entries(polls)) {
+    it(`should judge Kafka's polls ${name} as ${valid}`, async () => {
+      assert.equal((await check(sends + text, { checker: 'kafka' })).valid, valid);
+    });
+  }
+});
