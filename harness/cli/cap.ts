@@ -15,7 +15,7 @@ import { createRunDirectory, writeRunJson } from '../store/directory.ts';
 import { version } from '../base/version.ts';
 import type { CapReport, CapTarget } from '../../reports/index.ts';
 import { validityOf } from '../tasks/cap/cell.ts';
-import type { CapOptions, CapPlan } from '../tasks/cap/plan.ts';
+import type { CapOptions, CapPlan } from '../plan/cap.ts';
 import { terminalObserver, terminalWidth, useColour } from '../tasks/common/terminal.ts';
 import { exitCodeOf } from './common/exit-code.ts';
 
@@ -62,7 +62,7 @@ export function capCommand(): Command {
 }
 
 async function measureTargets(references: readonly string[], options: CapOptions): Promise<number> {
-  const { planCap } = await import('../tasks/cap/plan.ts');
+  const { planCap } = await import('../plan/cap.ts');
   const { measureTarget } = await import('../tasks/cap/run.ts');
   const { interruptibly, reapLeftovers, requireRuntime } = await import('../tasks/common/cluster-steps.ts');
   const started = new Date();

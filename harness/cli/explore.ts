@@ -167,7 +167,7 @@ async function explore(target: string, options: ExploreOptions): Promise<number>
 async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promise<number> {
   const { keepFailures, keepUnjudged } = await import('../tasks/search/failures.ts');
   const { explorationSummary } = await import('../../reports/index.ts');
-  const { reportOf } = await import('../tasks/search/words.ts');
+  const { reportOf } = await import('../tasks/search/report.ts');
   const { programOf, writtenAssertions } = await import('../explore/coverage/program.ts');
   const { prepared, options } = context;
   // The program is read while the search runs.
@@ -178,7 +178,7 @@ async function searchAndTell(context: SearchContext, realRuns?: RealRuns): Promi
   const journal =
     options.shard === undefined
       ? undefined
-      : (await import('../tasks/suite/search-journal.ts')).searchJournal(prepared, options, await written);
+      : (await import('../tasks/search/journal.ts')).searchJournal(prepared, options, await written);
   const checklist = new Checklist(prepared.requirements);
   const exploration = await search(context, (scenario, outcome, ms) => {
     tally.see(outcome);
@@ -222,7 +222,7 @@ async function reachOf(
   tally: Tally,
   written: readonly Assertion[],
 ): Promise<Pick<ExplorationReport, 'assertions' | 'unmet' | 'coverage'>> {
-  const { writeCoverage } = await import('../tasks/search/coverage-files.ts');
+  const { writeCoverage } = await import('../tasks/common/coverage-files.ts');
   const { parseShard } = await import('../suite/shards.ts');
   const assertions = tally.assertions(written);
   const missing = parseShard(options.shard).count === 1 ? unmet(assertions, required) : [];
@@ -242,7 +242,7 @@ async function search(
   const { Explorer } = await import('../explore/explore.ts');
   const { drawScenario } = await import('../explore/swarm.ts');
   const { awaitedChecker } = await import('../explore/testbed.ts');
-  const { stateOf } = await import('../tasks/search/words.ts');
+  const { stateOf } = await import('../tasks/search/report.ts');
   const { runs, budgetMs, firstSeed, space, jobs, coverage } = prepared;
   const explorer = new Explorer({
     draw: (seed) => drawScenario(space, seed),

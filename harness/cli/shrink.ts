@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import type { Testbed } from '../explore/testbed.ts';
 import type { Watch } from '../tasks/common/cluster-steps.ts';
 import { exitCodeOf } from './common/exit-code.ts';
-import type { WrittenShrunk } from '../tasks/failure/failed-run.ts';
+import type { WrittenShrunk } from '../tasks/failure/follow-up.ts';
 import { EXIT, UsageError } from '../base/errors.ts';
 import type { Outcome } from '../explore/evaluate/evaluate.ts';
 import type { Earlier } from '../explore/replay.ts';
@@ -18,7 +18,7 @@ import {
   notRepeatedWords,
   shrunkJson,
   shrunkWords,
-} from '../tasks/failure/words.ts';
+} from '../tasks/failure/messages.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
 
 const EXAMPLES = `
@@ -101,7 +101,7 @@ async function shrinkRun(path: string, options: ShrinkCommandOptions): Promise<n
 async function simulated(job: Job): Promise<number> {
   const { earlier, testbed, directory, options, watch } = job;
   const { poolEvaluator } = await import('../explore/evaluate/pool.ts');
-  const { shrinkInto } = await import('../tasks/failure/failed-run.ts');
+  const { shrinkInto } = await import('../tasks/failure/follow-up.ts');
   const { scenario, runtime = 'sim' } = earlier;
   const quiet = options.json === true;
   const evaluator = poolEvaluator(
@@ -143,7 +143,7 @@ async function real(job: Job): Promise<number> {
   const { reapLeftovers, requireRuntime } = await import('../tasks/common/cluster-steps.ts');
   const { requireAble } = await import('../explore/replay.ts');
   const { loadRun } = await import('../store/load.ts');
-  const { shrinkOnClusters } = await import('../tasks/failure/real.ts');
+  const { shrinkOnClusters } = await import('../tasks/failure/shrink.ts');
   const { scenario, failure, repro, path } = earlier;
   const quiet = options.json === true;
   const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {
@@ -180,7 +180,7 @@ async function tell(
   first: Pick<AboutShrunk, 'failure' | 'runtime'>,
   { earlier, directory, options }: Job,
 ): Promise<number> {
-  const { amendRun, withDiagnosis } = await import('../tasks/failure/failed-run.ts');
+  const { amendRun, withDiagnosis } = await import('../tasks/failure/follow-up.ts');
   const { loadRun } = await import('../store/load.ts');
   const isOwn = isRunDirectory(directory) && realpathSync(directory) === dirname(earlier.file);
   if (isOwn) await amendRun(withDiagnosis({ directory, record: await loadRun(directory) }, shrunk.diagnosis));

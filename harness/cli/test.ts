@@ -240,11 +240,11 @@ export async function runOnce(
     const [run, budgetMs, watch] = [{ directory, record }, shrinkBudget(options), { observer, signal }];
     if (record.results.valid !== false) return run;
     if (runtime.simulates === true) {
-      const { followUp } = await import('../tasks/failure/failed-run.ts');
+      const { followUp } = await import('../tasks/failure/follow-up.ts');
       return await followUp(run, budgetMs, watch);
     }
     if (typeof budgetMs !== 'number') return run;
-    const { followUpOnClusters } = await import('../tasks/failure/real.ts');
+    const { followUpOnClusters } = await import('../tasks/failure/shrink.ts');
     const { stockTestbed } = await import('../stock/testbed.ts');
     const testbed = stockTestbed(target, targetModule);
     return await followUpOnClusters(run, { testbed, runtime, budgetMs, watch });

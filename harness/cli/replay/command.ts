@@ -5,7 +5,7 @@
 import { Command, Option } from 'commander';
 import { UsageError } from '../../base/errors.ts';
 import { wholeNumber } from '../../plan/values.ts';
-import type { Replay, ReplayOptions } from './runs.ts';
+import type { Replay, ReplayOptions } from '../../tasks/replay/runs.ts';
 import { terminalObserver } from '../../tasks/common/terminal.ts';
 
 const EXAMPLES = `
@@ -93,7 +93,7 @@ async function replay(path: string, options: ReplayOptions): Promise<number> {
   if (options.debug === true) return (await import('./debug.ts')).debug(earlier, testbed, options);
   const { interruptibly, reapLeftovers, requireRuntime } =
     await import('../../tasks/common/cluster-steps.ts');
-  const { replayElsewhere, replaySimulated } = await import('./runs.ts');
+  const { replayElsewhere, replaySimulated } = await import('../../tasks/replay/runs.ts');
   const observer = terminalObserver(options.json === true);
   const say = (line: string): void => observer.phase(line);
   await requireRuntime(runtime);

@@ -21,8 +21,8 @@ import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { exitCodeOf } from '../common/exit-code.ts';
-import { sayLabelled, type ReplayOptions } from './runs.ts';
-import { comparisonWords, debuggedWords, failureWords } from './words.ts';
+import { sayLabelled, type ReplayOptions } from '../../tasks/replay/runs.ts';
+import { comparisonWords, debuggedWords, failureWords } from '../../tasks/replay/messages.ts';
 import { parsePort, runAttached } from '../../tasks/debug/attach.ts';
 import { firstLine, type Stop } from '../../tasks/debug/first-line.ts';
 import {

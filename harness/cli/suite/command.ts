@@ -1,8 +1,8 @@
 /** The commands of the merge gate: `suite`, `merge` and `keep`. Each loads its code only when it is called. */
 import { Command } from 'commander';
-import type { KeepOptions } from './keep.ts';
-import type { SubmitOptions } from './submit.ts';
-import type { MergeOptions } from './merge.ts';
+import type { KeepOptions } from '../../tasks/suite/keep.ts';
+import type { SubmitOptions } from '../../tasks/suite/submit.ts';
+import type { MergeOptions } from '../../tasks/suite/merge.ts';
 
 const EXIT_CODES = `
 Exit codes: 0 green; 1 a violation, a variant that was not caught, or a known failure that has expired; 2 an entry
@@ -65,8 +65,8 @@ export function suiteCommand(): Command {
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
       const run = FOR_KUBERNETES.some((name) => options[name] !== undefined)
-        ? (await import('./submit.ts')).submitSuite
-        : (await import('./suite.ts')).runSuite;
+        ? (await import('../../tasks/suite/submit.ts')).submitSuite
+        : (await import('../../tasks/suite/suite.ts')).runSuite;
       process.exitCode = await run(config, options);
     });
 }
@@ -95,7 +95,7 @@ export function mergeCommand(): Command {
     .option('--json', 'print one JSON object instead of a summary')
     .addHelpText('after', MERGE_EXAMPLES)
     .action(async (directories: string[], options: MergeOptions) => {
-      const { mergeShards } = await import('./merge.ts');
+      const { mergeShards } = await import('../../tasks/suite/merge.ts');
       process.exitCode = await mergeShards(directories, options);
     });
 }
@@ -109,7 +109,7 @@ export function keepCommand(): Command {
     .option('--budget <duration>', 'real time for shrinking, if that has not finished yet', '60s')
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
-      const { keepRegression } = await import('./keep.ts');
+      const { keepRegression } = await import('../../tasks/suite/keep.ts');
       process.exitCode = await keepRegression(run, options);
     });
 }

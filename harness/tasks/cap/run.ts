@@ -12,7 +12,7 @@ import { createRunDirectory } from '../../store/directory.ts';
 import { version } from '../../base/version.ts';
 import type { CapCell, CapTarget } from '../../../reports/index.ts';
 import { cellOf, notApplicable, type Trial } from './cell.ts';
-import type { CapPlan, PlannedCell, PlannedTarget } from './plan.ts';
+import type { CapPlan, PlannedCell, PlannedTarget } from '../../plan/cap.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { reporters } from '../../stock/registry.ts';
 

@@ -25,7 +25,7 @@ import type { ExplorationReport } from '../../../reports/index.ts';
 import { certainOf, storyOf } from '../../../reports/story.ts';
 import { type ExploreOptions, type PreparedExploration, REAL_SEARCH } from './plan.ts';
 import { RealRuns } from './real.ts';
-import { commandOf } from './words.ts';
+import { commandOf } from './report.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
 import {
   amendRun,
@@ -34,9 +34,9 @@ import {
   shrinkInto,
   withDiagnosis,
   type WrittenShrunk,
-} from '../failure/failed-run.ts';
-import { followUpOnClusters } from '../failure/real.ts';
-import { onRuntime } from '../failure/words.ts';
+} from '../failure/follow-up.ts';
+import { followUpOnClusters } from '../failure/shrink.ts';
+import { onRuntime } from '../failure/messages.ts';
 import { finishRun } from '../common/recheck.ts';
 import { reporters } from '../../stock/registry.ts';
 import { version } from '../../base/version.ts';

@@ -158,7 +158,7 @@ async function reachOf(
 ): Promise<Pick<PreparedExploration, 'required' | 'coverage'>> {
   if (coverage === undefined && requireSometimes === undefined) return {};
   const { programOf, requiredOf, scanProgram } = await import('../../explore/coverage/program.ts');
-  const { LCOV, requireLcovPlace } = await import('./coverage-files.ts');
+  const { LCOV, requireLcovPlace } = await import('../common/coverage-files.ts');
   const program = await scanProgram(programOf(target, variant), coverage !== undefined);
   const required = requireSometimes === undefined ? {} : { required: requiredOf(program, requireSometimes) };
   if (coverage === undefined) return required;

@@ -14,7 +14,7 @@ import { createRun } from '../../run/run.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { reporters } from '../../stock/registry.ts';
 import type { ExploreOptions, PreparedExploration } from './plan.ts';
-import { commandOf } from './words.ts';
+import { commandOf } from './report.ts';
 
 export class RealRuns implements Evaluator {
   /** Clusters side by side would disturb each other's timing, and a running cluster exists only once. */

@@ -18,7 +18,7 @@ import { scheduleFor } from '../../run/faults/schedule.ts';
 import type { Entry } from '../../suite/entries.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { searchRequirements, spaceOf } from '../search/plan.ts';
-import { commandOf as searchCommandOf } from '../search/words.ts';
+import { commandOf as searchCommandOf } from '../search/report.ts';
 import { duration, seedAfter } from '../../plan/values.ts';
 import {
   type Prepared,

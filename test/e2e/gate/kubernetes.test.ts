@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 // esbuild keeps the directory in which it is loaded. These tests enter one that they delete.
 import 'esbuild';
-import { type SubmitOptions, submitSuite } from '../../../harness/cli/suite/submit.ts';
+import { type SubmitOptions, submitSuite } from '../../../harness/tasks/suite/submit.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
 import { CONTEXT, MockKubectl, exited } from '../../fixtures/mock-kubectl.ts';
 import { until } from '../../support/until.ts';

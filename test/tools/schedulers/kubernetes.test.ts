@@ -12,7 +12,7 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { FRAME_MARK, decodeFrame, linesIn } from '../../../harness/tasks/suite/kubernetes/frames.ts';
-import { kubectlAt } from '../../../harness/cli/suite/submit.ts';
+import { kubectlAt } from '../../../harness/tasks/suite/submit.ts';
 import type { Kubectl } from '../../../harness/engine/kubectl.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
 import { findJournals, readJournal } from '../../../harness/suite/journal.ts';

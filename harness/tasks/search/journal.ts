@@ -7,12 +7,12 @@ import { revisionAt } from '../../suite/git.ts';
 import { JournalWriter } from '../../suite/journal.ts';
 import { parseShard } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
-import type { ExploreOptions, PreparedExploration } from '../search/plan.ts';
-import { commandOf } from '../search/words.ts';
-import { aboutOf, requiring } from './entry.ts';
-import { keptLine } from './failures.ts';
-import { simulatedFacts } from './lines.ts';
-import { contentOf, digestOf, reachOf } from './plan.ts';
+import type { ExploreOptions, PreparedExploration } from './plan.ts';
+import { commandOf } from './report.ts';
+import { aboutOf, requiring } from '../suite/entry.ts';
+import { keptLine } from '../suite/failures.ts';
+import { simulatedFacts } from '../suite/lines.ts';
+import { contentOf, digestOf, reachOf } from '../suite/plan.ts';
 
 export interface SearchJournal {
   readonly shards: number;

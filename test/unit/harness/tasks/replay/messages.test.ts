@@ -7,7 +7,7 @@ import {
   settingsBeyond,
   shareWords,
   type RealRun,
-} from '../../../../../harness/cli/replay/words.ts';
+} from '../../../../../harness/tasks/replay/messages.ts';
 import { DEFAULT_SETTINGS } from '../../../../../harness/runtimes/sim/options.ts';
 
 const earlier = { versions: { splitbrain: '0.0.9', node: '22.22.0' }, complete: true };

@@ -8,24 +8,24 @@
  */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
-import type { Runtime } from '../../cluster/cluster.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import { UsageError } from '../../base/errors.ts';
-import { ableKinds, splitKind, type FaultFamily } from '../../cluster/fault.ts';
-import { findTestbed } from '../../stock/testbed.ts';
-import type { Testbed } from '../../explore/testbed.ts';
-import { PHASES, trialOf, type TrialOptions } from '../../explore/trial.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { NodeId } from '../../node/program.ts';
-import { createRandom } from '../../base/random.ts';
-import { nodeNames } from '../../run/cluster-nodes.ts';
-import { isPath, requireFamilies, requireNodeProgram } from '../../run/load-target.ts';
-import { ableFamilies, parseNemesis, type NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import type { Target } from '../../run/target.ts';
-import { quoted } from '../../base/shell.ts';
-import { duration, outDirectory, seedsOf, wholeNumber } from '../../plan/values.ts';
-import { progressLimitOf } from '../../plan/test.ts';
-import { findRuntime, targets } from '../../stock/registry.ts';
+import type { Runtime } from '../cluster/cluster.ts';
+import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { UsageError } from '../base/errors.ts';
+import { ableKinds, splitKind, type FaultFamily } from '../cluster/fault.ts';
+import { findTestbed } from '../stock/testbed.ts';
+import type { Testbed } from '../explore/testbed.ts';
+import { PHASES, trialOf, type TrialOptions } from '../explore/trial.ts';
+import type { Scenario } from '../run/repro/scenario.ts';
+import type { NodeId } from '../node/program.ts';
+import { createRandom } from '../base/random.ts';
+import { nodeNames } from '../run/cluster-nodes.ts';
+import { isPath, requireFamilies, requireNodeProgram } from '../run/load-target.ts';
+import { ableFamilies, parseNemesis, type NemesisPart } from '../run/faults/nemesis-spec.ts';
+import type { Target } from '../run/target.ts';
+import { quoted } from '../base/shell.ts';
+import { duration, outDirectory, seedsOf, wholeNumber } from './values.ts';
+import { progressLimitOf } from './test.ts';
+import { findRuntime, targets } from '../stock/registry.ts';
 
 export interface CapOptions {
   readonly runtime: string;

@@ -15,7 +15,7 @@ import { type Expected, joinAttempts } from '../../suite/attempts.ts';
 import { commitOf } from '../../suite/git.ts';
 import { type Journal, type Line, findJournals, readJournal, writeJournal } from '../../suite/journal.ts';
 import { outDirectory } from '../../plan/values.ts';
-import { slowProgress } from '../../tasks/pages/suite-page.ts';
+import { slowProgress } from '../pages/suite-page.ts';
 import { clearVerdict, tellVerdict } from './verdict.ts';
 
 export interface MergeOptions extends Pick<Expected, 'commit' | 'plan'> {

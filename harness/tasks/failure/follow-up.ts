@@ -24,7 +24,7 @@ import { readPlan } from '../../store/shapes.ts';
 import { formatDuration } from '../../base/time.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
 import { reporters } from '../../stock/registry.ts';
-import { liveShrinking } from './words.ts';
+import { liveShrinking } from './messages.ts';
 import { storyOf } from '../../../reports/story.ts';
 
 /**

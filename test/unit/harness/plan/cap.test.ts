@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { planCap, type CapPlan } from '../../../../../harness/tasks/cap/plan.ts';
-import { UsageError } from '../../../../../harness/base/errors.ts';
-import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
+import { planCap, type CapPlan } from '../../../../harness/plan/cap.ts';
+import { UsageError } from '../../../../harness/base/errors.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 describe('the plan of a table', () => {
   const scratch = temporaryDirectory();

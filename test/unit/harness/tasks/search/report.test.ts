@@ -1,7 +1,7 @@
 /** With which command a search goes on that ended without a verdict. */
 import assert from 'node:assert/strict';
 import { prepareExploration, type ExploreOptions } from '../../../../../harness/tasks/search/plan.ts';
-import { reportOf } from '../../../../../harness/tasks/search/words.ts';
+import { reportOf } from '../../../../../harness/tasks/search/report.ts';
 import type { Exploration } from '../../../../../harness/explore/explore.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 

@@ -6,12 +6,12 @@ import { joinAttempts } from '../../suite/attempts.ts';
 import { findConfig, loadConfig, placeIn } from '../../suite/config-shape.ts';
 import { findBase } from '../../suite/git.ts';
 import { parseShard } from '../../suite/shards.ts';
-import { interruptibly } from '../../tasks/common/cluster-steps.ts';
+import { interruptibly } from '../common/cluster-steps.ts';
 import { outDirectory, wholeNumber } from '../../plan/values.ts';
-import { terminalObserver } from '../../tasks/common/terminal.ts';
-import { planText } from './list.ts';
-import { type Selection, type SuiteSource, planSuite } from '../../tasks/suite/plan.ts';
-import { Simulators, runShard } from '../../tasks/suite/run.ts';
+import { terminalObserver } from '../common/terminal.ts';
+import { planText } from '../../cli/suite/list.ts';
+import { type Selection, type SuiteSource, planSuite } from './plan.ts';
+import { Simulators, runShard } from './run.ts';
 import { clearVerdict, lastFailed, tellVerdict } from './verdict.ts';
 import { printable } from '../../base/words.ts';
 

@@ -17,7 +17,7 @@ import { fromHere, quoted } from '../../base/shell.ts';
 import { plural } from '../../base/words.ts';
 import { loadRun } from '../../store/load.ts';
 import { terminalSummary } from '../../../reports/index.ts';
-import { amendRun, failedChecks, keepRepro, withDiagnosis } from '../../tasks/failure/failed-run.ts';
+import { amendRun, failedChecks, keepRepro, withDiagnosis } from '../failure/follow-up.ts';
 import { reporters } from '../../stock/registry.ts';
 import {
   comparisonWords,
@@ -27,12 +27,12 @@ import {
   shareWords,
   type RealRun,
   type Repeated,
-} from './words.ts';
-import { reportRunAways } from '../../tasks/common/run-away-report.ts';
-import type { Watch } from '../../tasks/common/cluster-steps.ts';
-import { summaryOptions } from '../../tasks/common/terminal.ts';
-import { exitCodeOf } from '../common/exit-code.ts';
-import { verify } from '../../tasks/common/determinism.ts';
+} from './messages.ts';
+import { reportRunAways } from '../common/run-away-report.ts';
+import type { Watch } from '../common/cluster-steps.ts';
+import { summaryOptions } from '../common/terminal.ts';
+import { exitCodeOf } from '../../cli/common/exit-code.ts';
+import { verify } from '../common/determinism.ts';
 import { version } from '../../base/version.ts';
 
 /** Columns of the labels, the same as in the run's summary. */

@@ -13,10 +13,10 @@ import { writeRunFile } from '../../base/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
 import { findConfig, loadConfig } from '../../suite/config-shape.ts';
 import { formatDuration } from '../../base/time.ts';
-import { type Watch, interruptibly, showing } from '../../tasks/common/cluster-steps.ts';
+import { type Watch, interruptibly, showing } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
-import { terminalObserver } from '../../tasks/common/terminal.ts';
-import { digestOf, regressionsOf } from '../../tasks/suite/plan.ts';
+import { terminalObserver } from '../common/terminal.ts';
+import { digestOf, regressionsOf } from './plan.ts';
 import { regressionRequirements } from '../../explore/regression/regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 

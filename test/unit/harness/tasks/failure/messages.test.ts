@@ -5,7 +5,7 @@ import {
   nothingToShrink,
   shrunkJson,
   shrunkWords,
-} from '../../../../../harness/tasks/failure/words.ts';
+} from '../../../../../harness/tasks/failure/messages.ts';
 import { madeUp, outcomeOf } from '../../explore/scenarios.ts';
 
 const SCENARIO = { ...madeUp('1'), operations: [{ at: 0, thread: 0, f: 'read', value: null }], faults: [] };

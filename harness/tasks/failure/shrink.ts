@@ -14,8 +14,8 @@ import { RUN_FILES } from '../../store/directory.ts';
 import { decisive } from '../../store/results.ts';
 import { readPlan } from '../../store/shapes.ts';
 import { showing, type Watch } from '../common/cluster-steps.ts';
-import { amendRun, type WrittenShrunk } from './failed-run.ts';
-import { liveShrinking } from './words.ts';
+import { amendRun, type WrittenShrunk } from './follow-up.ts';
+import { liveShrinking } from './messages.ts';
 
 /** The least runs in which a failure may show again before shrinking gives up. */
 const REPEATS_MIN = 5;

@@ -11,15 +11,15 @@ import { Kubectl, NAMESPACE } from '../../engine/kubectl.ts';
 import { commitWords } from '../../suite/attempts.ts';
 import type { Header } from '../../suite/journal.ts';
 import { readDurations } from '../../suite/shards.ts';
-import { interruptibly } from '../../tasks/common/cluster-steps.ts';
+import { interruptibly } from '../common/cluster-steps.ts';
 import { duration, outDirectory, wholeNumber } from '../../plan/values.ts';
-import { terminalObserver } from '../../tasks/common/terminal.ts';
+import { terminalObserver } from '../common/terminal.ts';
 import { mergeShards } from './merge.ts';
-import { type SuitePlan, planSuite } from '../../tasks/suite/plan.ts';
+import { type SuitePlan, planSuite } from './plan.ts';
 import { type SuiteOptions, selectionOf, sourceOf } from './suite.ts';
 import { clearVerdict } from './verdict.ts';
-import { runJob } from '../../tasks/suite/kubernetes/job.ts';
-import { readPodTemplate } from '../../tasks/suite/kubernetes/manifest.ts';
+import { runJob } from './kubernetes/job.ts';
+import { readPodTemplate } from './kubernetes/manifest.ts';
 
 /** What the submitter does in the namespace. */
 const RIGHTS = [

@@ -18,12 +18,12 @@ import { judgeSuite } from '../../suite/judge.ts';
 import { placedGate } from '../../suite/places.ts';
 import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
-import { Catalogue } from '../../tasks/pages/catalogue.ts';
-import { annotate } from '../../tasks/common/annotations.ts';
-import { terminalWidth, useColour } from '../../tasks/common/terminal.ts';
-import { PAGE_FILES, requireSigned, slowProgress, writePage } from '../../tasks/pages/suite-page.ts';
-import { LCOV, writeCoverage } from '../../tasks/search/coverage-files.ts';
-import type { Selection } from '../../tasks/suite/plan.ts';
+import { Catalogue } from '../pages/catalogue.ts';
+import { annotate } from '../common/annotations.ts';
+import { terminalWidth, useColour } from '../common/terminal.ts';
+import { PAGE_FILES, requireSigned, slowProgress, writePage } from '../pages/suite-page.ts';
+import { LCOV, writeCoverage } from '../common/coverage-files.ts';
+import type { Selection } from './plan.ts';
 
 const FILES = { junit: 'junit.xml', gate: 'gate.json', durations: 'durations.json' } as const;
 
