@@ -25,7 +25,7 @@ const LAYERS = {
   'harness/history/formats': 'entries',
   'harness/outside': 'pods',
   'harness/run': 'faults checks',
-  'harness/tasks': 'common pages failure search',
+  'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',
   'targets/coordination': 'recipes',

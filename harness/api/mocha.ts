@@ -3,7 +3,8 @@ import { UsageError } from '../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../run/checks/check-run.ts';
 import { usualRecoveryMs } from '../run/phases/recovery.ts';
 import { type Entry, entriesOf } from '../suite/entries.ts';
-import { timerMs, parseDuration } from '../base/time.ts';
+import { timerMs } from '../base/time.ts';
+import { parseOptions, rewriteForFields } from '../plan/options.ts';
 import { Simulators } from '../tasks/suite/run.ts';
 import { type VerifyOptions, assertGreen, verificationOf } from './verify.ts';
 
@@ -47,7 +48,7 @@ export function verify<const Nemesis>(target: string | URL, options: VerifyOptio
     });
     for (const entry of entriesOf(test)) {
       it(`${entry.name} should ${entry.expect === 'caught' ? 'be caught' : 'keep its promises'}`, async function () {
-        this.timeout(timeoutOf(entry));
+        this.timeout(estimateTimeout(entry));
         const verdict = assertGreen({ ...verification, signal }, simulators, new Map([[entry.name, []]]));
         begun.push(verdict);
         await verdict;
@@ -60,15 +61,17 @@ export function verify<const Nemesis>(target: string | URL, options: VerifyOptio
  * Each step of a run has a limit of its own, and says what hung. So mocha's time-out is the sum of all: a run with its
  * stalls, the last recovery, and the checks.
  */
-function timeoutOf({
-  runs,
-  timeLimit = '30s',
-  operationTimeout = '3s',
-  recoveryLimit,
-  checkLimit,
-}: Entry): number {
-  const msOf = (text: string | 0 | undefined): number | undefined => parseDuration(String(text));
-  const recoveryMs = msOf(recoveryLimit) ?? usualRecoveryMs(msOf(operationTimeout) ?? 0);
-  const runMs = 3 * (msOf(timeLimit) ?? 0) + 2 * recoveryMs + (msOf(checkLimit) ?? CHECK_LIMIT_MS);
-  return timerMs(AROUND_MS + runs * runMs);
+function estimateTimeout(entry: Entry): number {
+  try {
+    const {
+      timeLimit,
+      operationTimeout,
+      recoveryLimit,
+      checkLimit = CHECK_LIMIT_MS,
+    } = parseOptions(entry, 'test');
+    const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? usualRecoveryMs(operationTimeout)) + checkLimit;
+    return timerMs(AROUND_MS + entry.runs * runMs);
+  } catch (error) {
+    throw rewriteForFields(error, (field) => `verify ${entry.target}: ${field}`);
+  }
 }

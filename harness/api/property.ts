@@ -5,23 +5,21 @@
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import fc from 'fast-check';
-import { faults as stockFaults } from '../../nemesis/index.ts';
 import { ableKinds, type FaultFamily } from '../cluster/fault.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { importUserModule } from '../base/entry-points.ts';
 import { LIMITS, within } from '../base/limits.ts';
-import { UsageError } from '../base/errors.ts';
 import { checkFields, listFields } from '../base/loading/unknown-fields.ts';
 import { guardExit, guardExitSync } from '../base/threads/exit-guard.ts';
 import { rate, timeLimit } from '../generator/index.ts';
 import { perfectOutcomes, simulate } from '../generator/simulate.ts';
-import { findWorkload, loadTargetNow, requireFamilies, requireNodeProgram } from '../run/load-target.ts';
+import { loadTargetNow, requireNodeProgram } from '../run/load-target.ts';
 import type { Target } from '../run/target.ts';
 import { checkTargetFields } from '../run/target-fields.ts';
 import { generatorOf, operationsOf } from '../run/operations.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
-import { NANOS_PER_MS, parseDuration } from '../base/time.ts';
+import { NANOS_PER_MS } from '../base/time.ts';
 import { ScenarioArbitrary } from '../explore/shrink/arbitrary.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere, type Failure, type Outcome } from '../explore/evaluate/evaluate.ts';
@@ -29,8 +27,12 @@ import type { Testbed } from '../explore/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
 import { digestOf, failsAlike, rulesOf, type FirstFailure } from '../explore/shrink/shrink.ts';
-import { drawScenario, type SearchSpace } from '../explore/swarm.ts';
+import { drawScenario } from '../explore/swarm.ts';
 import { stockTestbed } from '../stock/testbed.ts';
+import { rewriteForFields } from '../plan/options.ts';
+import { createPlan } from '../plan/plan.ts';
+import { createSpace } from '../plan/search.ts';
+import { duration } from '../plan/values.ts';
 
 /** Options of the simulated runs. All have defaults. */
 export interface ClusterPropertyOptions {
@@ -113,15 +115,17 @@ class ClusterRuns {
     this.#target = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
     if (this.#module === undefined) checkTargetFields(this.#target, `clusterProperty: ${this.#target.name}`);
     requireNodeProgram(this.#target, 'clusterProperty');
-    // Claims may also name families that this property does not use.
-    requireFamilies(this.#target, [...stockFaults, ...(options.faults ?? [])]);
     this.#options = options;
-    this.#draw = drawing(this.#target, this.#module, options);
+    try {
+      this.#draw = planScenarios(this.#target, this.#module, options);
+    } catch (error) {
+      throw rewriteForFields(error, (field) => `clusterProperty: ${field}`);
+    }
   }
 
   get property(): fc.IAsyncPropertyWithHooks<[Scenario]> {
     const testbed = { target: this.#target, families: this.#options.faults ?? [] };
-    const budgetMs = durationOf('shrinkBudget', this.#options.shrinkBudget ?? '30s');
+    const budgetMs = duration('clusterProperty: shrinkBudget', this.#options.shrinkBudget ?? '30s');
     const goesOn = (): boolean =>
       this.#first === undefined || performance.now() - this.#first.time < budgetMs;
     const draw = (seed: number): Scenario => {
@@ -208,40 +212,25 @@ function moduleOf(target: Target | string | URL): string | undefined {
 }
 
 /** Draws scenarios with explicit operations. These can be shrunk, and do not depend on the outcomes of earlier ones. */
-function drawing(
+function planScenarios(
   target: Target,
   module: string | undefined,
   options: ClusterPropertyOptions,
 ): (seed: number) => Scenario {
-  const { variant, faults = [], concurrency = 5, nodes = target.nodes } = options;
-  if (variant !== undefined && !Object.hasOwn(target.variants ?? {}, variant))
-    throw new UsageError(`clusterProperty: variant: ${target.name} has no variant "${variant}"`);
-  if (nodes < (target.nodesMin ?? 1))
-    throw new UsageError(`clusterProperty: nodes: ${target.name} needs ${target.nodesMin ?? 1} at least`);
-  const workload = findWorkload(target, options.workload);
-  const timeLimitMs = durationOf('timeLimit', options.timeLimit ?? '5s');
-  const perSecond = options.rate ?? 50;
-  within(LIMITS.nodes, 'clusterProperty: nodes', nodes);
-  within(LIMITS.clients, 'clusterProperty: concurrency', concurrency);
-  within(
-    LIMITS.operations,
-    'clusterProperty: rate and timeLimit',
-    Math.ceil((perSecond * timeLimitMs) / 1000),
-  );
-  const space: SearchSpace = {
-    target: module === undefined ? target.name : fileURLToPath(module),
-    ...(variant === undefined ? {} : { variant }),
-    workloads: [workload.name],
-    nodeCounts: [nodes],
-    parts: faults.map((family) => ({ family, kinds: ableKinds(family, simRuntime.abilities) })),
-    concurrency,
-    rate: perSecond,
-    timeLimitMs,
-    operationTimeoutMs: durationOf('operationTimeout', options.operationTimeout ?? '1s'),
-    progressLimitMs: 0,
-  };
+  const { faults = [], nodes = target.nodes } = options;
+  const reference = module === undefined ? target.name : fileURLToPath(module);
+  const stock = stockTestbed(target, module ?? '');
+  // Claims may also name families that this property does not use.
+  const testbed = { ...stock, families: [...stock.families, ...faults] };
+  const plan = createPlan({ reference, testbed, runtime: simRuntime }, { ...options, nodes }, 'property');
+  const [workload] = plan.workloads;
+  const { rate: perSecond, timeLimit: timeLimitMs } = plan.values;
+  within(LIMITS.operations, '--rate: with this --time-limit', Math.ceil((perSecond * timeLimitMs) / 1000));
+  const parts = faults.map((family) => ({ family, kinds: ableKinds(family, simRuntime.abilities) }));
+  const space = createSpace(plan, { parts });
   return (seed) => {
     const drawn = withoutGenerator(drawScenario(space, String(seed)));
+    const { concurrency } = drawn;
     const work = timeLimit(timeLimitMs, rate(perSecond, generatorOf(workload, 'generator', { concurrency })));
     const history = simulate(work, perfectOutcomes, {
       clients: concurrency,
@@ -250,11 +239,4 @@ function drawing(
     });
     return { ...drawn, operations: operationsOf(history, concurrency, timeLimitMs * NANOS_PER_MS) };
   };
-}
-
-function durationOf(option: string, text: string): number {
-  const ms = parseDuration(text);
-  if (ms !== undefined && ms > 0)
-    return within(LIMITS.duration, `clusterProperty: ${option}`, ms, `"${text}"`);
-  throw new UsageError(`clusterProperty: ${option}: expected a duration such as 500ms or 5s, got "${text}"`);
 }

@@ -2,14 +2,23 @@
  * `splitbrain demo`, which `npm start` runs: the main job in two short tests. A correct Raft passes under faults, and
  * a Raft with a famous mistake is caught under the same faults.
  */
-import { Command } from 'commander';
 import { join } from 'node:path';
+import { Command } from 'commander';
+import { terminalSummary } from '../../reports/index.ts';
 import { EXIT, HarnessError } from '../base/errors.ts';
-import type { TestOptions } from '../plan/test.ts';
-import type { Watch } from '../tasks/common/cluster-steps.ts';
-import { summaryOptions, terminalObserver } from '../tasks/common/terminal.ts';
-import { seedsOf } from '../plan/values.ts';
-import { type FinishedRun, runOnce } from './test.ts';
+import type { WrittenRun } from '../explore/evaluate/write-run.ts';
+import type { RunOptions } from '../plan/options.ts';
+import { loadSubject } from '../plan/plan.ts';
+import { planTest, withRequiredFaults } from '../plan/test.ts';
+import { outDirectory, seedsOf } from '../plan/values.ts';
+import { findRuntime, runtimes } from '../stock/registry.ts';
+import { findTestbed } from '../stock/testbed.ts';
+import { type Watch, prepareRuntime, withWatch } from '../tasks/common/cluster-steps.ts';
+import { summaryOptions } from '../tasks/common/terminal.ts';
+import { runOnce } from '../tasks/test/run.ts';
+import { print } from './common/print.ts';
+
+type DemoOptions = RunOptions & { readonly out: string };
 
 const TARGET = 'raft';
 const VARIANT = 'no-dedup';
@@ -24,19 +33,12 @@ const HOW_IT_SHOWS = [
   'The history is checked while it grows, and the test stops at the first violation.',
 ];
 
-/** The demo appends to lists, where a mistake is easy to see: a number is duplicated, missing or misplaced. */
-const WORKLOAD = 'append';
-
-const BASE: TestOptions = {
-  workload: WORKLOAD,
-  // Faults strike the leader, because clients talk to it. In so short a run they seldom notice other faults.
+const BASE: RunOptions = {
+  // In a list, a bug is easy to see: a number is duplicated, missing or misplaced.
+  workload: 'append',
+  // Faults hit the leader, because clients talk to it. In so short a run they seldom notice other faults.
   nemesis: 'partition:leader,kill:leader,pause:leader',
-  interval: '3s',
-  concurrency: '10',
   timeLimit: '12s',
-  operationTimeout: '3s',
-  testCount: '1',
-  out: 'store',
 };
 
 const EXAMPLES = `
@@ -53,29 +55,18 @@ export function demoCommand(): Command {
     .option('--runtime <name>', 'docker or process (default: docker if an engine answers)')
     .option('--out <directory>', 'store for the run directories', 'store')
     .addHelpText('after', EXAMPLES)
-    .action(async (options: { runtime?: string; out: string }) => {
-      process.exitCode = await runDemo(options);
+    .action(async ({ runtime: named, out }: DemoOptions) => {
+      const runtime = named === undefined ? await chooseRuntime() : findRuntime(named).name;
+      const mayFallBack = named === undefined && runtime !== 'process';
+      process.exitCode = await withWatch({}, (watch) =>
+        runBoth({ ...BASE, runtime, out }, watch, mayFallBack),
+      );
     });
 }
 
-const say = (text: string): void => {
-  process.stdout.write(`${text}\n`);
-};
-
-async function runDemo(options: { runtime?: string; out: string }): Promise<number> {
-  const { interruptibly } = await import('../tasks/common/cluster-steps.ts');
-  const observer = terminalObserver(false);
-  const runtime = options.runtime === undefined ? await chooseRuntime() : await named(options.runtime);
-  const base = { ...BASE, runtime, out: options.out };
-  return interruptibly(
-    (line) => observer.phase(line),
-    (signal) => runBoth(base, { observer, signal }, options.runtime === undefined && runtime !== 'process'),
-  );
-}
-
-async function runBoth(asked: TestOptions, watch: Watch, mayFallBack: boolean): Promise<number> {
+async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): Promise<number> {
   let base = asked;
-  say(
+  print(
     [
       '',
       'Raft is an algorithm that lets several machines keep the same data while some of them fail. Here, five of them',
@@ -88,26 +79,26 @@ async function runBoth(asked: TestOptions, watch: Watch, mayFallBack: boolean): 
       '',
     ].join('\n'),
   );
-  const correct = await one(base, watch).catch((error: unknown) => {
+  const correct = await runAndPrint(base, watch).catch((error: unknown) => {
     // Docker may answer and still be unusable: the image may be missing, or the ports unreachable.
     if (!mayFallBack || !(error instanceof HarnessError) || watch.signal.aborted) throw error;
     base = { ...asked, runtime: 'process' };
-    say(`Not running on ${asked.runtime}: ${error.message}\nRunning on process instead.\n`);
-    return one(base, watch);
+    print(`Not running on ${asked.runtime}: ${error.message}\nRunning on process instead.\n`);
+    return runAndPrint(base, watch);
   });
   if (correct === undefined) return EXIT.unknown;
   const passed = correct.record.results.valid === true;
-  if (!passed) say('\nThe correct Raft should have passed. Please report this, with the run directory.');
-  say(
-    ['', `Test 2 of 2: the same with a mistake built in: ${await mistakeOf()}`, ...HOW_IT_SHOWS, ''].join(
-      '\n',
-    ),
+  if (!passed) print('\nThe correct Raft should have passed. Please report this, with the run directory.');
+  const mistake = (await findTestbed(TARGET)).target.variants?.[VARIANT]?.mistake;
+  print(['', `Test 2 of 2: the same with a mistake built in: ${mistake}`, ...HOW_IT_SHOWS, ''].join('\n'));
+  const broken = await runAndPrint(
+    { ...base, variant: VARIANT, timeLimit: BROKEN_LIMIT, failFast: true },
+    watch,
   );
-  const broken = await one({ ...base, variant: VARIANT, timeLimit: BROKEN_LIMIT, failFast: true }, watch);
   if (broken === undefined) return EXIT.unknown;
   const caught = broken.record.results.valid === false;
-  const page = ({ directory }: FinishedRun): string => join(directory, 'report.html');
-  say(
+  const page = ({ directory }: WrittenRun): string => join(directory, 'report.html');
+  print(
     [
       '',
       `The correct Raft ${passed ? 'passed' : 'did NOT pass'}; ` +
@@ -120,48 +111,26 @@ async function runBoth(asked: TestOptions, watch: Watch, mayFallBack: boolean): 
   return passed && caught ? EXIT.valid : EXIT.invalid;
 }
 
-/** The runtime's name. Throws a UsageError if there is none, before the demo prints anything. */
-async function named(runtime: string): Promise<string> {
-  const { findRuntime } = await import('../stock/registry.ts');
-  return findRuntime(runtime).name;
-}
-
 /** Docker if an engine answers, otherwise processes. Prints the reason. */
 async function chooseRuntime(): Promise<string> {
-  const { runtimes } = await import('../stock/registry.ts');
   for (const runtime of runtimes) {
     const availability = await runtime.probe();
     if (availability.available) {
-      say(`Running on ${runtime.name}: ${availability.detail}.`);
+      print(`Running on ${runtime.name}: ${availability.detail}.`);
       return runtime.name;
     }
-    say(`Not running on ${runtime.name}: ${availability.detail}. To change that, ${availability.remedy}.`);
+    print(`Not running on ${runtime.name}: ${availability.detail}. To change that, ${availability.remedy}.`);
   }
   return 'process';
 }
 
-async function mistakeOf(): Promise<string> {
-  const { loadTarget } = await import('../run/load-target.ts');
-  const { targets } = await import('../stock/registry.ts');
-  const target = await loadTarget(targets[TARGET] ?? '');
-  return target.variants?.[VARIANT]?.mistake ?? VARIANT;
-}
-
 /** Does one run. Undefined if the user stopped it. */
-async function one(options: TestOptions, watch: Watch): Promise<FinishedRun | undefined> {
-  const { outDirectory } = await import('../plan/values.ts');
-  const { prepare } = await import('../plan/test.ts');
-  const { reapLeftovers, requireRuntime } = await import('../tasks/common/cluster-steps.ts');
-  const { terminalSummary } = await import('../../reports/index.ts');
-  const prepared = await prepare(TARGET, options);
-  outDirectory(options.out);
-  await requireRuntime(prepared.runtime);
-  await reapLeftovers(prepared.runtime, (line) => watch.observer.phase(line));
-  const [seed] = seedsOf(undefined, 1);
+async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenRun | undefined> {
   // The user has not named these faults, so one of them is enough.
-  const { requires: _named, ...plan } = prepared.plan;
-  const run = await runOnce({ ...prepared, plan }, options, seed, watch);
-  const { directory, record } = run;
-  say(terminalSummary(record, summaryOptions(directory)));
+  const test = withRequiredFaults(planTest(await loadSubject(TARGET, options), options));
+  const store = outDirectory(options.out);
+  await prepareRuntime(test.runtime, watch.observer);
+  const run = await runOnce(test, seedsOf(undefined, 1)[0], { store }, watch);
+  print(terminalSummary(run.record, summaryOptions(run.directory)));
   return watch.signal.aborted ? undefined : run;
 }

@@ -4,8 +4,10 @@ import { UsageError } from '../base/errors.ts';
 import { fromHere } from '../base/shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
 import { sleep } from '../base/time.ts';
-import { type ClusterOptions, clusterOptions, outDirectory, wholeNumber } from '../plan/values.ts';
-import { nodesOf, requireVariant } from '../plan/test.ts';
+import { type ClusterOptions, outDirectory } from '../plan/values.ts';
+import { parseOptions } from '../plan/options.ts';
+import { planNodes, requireVariant } from '../plan/plan.ts';
+import { clusterOptions } from './common/options.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
 import { upOptionsOf } from './up-options.ts';
 
@@ -58,8 +60,8 @@ async function up(reference: string, options: UpOptions): Promise<void> {
       '--memory: an outside system sets its own limit, by memoryMiB or in its compose file',
     );
   const host = hostOf(options, await runtimeFor(target, targetModule, options));
-  const nodes = nodesOf(options.nodes, target, host.runtime).length;
-  const spares = wholeNumber('--spares', options.spares ?? '0', 0);
+  const { nodes: count, spares = 0 } = parseOptions(options, 'test');
+  const nodes = planNodes(count, target, host.runtime).length;
   if (spares > 0 && target.membership === undefined)
     throw new UsageError(`--spares: the members of ${target.name} cannot change; use --nodes`);
   const forPeople = { ...target, options: upOptionsOf(target, options.option) };

@@ -22,7 +22,7 @@ import { decisive, type Failure } from './evaluate/evaluate.ts';
 import type { Testbed } from './testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
-import { scenarioOf, type Scenario } from '../run/repro/scenario.ts';
+import { scenarioOf, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
 import { defined } from '../base/json.ts';
 
 /** The parts of an earlier run that a repetition needs. */
@@ -34,23 +34,23 @@ export interface Earlier {
   readonly scenario: Scenario;
   readonly versions: TestPlan['versions'];
   /** The recorded failure, if any. */
-  readonly failure?: Failure;
+  readonly failure?: Failure | undefined;
   /** The `repro.json` itself, or the one in the run's directory. */
-  readonly repro?: Repro;
+  readonly repro?: Repro | undefined;
   /** The results of the run in the directory. */
   readonly results?: RunResults;
   /** What shrinking has found out about the run in the directory. */
   readonly diagnosis?: Diagnosis | undefined;
   /** The `test` or `explore` command that made the run, if it was simulated. */
-  readonly command?: string;
+  readonly command?: string | undefined;
   /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
-  readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
+  readonly requested?: RequestedFaults | undefined;
   /** The history file of a simulated run: a repetition must give the same text. */
-  readonly history?: string;
+  readonly history?: string | undefined;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
   readonly complete: boolean;
   /** The runtime on which it was recorded. Repros of the simulator have none. */
-  readonly runtime?: string;
+  readonly runtime?: string | undefined;
   /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];
 }
@@ -70,11 +70,11 @@ export async function readEarlier(path: string): Promise<Earlier> {
   if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
   const repro = readRepro(real);
   const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...same } = repro;
-  // On real nodes a fault can miss, and a run without one does not show that the bug is mended.
+  // On real nodes a fault can miss, and a run without one does not show that the bug is fixed.
   const nemesis = [...new Set(repro.scenario.faults.map(({ plan }) => plan.family))].join(',');
-  const isStruck = nemesis !== '' && (repro.runtime ?? simRuntime.name) !== simRuntime.name;
-  const asked = isStruck && { asked: { nemesis, intervalMs: 0, scheduleFile: path } };
-  return { ...same, ...asked, path: real, file: real, repro, complete: true, notes: [] };
+  const needsFault = nemesis !== '' && (repro.runtime ?? simRuntime.name) !== simRuntime.name;
+  const requested = needsFault ? { nemesis, intervalMs: 0, scheduleFile: path } : undefined;
+  return { ...same, requested, path: real, file: real, repro, complete: true, notes: [] };
 }
 
 async function ofRun(directory: string): Promise<Earlier> {
@@ -82,8 +82,6 @@ async function ofRun(directory: string): Promise<Earlier> {
   const { plan, results, complete, notes } = run;
   const file = join(directory, RUN_FILES.plan);
   const simulated = plan.runtime === simRuntime.name;
-  const failure = decisive(results, false);
-  const repro = storedRepro(directory);
   return {
     path: directory,
     file,
@@ -91,18 +89,18 @@ async function ofRun(directory: string): Promise<Earlier> {
     versions: plan.versions,
     runtime: plan.runtime,
     results,
-    ...(failure === undefined ? {} : { failure }),
-    ...(asksForFaults(plan) ? { asked: askedBy(plan) } : {}),
-    ...(simulated ? { history: historyIn(directory) } : {}),
-    ...(simulated && !plan.command.startsWith('npx splitbrain replay') ? { command: plan.command } : {}),
-    ...(repro === undefined ? {} : { repro }),
-    ...(results.diagnosis && { diagnosis: results.diagnosis }),
+    failure: decisive(results, false),
+    requested: asksForFaults(plan) ? askedBy(plan) : undefined,
+    history: simulated ? historyIn(directory) : undefined,
+    command: simulated && !plan.command.startsWith('npx splitbrain replay') ? plan.command : undefined,
+    repro: storedRepro(directory),
+    diagnosis: results.diagnosis,
     complete: complete && results.gaps?.includes('history') !== true,
     notes: simulated ? notes : [...notes, elsewhere(plan.runtime)],
   };
 }
 
-function askedBy({ nemesis, intervalMs, scheduleFile, requires }: TestPlan): NonNullable<Earlier['asked']> {
+function askedBy({ nemesis, intervalMs, scheduleFile, requires }: TestPlan): RequestedFaults {
   return { nemesis, intervalMs, ...defined({ scheduleFile, requires }) };
 }
 

@@ -50,7 +50,7 @@ export function checkersOf(testbed: Testbed, workload: Workload): readonly Check
  */
 export function awaitedChecker(
   testbed: Testbed,
-  { variant = '', workloads, real }: SearchSpace,
+  { fixed: { variant = '' }, workloads, real }: SearchSpace,
 ): string | undefined {
   if (real !== undefined) return undefined;
   const { target } = testbed;

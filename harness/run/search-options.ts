@@ -41,12 +41,8 @@ export function rangesByWorkload(
   );
 }
 
-/** The share of the options that a run draws. The others keep their value, since one small limit can hide another. */
-const SHARES = [0, 0.3, 0.6, 0.6, 1];
-
-/** Values for some of the options, by their names in `ranges`. */
-export function drawOptions(ranges: OptionRanges, random: Random): JsonObject {
-  const share = random.pick(SHARES);
+/** Values for about this share of the options, by their names in `ranges`. */
+export function drawOptions(ranges: OptionRanges, share: number, random: Random): JsonObject {
   return Object.fromEntries(
     Object.entries(ranges).flatMap(([name, range]) => {
       const own = random.fork(name);

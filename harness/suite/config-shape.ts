@@ -12,7 +12,8 @@ import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { isFatal } from '../explore/evaluate/pool.ts';
 import { only } from '../outside/shape.ts';
-import { parseDuration } from '../base/time.ts';
+import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
+import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, SuiteConfig, SuiteTest } from './config.ts';
 import { checkerInName } from '../history/failure-name.ts';
 
@@ -35,23 +36,16 @@ function shown(value: unknown): string {
   return value === undefined ? 'nothing' : inspect(value, { breakLength: Infinity, maxStringLength: 80 });
 }
 
-const isText = (value: unknown): value is string => typeof value === 'string' && value.trim() !== '';
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) || isText(value);
-// A bare number could be meant as seconds or as milliseconds.
-const isDuration = (value: unknown): boolean => isText(value) && (parseDuration(value) ?? 0) > 0;
-const oneOf = (...words: string[]): z.ZodType =>
-  kind(words.map((word) => `'${word}'`).join(' or '), (value) => words.includes(value as string));
+const single = ({ expected, accepts }: OptionType): z.ZodType => kind(expected, accepts);
+const oneOf = (...words: string[]): z.ZodType => single(choice(...words));
 
-const A_DURATION = "a duration such as '30s' or '10m'";
 const TEXT = kind('a text', isText);
-const TEXTS = each('a text', isText);
-const COUNTS = each('a whole number', isCount);
-const DURATIONS = each(A_DURATION, isDuration);
-const DURATIONS_OR_0 = each(
-  `0 or ${A_DURATION}`,
-  (value) => value === 0 || value === '0' || isDuration(value),
+const RUN_FIELDS = Object.fromEntries(
+  OPTION_ROWS.map(([name, { type }]) => [
+    name,
+    type.isSingle ? single(type) : each(type.expected, type.accepts),
+  ]),
 );
-const FLAG = kind('true or false', (value) => typeof value === 'boolean');
 const RUNS = kind(
   `a whole number from 1 to ${LIMITS.runs.most}`,
   (value) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= LIMITS.runs.most,
@@ -66,41 +60,21 @@ function optional<Field extends string>(
 
 const TEST = only({
   target: each("a target's name or path", isText),
-  ...optional<Exclude<keyof SuiteTest, 'target'>>({
+  ...optional(RUN_FIELDS),
+  ...optional<Exclude<keyof SuiteTest, 'target' | OptionName>>({
     name: TEXT,
     runs: RUNS,
     testCount: RUNS,
     expect: oneOf('pass', 'caught'),
-    search: FLAG,
+    search: single(FLAG),
     profiles: z.array(TEXT, "expected a list of names, such as ['night']").min(1, 'expected a name at least'),
-    seed: each('a whole number or a word', isCount),
-    variant: TEXTS,
-    runtime: TEXTS,
-    workload: TEXTS,
-    nemesis: TEXTS,
-    schedule: TEXTS,
-    interval: DURATIONS,
-    nodes: COUNTS,
-    spares: COUNTS,
-    concurrency: COUNTS,
-    rate: COUNTS,
-    timeLimit: DURATIONS,
-    operationTimeout: DURATIONS,
-    progressLimit: DURATIONS_OR_0,
-    recoveryLimit: DURATIONS_OR_0,
-    finalTimeout: DURATIONS,
-    checkLimit: DURATIONS,
-    sim: TEXTS,
-    claims: oneOf('all'),
-    failFast: FLAG,
-    verifyDeterminism: FLAG,
-    coverage: FLAG,
+    coverage: single(FLAG),
     requireSometimes: kind(
       'true, or a list of names that is not empty',
       (value) =>
         typeof value === 'boolean' || (Array.isArray(value) && value.length > 0 && value.every(isText)),
     ),
-    shrink: kind(`false or ${A_DURATION}`, (value) => typeof value === 'boolean' || isDuration(value)),
+    shrink: kind(`false or ${DURATION.expected}`, (value) => FLAG.accepts(value) || DURATION.accepts(value)),
   }),
 });
 
@@ -116,7 +90,7 @@ const KNOWN = only({
 } satisfies Record<keyof KnownFailure, z.ZodType>);
 
 const PROFILE = optional<keyof Profile>({
-  budget: kind(A_DURATION, isDuration),
+  budget: single(DURATION),
   seeds: oneOf('tree', 'fresh'),
   scale: kind('a number above 0', (value) => Number.isFinite(value) && (value as number) > 0),
   oldFailures: oneOf('block', 'report'),

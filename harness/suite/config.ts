@@ -1,4 +1,5 @@
 /** What a user writes in `splitbrain.config.ts`. config-shape.ts checks it, and entries.ts multiplies its lists. */
+import type { SuiteRunOptions } from '../plan/options.ts';
 import type { EachFaults } from '../run/names.ts';
 
 /** A value, or a list of values. A test runs with every combination of its lists. */
@@ -8,7 +9,7 @@ type Each<T> = T | readonly T[];
 type Duration = string;
 
 /** The options of `splitbrain test` in camel case, and those that only a suite has. */
-export interface EntryOptions<Nemesis = unknown> {
+export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, 'nemesis'> {
   /** Names the entry in reports, in JUnit and in the file of durations. Default: made from its options. */
   readonly name?: string;
   /** Default: 20 in the simulator, and 1 elsewhere. With `expect`, the most runs: 200 and 10. */
@@ -22,29 +23,7 @@ export interface EntryOptions<Nemesis = unknown> {
    * `schedule`, an `interval` or `spares`. Otherwise they run as `test` does.
    */
   readonly search?: boolean;
-  /** The seed of the first run; the others follow it. Default: derived from the commit. */
-  readonly seed?: Each<number | string>;
-  readonly variant?: Each<string>;
-  readonly runtime?: Each<string>;
-  readonly workload?: Each<string>;
   readonly nemesis?: EachFaults<Nemesis>;
-  readonly schedule?: Each<string>;
-  readonly interval?: Each<Duration>;
-  readonly nodes?: Each<number>;
-  readonly spares?: Each<number>;
-  readonly concurrency?: Each<number | `${number}n`>;
-  readonly rate?: Each<number>;
-  readonly timeLimit?: Each<Duration>;
-  readonly operationTimeout?: Each<Duration>;
-  readonly progressLimit?: Each<Duration | 0>;
-  readonly recoveryLimit?: Each<Duration | 0>;
-  readonly finalTimeout?: Each<Duration>;
-  readonly checkLimit?: Each<Duration>;
-  readonly sim?: Each<string>;
-  readonly claims?: 'all';
-  /** Stops a run at its first violation, and the entry after its first failure that blocks. */
-  readonly failFast?: boolean;
-  readonly verifyDeterminism?: boolean;
   /** Counts the code of the node program that simulated runs reach, and writes `lcov.info` into the store. */
   readonly coverage?: boolean;
   /** No pass unless these `sometimes` (`true`: all) are true in some run of the suite with this target and variant. */

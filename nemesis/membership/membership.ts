@@ -140,8 +140,6 @@ async function leaverOf(node: NodeId | null, ledger: FaultLedger): Promise<{ nod
 
 export const membership = defineFamily({
   name: 'membership',
-  intervalMsMin: 3000,
-  searchShare: 0.3,
   summary: 'nodes join the cluster, leave it, or replace a dead one',
   kinds: {
     join: 'a node that was not there is added, and later removed',

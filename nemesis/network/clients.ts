@@ -71,7 +71,6 @@ function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
 const cutOff = defineNodeFamily({
   name: 'clients',
   summary: 'clients cannot reach some nodes while other nodes can, or lose the answers of an outside system',
-  searchShare: 0.3,
   ...AIMED_KINDS,
   needs: [],
   parameters: NODES,

@@ -217,7 +217,6 @@ async function confirmNearer(
 
 export const packets = defineNodeFamily({
   name: 'packets',
-  intervalMsMin: 4000,
   summary: 'messages to and from some nodes are lost, duplicated, reordered, damaged or limited',
   kinds: {
     loss: 'a share is lost',

@@ -170,7 +170,6 @@ export function flappingCut(links: readonly Link[], beats: readonly Beat[], ledg
 
 export const partition = defineFamily<Parameters>({
   name: 'partition',
-  searchShare: 0.6,
   summary: 'links between nodes silently drop everything',
   kinds: {
     halves: 'two halves',

@@ -53,9 +53,6 @@ async function confirmSlow(
 export const slowLink = defineNodeFamily({
   name: 'slow-link',
   summary: 'every message to and from some nodes is late',
-  searchShare: 0.3,
-  // A shorter fault ends before a late request has got its late answer.
-  intervalMsMin: 2500,
   ...AIMED_KINDS,
   needs: ['delay'],
   parameters: z.strictObject({ delayMs: z.number(), nodes: NODES }),

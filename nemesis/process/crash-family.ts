@@ -17,7 +17,7 @@ import { createOutage } from '../common/outage.ts';
 const RECOVERY_MS = 3000;
 
 /** A cause of death. */
-export interface Crash extends Pick<FaultFamily, 'searchShare'> {
+export interface Crash {
   readonly name: string;
   readonly summary: string;
   readonly needs: readonly Ability[];

@@ -93,8 +93,6 @@ function crashes(
 
 const atMarkedPoints = defineFamily({
   name: 'crash-point',
-  searchShare: 0.7,
-  intervalMsMin: 1500,
   summary: 'nodes die at a marked point or at a delicate moment, and are restarted later',
   kinds: { [ANY]: 'one of the points that the node says it passes' },
   explicit: {

@@ -6,7 +6,6 @@ import { ALIVE } from '../common/outage.ts';
 export const kill: FaultFamily = {
   ...crashFamily({
     name: 'kill',
-    searchShare: 0.5,
     summary: 'nodes die at once, lose unsynced data, and are restarted later',
     needs: ['kill'],
     word: 'killed',

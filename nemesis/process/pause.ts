@@ -29,7 +29,6 @@ async function isFrozen(node: NodeId, { cluster }: FaultLedger): Promise<Observa
 export const pause = defineFamily({
   name: 'pause',
   summary: 'nodes freeze, and continue later without noticing',
-  searchShare: 0.25,
   ...AIMED_KINDS,
   kinds: {
     ...AIMED_KINDS.kinds,

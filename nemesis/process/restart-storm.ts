@@ -11,7 +11,6 @@ import { RestartRounds } from './restart-rounds.ts';
 
 export const restartStorm = defineNodeFamily({
   name: 'restart-storm',
-  intervalMsMin: 4000,
   summary: 'nodes are killed and restarted again and again',
   ...AIMED_KINDS,
   needs: ['kill'],

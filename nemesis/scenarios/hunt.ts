@@ -296,9 +296,6 @@ export function hunt(plan: HuntPlan, words: string, ledger: FaultLedger): Fault 
 
 export const leaderHunt = defineFamily({
   name: 'hunt',
-  searchShare: 0.25,
-  // A shorter hunt ends before the second election.
-  intervalMsMin: 3000,
   takesMs: { deserted: 6000, overhearing: 6000 },
   summary: 'each new leader is killed or cut off, again and again',
   kinds: {

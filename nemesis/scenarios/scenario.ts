@@ -32,7 +32,6 @@ const find = (kind: string): ScenarioKind => SCENARIOS[kind.replace(UPGRADE_TO, 
 
 export const scenario = defineFamily({
   name: 'scenario',
-  intervalMsMin: 4000,
   summary: 'sequences of faults: restarts, upgrades, loss of a data centre, no lasting leader',
   kinds: each(({ summary }) => summary),
   explicit: {

@@ -9,10 +9,12 @@ import { Command } from 'commander';
 import { TOPOLOGIES } from '../../../targets/maelstrom/topology.ts';
 import { UsageError } from '../../base/errors.ts';
 import { outDirectory } from '../../plan/values.ts';
-import { prepare } from '../../plan/test.ts';
-import { runPrepared } from '../test.ts';
+import { loadSubject } from '../../plan/plan.ts';
+import { planTest, withRequiredFaults } from '../../plan/test.ts';
+import { printNote } from '../common/print.ts';
+import { runAndPrint } from '../test.ts';
 import { type Flags, addFlags, givenIn, repeatOf, withDashesMended } from './flags.ts';
-import type { Translation } from './translate.ts';
+import { type Translation, translate } from './translate.ts';
 import { requiredFaults } from '../../run/checks/requirements.ts';
 
 const EXAMPLES = `
@@ -38,9 +40,7 @@ export function maelstromCommand(serve: Command): Command {
     .description("test a program that speaks Maelstrom's protocol, with Maelstrom's flags and defaults")
     .argument('[arguments...]', 'arguments for the program; put -- before them if one begins with a dash')
     .addHelpText('after', EXAMPLES + EXIT_CODES)
-    .action(async (args: string[]) => {
-      process.exitCode = await runTests(test, args);
-    });
+    .action((args: string[]): Promise<void> => runTests(test, args));
   const command = new Command('maelstrom')
     .description("Maelstrom's command line: test a solution to Gossip Glomers, without a target file")
     .addHelpText('after', EXAMPLES)
@@ -55,27 +55,19 @@ export function maelstromCommand(serve: Command): Command {
   return command;
 }
 
-async function runTests(command: Command, words: string[]): Promise<number> {
-  const note = (text: string): void => void process.stderr.write(`note: ${text}\n`);
-  const args = withDashesMended(command, words, note);
-  const { translate } = await import('./translate.ts');
+async function runTests(command: Command, words: string[]): Promise<void> {
+  const args = withDashesMended(command, words, printNote);
   const translation = translate(command.opts<Flags>(), args);
-  const { options, rate, idle } = translation;
+  const { options, idle } = translation;
   for (const option of givenIn(command)) {
     const reason = idle[option.attributeName()];
-    if (reason !== undefined) note(`--${option.name()}: ${reason}`);
+    if (reason !== undefined) printNote(`--${option.name()}: ${reason}`);
   }
-  const prepared = await prepare(writeTarget(translation), options);
-  const requires = requiredFaults(translation.namedFaults);
-  return runPrepared(
-    {
-      ...prepared,
-      plan: { ...prepared.plan, rate, requires },
-      command: (seed) => repeatOf(command, args, seed),
-    },
-    // The plan was made without this option, so it ends the series at a failure, and each run goes on to its end.
-    { ...options, failFast: true },
-  );
+  const planned = planTest(await loadSubject(writeTarget(translation), options), options);
+  const test = withRequiredFaults(planned, requiredFaults(translation.namedFaults));
+  const repeat = (seed = ''): string => repeatOf(command, args, seed);
+  // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
+  await runAndPrint({ ...test, command: repeat }, { ...options, failFast: true });
 }
 
 /** The file is named by its content, so a later command never changes the target of a stored run. */

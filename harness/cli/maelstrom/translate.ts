@@ -13,7 +13,7 @@ import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
 import { anchored, requireNodeNames } from '../../outside/maelstrom/runtime.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
 import { duration, wholeNumber } from '../../plan/values.ts';
-import type { TestOptions } from '../../plan/test.ts';
+import type { TestOptions } from '../test.ts';
 import { type Flags, WORKLOADS } from './flags.ts';
 
 export interface Translation {
@@ -23,8 +23,6 @@ export interface Translation {
   /** The text of the target's module. */
   readonly module: string;
   readonly options: TestOptions;
-  /** It may be a fraction, which `splitbrain test` does not take. */
-  readonly rate: number;
   /** What to tell a user who gives one of the flags that have no effect on this test. */
   readonly idle: Readonly<Partial<Record<string, string>>>;
 }
@@ -65,18 +63,18 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
   const { concurrency, testCount, seed, out, json = false } = flags;
   return {
     name,
-    rate: rateOf(flags.rate),
     module: moduleOf(name, nodes.length, flags, system),
     options: {
       nemesis,
       concurrency,
+      rate: rateOf(flags.rate),
       interval: `${intervalMs}ms`,
       timeLimit: flags.timeLimit,
       operationTimeout: `${timeoutMs}ms`,
       testCount,
       out,
       json,
-      ...(seed !== undefined && { seed }),
+      seed,
     },
     namedFaults: listOf(flags.nemesis ?? '').includes('partition')
       ? nemesis.replace(/partition:[^,]*/, 'partition')

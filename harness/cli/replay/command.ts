@@ -3,10 +3,8 @@
  * the same operations and faults come at the same times, and the question is how often the violation shows.
  */
 import { Command, Option } from 'commander';
-import { UsageError } from '../../base/errors.ts';
-import { wholeNumber } from '../../plan/values.ts';
-import type { Replay, ReplayOptions } from '../../tasks/replay/runs.ts';
-import { terminalObserver } from '../../tasks/common/terminal.ts';
+import { mapTargetsToSources } from '../../tasks/debug/sources.ts';
+import type { ReplayOptions } from './replay.ts';
 
 const EXAMPLES = `
 Examples:
@@ -62,7 +60,10 @@ export function replayCommand(): Command {
     .option('--json', 'print a JSON object a line for each run directory')
     .addHelpText('after', EXAMPLES)
     .action(async (path: string, options: ReplayOptions) => {
-      process.exitCode = await replay(path, options);
+      // The action loads built-in targets, and a debugger must see those from their sources.
+      if (options.debug === true) mapTargetsToSources();
+      const { replay } = await import('./replay.ts');
+      process.exitCode = await replay(path, options, TIMES_REAL);
     });
 }
 
@@ -70,53 +71,4 @@ function debugOption(flags: string, description: string): Option {
   return new Option(flags, description)
     .implies({ debug: true })
     .conflicts(['times', 'trace', 'verifyDeterminism', 'json']);
-}
-
-async function replay(path: string, options: ReplayOptions): Promise<number> {
-  // First, because the imports below load built-in targets.
-  if (options.debug === true) (await import('../../tasks/debug/sources.ts')).mapTargetsToSources();
-  const { runtimeFor } = await import('../../stock/registry.ts');
-  const { testbedFor } = await import('../../stock/testbed.ts');
-  const { readEarlier, usualRuntime } = await import('../../explore/replay.ts');
-  const asked = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
-  const earlier = await readEarlier(path);
-  const testbed = await testbedFor(earlier);
-  const { target, modules } = testbed;
-  const runtime = await runtimeFor(target, modules.targetModule, {
-    runtime: options.runtime ?? usualRuntime(earlier, testbed),
-    variant: earlier.scenario.variant,
-  });
-  const simulated = runtime.name === 'sim';
-  const times = asked ?? (simulated ? 1 : TIMES_REAL);
-  if (!simulated) refuseOptions(options, target.system !== undefined);
-  for (const note of earlier.notes) process.stderr.write(`note: ${note}\n`);
-  if (options.debug === true) return (await import('./debug.ts')).debug(earlier, testbed, options);
-  const { interruptibly, reapLeftovers, requireRuntime } =
-    await import('../../tasks/common/cluster-steps.ts');
-  const { replayElsewhere, replaySimulated } = await import('../../tasks/replay/runs.ts');
-  const observer = terminalObserver(options.json === true);
-  const say = (line: string): void => observer.phase(line);
-  await requireRuntime(runtime);
-  await reapLeftovers(runtime, say);
-  return interruptibly(say, (signal) => {
-    const all: Replay = { earlier, testbed, runtime, times, options, watch: { observer, signal } };
-    return simulated ? replaySimulated(all) : replayElsewhere(all);
-  });
-}
-
-function refuseOptions(options: ReplayOptions, isOutside: boolean): void {
-  const { runtime, trace, verifyDeterminism, breakAt, debug } = options;
-  const given = {
-    '--trace': trace,
-    '--verify-determinism': verifyDeterminism,
-    '--break-at': breakAt,
-    '--debug': debug,
-  };
-  const option = Object.entries(given).find(([, value]) => value !== undefined)?.[0];
-  if (option === undefined) return;
-  const change = runtime === undefined ? 'add --runtime sim' : `leave out --runtime ${runtime}`;
-  const remedy = isOutside
-    ? `an outside system cannot run there, so leave out ${option} and read the nodes' logs in the report`
-    : change;
-  throw new UsageError(`${option} works only in the simulator; ${remedy}`);
 }

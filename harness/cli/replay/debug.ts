@@ -21,7 +21,7 @@ import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { exitCodeOf } from '../common/exit-code.ts';
-import { sayLabelled, type ReplayOptions } from '../../tasks/replay/runs.ts';
+import { printLabelled } from '../common/print.ts';
 import { comparisonWords, debuggedWords, failureWords } from '../../tasks/replay/messages.ts';
 import { parsePort, runAttached } from '../../tasks/debug/attach.ts';
 import { firstLine, type Stop } from '../../tasks/debug/first-line.ts';
@@ -36,12 +36,17 @@ import {
 } from '../../tasks/debug/points.ts';
 import { rehearse, type Rehearsal } from '../../tasks/debug/rehearsal.ts';
 
+export interface DebugOptions {
+  readonly breakAt?: string;
+  readonly debugPort?: string;
+}
+
 function say(line: string): void {
   process.stderr.write(`· ${printable(line)}\n`);
 }
 
 /** Returns the exit code. */
-export async function debug(named: Earlier, testbed: Testbed, options: ReplayOptions): Promise<number> {
+export async function debug(named: Earlier, testbed: Testbed, options: DebugOptions): Promise<number> {
   const port = parsePort(options.debugPort);
   const point = options.breakAt === undefined ? undefined : parsePoint(options.breakAt);
   if (inspector.url() !== undefined) {
@@ -58,14 +63,14 @@ export async function debug(named: Earlier, testbed: Testbed, options: ReplayOpt
   say('running it without a debugger, to find the place');
   const rehearsal = await rehearse(earlier.scenario, testbed);
   const { run, timeouts } = rehearsal;
-  const judged = await judge({ ...run, plan: { ...run.plan, ...earlier.asked } }, testbed, CHECK_MS);
+  const judged = await judge({ ...run, plan: { ...run.plan, ...earlier.requested } }, testbed, CHECK_MS);
   compareEarly(earlier, run, point);
   const choices = point === undefined ? choicesOf(earlier, rehearsal, judged) : [choiceAt(point, rehearsal)];
   const stop = await stopOf(choices, rehearsal, testbed);
   const debugged = await runAttached(earlier.scenario, testbed, { port, stop, timeouts });
   const history = run.history.map(formatLine).join('');
   const comparison = compareHistories({ history, complete: true }, debugged.run.history);
-  sayLabelled('Debugged', debuggedWords(comparison, debugged.isReached));
+  printLabelled('Debugged', debuggedWords(comparison, debugged.isReached));
   // The verdict is the rehearsal's, and tells nothing about another run.
   if (!comparison.same) return EXIT.unknown;
   sayVerdict(earlier, run, judged);
@@ -78,7 +83,7 @@ async function debugEndless({ scenario }: Earlier, testbed: Testbed, port: numbe
     'a node of this run never gives way: attach, press "Pause" to see its loop, and end the command with Ctrl-C',
   );
   await runAttached(scenario, testbed, { port, timeouts: [] });
-  sayLabelled('Debugged', ['the run came to its end this time; replay it without --debug for a verdict']);
+  printLabelled('Debugged', ['the run came to its end this time; replay it without --debug for a verdict']);
   return EXIT.unknown;
 }
 
@@ -133,10 +138,10 @@ async function stopOf(choices: readonly Choice[], rehearsal: Rehearsal, testbed:
 function sayVerdict(earlier: Earlier, run: SimulatedRun, judged: Judgement): void {
   const found = decisive(judged, false);
   if (earlier.history !== undefined)
-    sayLabelled('Replay', comparisonWords(compareHistories(earlier, run.history), earlier));
-  if (earlier.failure !== undefined) sayLabelled('Failure', failureWords(earlier.failure, found));
+    printLabelled('Replay', comparisonWords(compareHistories(earlier, run.history), earlier));
+  if (earlier.failure !== undefined) printLabelled('Failure', failureWords(earlier.failure, found));
   const summary = (found ?? decisive(judged, 'unknown'))?.summary ?? [];
-  sayLabelled(
+  printLabelled(
     'Verdict',
     [verdictWords(judged.valid).word, summary, judged.problems, judged.doubts].flat().map(printable),
   );

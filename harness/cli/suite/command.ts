@@ -1,8 +1,20 @@
-/** The commands of the merge gate: `suite`, `merge` and `keep`. Each loads its code only when it is called. */
+/** The commands of the merge gate: `suite`, `merge` and `keep`. */
 import { Command } from 'commander';
-import type { KeepOptions } from '../../tasks/suite/keep.ts';
-import type { SubmitOptions } from '../../tasks/suite/submit.ts';
-import type { MergeOptions } from '../../tasks/suite/merge.ts';
+import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
+import { findingTitle } from '../../../reports/suite/gate-words.ts';
+import { quoted } from '../../base/shell.ts';
+import { printable } from '../../base/words.ts';
+import { annotate } from '../../tasks/common/annotations.ts';
+import { withWatch } from '../../tasks/common/cluster-steps.ts';
+import { terminalWidth, useColour } from '../../tasks/common/terminal.ts';
+import { type KeepOptions, keepRegression } from '../../tasks/suite/keep.ts';
+import { runPod } from '../../tasks/suite/kubernetes/pod.ts';
+import { type MergeOptions, mergeShards } from '../../tasks/suite/merge.ts';
+import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';
+import { prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
+import type { WrittenVerdict } from '../../tasks/suite/verdict.ts';
+import { print } from '../common/print.ts';
+import { planText } from './list.ts';
 
 const EXIT_CODES = `
 Exit codes: 0 green; 1 a violation, a variant that was not caught, or a known failure that has expired; 2 an entry
@@ -64,11 +76,23 @@ export function suiteCommand(): Command {
     .option('--deadline <duration>', 'the cluster ends the job after this time (default: 3 budgets and 15m)')
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
-      const run = FOR_KUBERNETES.some((name) => options[name] !== undefined)
-        ? (await import('../../tasks/suite/submit.ts')).submitSuite
-        : (await import('../../tasks/suite/suite.ts')).runSuite;
-      process.exitCode = await run(config, options);
+      const { json = false } = options;
+      if (FOR_KUBERNETES.some((name) => options[name] !== undefined))
+        return printVerdict(await submitSuite(config, options), json);
+      const suite = await prepareSuite(config, options);
+      const { shard, warnings = [] } = suite.header;
+      // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
+      if (!options.list) return printVerdict(await runSuite(suite, options), json, shard.count === 1);
+      for (const warning of warnings) process.stderr.write(`warning: ${printable(warning)}\n`);
+      return print(planText(suite, json));
     });
+}
+
+function printVerdict({ gate, page }: WrittenVerdict, json = false, annotates = true): void {
+  print(json ? gate : gateSummary(gate, { colour: useColour(), width: terminalWidth(), page }));
+  const blocking = gate.findings.filter(({ blocks }) => blocks);
+  if (annotates) annotate(blocking.map((one) => ({ ...one, title: findingTitle(one) })));
+  process.exitCode = gate.exitCode;
 }
 
 /** Only the pods of `suite --kubernetes` call this command. */
@@ -78,7 +102,6 @@ export function podCommand(): Command {
     .argument('<shards>')
     .argument('[arguments of suite...]')
     .action(async (shards: string, suite: string[]) => {
-      const { runPod } = await import('../../tasks/suite/kubernetes/pod.ts');
       process.exitCode = await runPod(shards, suite);
     });
 }
@@ -95,8 +118,7 @@ export function mergeCommand(): Command {
     .option('--json', 'print one JSON object instead of a summary')
     .addHelpText('after', MERGE_EXAMPLES)
     .action(async (directories: string[], options: MergeOptions) => {
-      const { mergeShards } = await import('../../tasks/suite/merge.ts');
-      process.exitCode = await mergeShards(directories, options);
+      printVerdict(await mergeShards(directories, options), options.json);
     });
 }
 
@@ -109,7 +131,8 @@ export function keepCommand(): Command {
     .option('--budget <duration>', 'real time for shrinking, if that has not finished yet', '60s')
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
-      const { keepRegression } = await import('../../tasks/suite/keep.ts');
-      process.exitCode = await keepRegression(run, options);
+      const interruption = 'keeping the smallest run so far';
+      const file = await withWatch({ interruption }, (watch) => keepRegression(run, options, watch));
+      print(`Kept as ${file}. Every suite now runs it first. Commit it:\n  git add ${quoted(file)}`);
     });
 }

@@ -81,6 +81,8 @@ export interface Outcome {
   readonly confirmed?: readonly string[];
   readonly simulatedMs: number;
   readonly checksum: string;
+  /** Present if the run was stored. */
+  readonly directory?: string;
   /** Hashes of the behaviours of the run; empty unless asked for. */
   readonly features: readonly number[];
   /** The scenario with an explicit list of client operations, if asked for. */

@@ -18,10 +18,10 @@ export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluat
   return {
     width: 1,
     async evaluate(scenario, extras = {}) {
-      const { record } = await writeRun(scenario, testbed, options);
+      const { record, directory } = await writeRun(scenario, testbed, options);
       const { results, history } = record;
       const trial = extras.trial === true && { trial: measure({ ...results, scenario, history }) };
-      return { ...outcomeOfRun(record), ...trial };
+      return { ...outcomeOfRun(record), ...trial, directory };
     },
     close: () => Promise.resolve(),
   };

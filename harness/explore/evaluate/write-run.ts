@@ -17,22 +17,25 @@ import { partsIn } from '../../run/faults/schedule.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { Testbed } from '../testbed.ts';
-import { planOf, type Scenario } from '../../run/repro/scenario.ts';
+import { planOf, type RequestedFaults, type Scenario } from '../../run/repro/scenario.ts';
 import { TraceWriter } from './trace-writer.ts';
+import { defined } from '../../base/json.ts';
+import { version as ownVersion } from '../../base/version.ts';
 
 export interface WriteRunOptions {
   readonly store: string;
   /** The run's directory, if the caller has made it. */
-  readonly run?: NewRun;
-  readonly version: string;
+  readonly run?: NewRun | undefined;
+  /** Default: this version of splitbrain. */
+  readonly version?: string;
   readonly reporters: readonly Reporter[];
   /** Default: the simulator. Other runtimes ignore the simulator's settings. */
   readonly runtime?: Runtime;
   /** Command that repeats the run; default: `splitbrain replay <its directory>`. */
-  readonly command?: string;
-  /** When an earlier run is repeated: how its plan described the faults. The new plan copies these fields. */
-  readonly asked?: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
-  readonly checkLimitMs?: number;
+  readonly command?: string | undefined;
+  /** Default: the plan names the families of the scenario's faults, and a pass needs none of them. */
+  readonly requested?: RequestedFaults | undefined;
+  readonly checkLimitMs?: number | undefined;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;
   readonly signal?: AbortSignal;
@@ -67,13 +70,12 @@ export async function writeRun(
     nemesis: partsIn(schedule, testbed.families, familiesIn(plan.nemesis)),
     families: ableFamilies(testbed.families, runtime, testbed.target),
     schedule,
-    ...(operations === undefined ? {} : { operations }),
     final,
     standardModule: testbed.modules.standardModule,
     reporters: options.reporters,
     signal,
     observer,
-    ...(trace === undefined ? {} : { trace }),
+    ...defined({ operations, trace }),
   });
   return { directory, record };
 }
@@ -83,7 +85,7 @@ const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
 function planFor(
   scenario: Scenario,
   testbed: Testbed,
-  { command, asked, version, checkLimitMs }: WriteRunOptions,
+  { command, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
   { directory, runId, started }: NewRun,
   runtime: string,
 ): TestPlan {
@@ -91,15 +93,14 @@ function planFor(
   const { settings, ...plan } = planOf(scenario, {
     runId,
     targetName: testbed.target.name,
-    ...(mistake === undefined ? {} : { mistake }),
+    ...defined({ mistake }),
     runtime,
     started,
     command: command ?? `npx splitbrain replay ${quoted(fromHere(directory))}`,
     versions: { splitbrain: version, node: process.versions.node },
   });
   const own = runtime === simRuntime.name && settings !== undefined ? { settings } : {};
-  const limit = checkLimitMs === undefined ? {} : { checkLimitMs };
-  return { ...plan, ...own, ...asked, ...limit, ...originOf(scenario.target) };
+  return { ...plan, ...own, ...requested, ...defined({ checkLimitMs }), ...originOf(scenario.target) };
 }
 
 /** The simulator, with this observer in each of its clusters. */

@@ -10,7 +10,7 @@ import { type Random, createRandom } from '../../base/random.ts';
 import { usualRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../runtimes/sim/options.ts';
-import { logBetween } from '../draw-clients.ts';
+import { logBetween } from '../weights.ts';
 import { mapTimes } from '../shrink/simplify/times.ts';
 
 /** All neighbours together simulate about this long, which takes a few seconds. */

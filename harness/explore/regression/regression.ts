@@ -19,7 +19,9 @@ import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
 import { countNeighbours, makeNeighbour } from './neighbours.ts';
 
-export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & Partial<Pick<Repro, 'failure'>>;
+export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {
+  readonly failure?: Repro['failure'] | undefined;
+};
 
 export const REGRESSION_REMEDY =
   'if the system has changed on purpose, change the faults in the file or add operations';

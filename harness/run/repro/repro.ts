@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/json-file.ts';
+import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import { printable } from '../../base/words.ts';
 import { isPath } from '../load-target.ts';
@@ -35,7 +36,7 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
   readonly failure: Failure;
   /** Where it is repeated, if not in the simulator. */
-  readonly runtime?: string;
+  readonly runtime?: string | undefined;
   /** How often it failed on fresh clusters of that runtime. */
   readonly fails?: Share;
   /**
@@ -125,15 +126,12 @@ export function readRepro(file: string): Repro {
     );
   }
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
+  const { runtime, fails, certain, kept, shrunk } = data;
   return {
     scenario: { target: isPath(target) ? resolve(dirname(file), target) : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions: data.versions,
-    ...(data.runtime === undefined ? {} : { runtime: data.runtime }),
-    ...(data.fails === undefined ? {} : { fails: data.fails }),
-    ...(data.certain === undefined ? {} : { certain: data.certain }),
-    ...(data.kept === undefined ? {} : { kept: data.kept }),
-    ...(data.shrunk === undefined ? {} : { shrunk: data.shrunk }),
+    ...defined({ runtime, fails, certain, kept, shrunk }),
   };
 }
 
@@ -144,18 +142,13 @@ export function repeatOn(runtime = 'sim'): string {
 export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
   const { operations, faults, ...rest } = scenario;
+  const about = defined({ repeat: command, runtime, shrunk, fails, certain, kept, versions });
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
     '{',
     `  "splitbrainRepro": ${VERSION},`,
     `  "failure": ${JSON.stringify({ checker: failure.kind, summary: failure.summary })},`,
-    `  "repeat": ${JSON.stringify(command)},`,
-    ...(runtime === undefined ? [] : [`  "runtime": ${JSON.stringify(runtime)},`]),
-    ...(shrunk === undefined ? [] : [`  "shrunk": ${JSON.stringify(shrunk)},`]),
-    ...(fails === undefined ? [] : [`  "fails": ${JSON.stringify(fails)},`]),
-    ...(certain === undefined ? [] : [`  "certain": ${JSON.stringify(certain)},`]),
-    ...(kept === undefined ? [] : [`  "kept": ${JSON.stringify(kept)},`]),
-    `  "versions": ${JSON.stringify(versions)},`,
+    ...Object.entries(about).map(([name, value]) => `  "${name}": ${JSON.stringify(value)},`),
     '  "scenario": {',
     [...Object.entries(rest).flatMap(field), ...Object.entries(lists).map(list)].join(',\n'),
     '  }',

@@ -76,6 +76,15 @@ export interface Scenario {
   readonly habits?: Habits;
 }
 
+/** The fields that the options fix for all runs of a plan. */
+export type FixedFields = Omit<
+  Scenario,
+  'workload' | 'seed' | 'nodes' | 'concurrency' | 'settings' | 'faults'
+>;
+
+/** The faults as the user asked for them. A scenario only lists the ones that its seed has picked. */
+export type RequestedFaults = Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
+
 const ms = z.number().min(0);
 const json = z.json();
 

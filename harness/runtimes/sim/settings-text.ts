@@ -16,12 +16,7 @@ const TIMES: Readonly<Record<string, keyof SimSettings>> = {
 };
 const SHARES: Readonly<Record<string, keyof SimSettings>> = { loss: 'loss', duplicates: 'duplicates' };
 
-/** The defaults, changed by the text. Throws a UsageError that begins with the option's name. */
-export function settingsFromText(option: string, text: string): SimSettings {
-  return parseSettings(changesFromText(option, text), option);
-}
-
-/** The changes in the text, by field. Throws as `settingsFromText` does. */
+/** The changes in the text, by field. Throws a UsageError that begins with the option's name. */
 export function changesFromText(option: string, text: string): JsonObject {
   const changes = Object.fromEntries(text.split(',').map((entry) => changeIn(option, entry)));
   parseSettings(changes, option);

@@ -1,78 +1,91 @@
-/** Runs the trials of one target, in the simulator on all cores, and makes its part of the table. */
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
+/** Runs the trials of `splitbrain cap`, in the simulator on all cores, and makes its table. */
+import { join } from 'node:path';
+import { type CapCell, type CapReport, type CapTarget, capPage } from '../../../reports/index.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
+import { writeRunFile } from '../../base/run-file.ts';
+import { fromHere } from '../../base/shell.ts';
+import { version } from '../../base/version.ts';
 import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
-import { UNMADE } from '../../explore/explore.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { evaluatorOn } from '../../explore/evaluate/real-evaluator.ts';
-import { writeRepro } from '../../run/repro/repro.ts';
+import { UNMADE } from '../../explore/explore.ts';
+import { PHASES } from '../../explore/trial.ts';
+import type { CapPlan, PlannedTarget } from '../../plan/cap.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { fromHere, quoted } from '../../base/shell.ts';
-import { createRunDirectory } from '../../store/directory.ts';
-import { version } from '../../base/version.ts';
-import type { CapCell, CapTarget } from '../../../reports/index.ts';
-import { cellOf, notApplicable, type Trial } from './cell.ts';
-import type { CapPlan, PlannedCell, PlannedTarget } from '../../plan/cap.ts';
+import { reporters } from '../../stock/reports.ts';
+import { createRunDirectory, writeRunJson } from '../../store/directory.ts';
 import type { Watch } from '../common/cluster-steps.ts';
-import { reporters } from '../../stock/registry.ts';
+import { withEvaluator } from '../common/runs.ts';
+import { type FailureContext, storeFailure } from '../failure/store.ts';
+import { summarizeFailure } from '../failure/summary.ts';
+import { cellOf, notApplicable, type Trial, validityOf } from './cell.ts';
+
+type Context = PlannedTarget & Required<FailureContext> & { readonly store: string };
+
+export async function measureTargets(plan: CapPlan, watch: Watch): Promise<CapReport> {
+  const { runtime, seeds, jobs, command, out: store } = plan;
+  const started = new Date().toISOString();
+  const begun = performance.now();
+  const targets: CapTarget[] = [];
+  for (const [index, target] of plan.targets.entries()) {
+    if (watch.signal.aborted) break;
+    const evaluator = runtime.simulates
+      ? poolEvaluator(target.testbed.modules, { jobs })
+      : evaluatorOn(target.testbed, { runtime, store, reporters, ...watch });
+    const position = plan.targets.length === 1 ? '' : ` (${index + 1} of ${plan.targets.length})`;
+    const context = { ...target, evaluator, store, watch };
+    const measured = await withEvaluator(evaluator, watch.signal, () => measureTarget(context, position));
+    if (measured !== undefined) targets.push(measured);
+  }
+  const valid = validityOf(targets.flatMap(({ cells }) => cells));
+  return {
+    valid: watch.signal.aborted && valid === true ? 'unknown' : valid,
+    interrupted: watch.signal.aborted,
+    runtime: runtime.name,
+    seed: seeds[0],
+    runsEach: seeds.length,
+    phases: PHASES,
+    operationTimeoutMs: plan.targets[0].values.operationTimeout,
+    targets,
+    command,
+    version: version(),
+    elapsedMs: performance.now() - begun,
+    started,
+  };
+}
+
+/** Returns the path of the page. */
+export function writeCapPage(report: CapReport, store: string): string {
+  const directory = createRunDirectory(store, 'cap', new Date(report.started), report.seed);
+  writeRunFile(directory, 'report.html', capPage(report));
+  writeRunJson(directory, 'cap.json', report);
+  return fromHere(join(directory, 'report.html'));
+}
 
 /** Undefined if the user interrupted the measurement: a partial cell is not comparable with whole ones. */
-export async function measureTarget(
-  target: PlannedTarget,
-  plan: CapPlan,
-  { observer, signal }: Watch,
-  place: string,
-): Promise<CapTarget | undefined> {
-  const isOver = (): boolean => signal.aborted;
-  if (isOver()) return undefined;
-  const jobs = target.cells.flatMap((cell) => cell.scenarios.map((scenario) => ({ cell, scenario })));
-  const done = new Map<PlannedCell, Trial[]>(target.cells.map((cell) => [cell, []]));
-  let finished = 0;
-  observer.watch((columns) =>
-    `${target.testbed.target.name}${place}: ${finished} of ${jobs.length} runs`.slice(0, columns),
+async function measureTarget(context: Context, position: string): Promise<CapTarget | undefined> {
+  const { evaluator, watch } = context;
+  const { name, summary } = context.testbed.target;
+  const all = context.cells.flatMap(({ scenarios }) => scenarios);
+  const done = new Map<Scenario, Trial>();
+  watch.observer.watch((columns) =>
+    `${name}${position}: ${done.size} of ${all.length} runs`.slice(0, columns),
   );
-  const evaluator = evaluatorFor(target, plan, { observer, signal });
-  const stop = (): void => void evaluator.close();
-  signal.addEventListener('abort', stop, { once: true });
-  try {
-    await inLanes(evaluator.width, jobs, async ({ cell, scenario }) => {
-      if (isOver()) return;
-      done.get(cell)?.push({ scenario, outcome: await evaluate(evaluator, scenario) });
-      finished++;
-    });
-  } finally {
-    signal.removeEventListener('abort', stop);
-    await evaluator.close();
-    observer.end();
+  const queue = all.values();
+  const work = async (): Promise<void> => {
+    for (const scenario of queue)
+      if (!watch.signal.aborted)
+        done.set(scenario, { scenario, outcome: await evaluate(evaluator, scenario) });
+  };
+  await Promise.all(Array.from({ length: evaluator.width }, work));
+  if (watch.signal.aborted) return undefined;
+  const cells: CapCell[] = [];
+  for (const { family, scenarios, notApplicable: why } of context.cells) {
+    const trials = scenarios.flatMap((scenario) => done.get(scenario) ?? []);
+    if (why !== undefined) cells.push(notApplicable(family, why));
+    else cells.push({ ...cellOf(family, trials), ...(await storeFirstFailure(trials, context)) });
   }
-  if (isOver()) return undefined;
-  const { name, summary } = target.testbed.target;
-  return {
-    name,
-    summary,
-    workload: target.workload,
-    nodes: target.nodes,
-    cells: target.cells.map((cell) => toCell(cell, done.get(cell) ?? [], plan, name)),
-  };
-}
-
-/** The simulator on all cores, or a real runtime with one run at a time. */
-function evaluatorFor({ testbed }: PlannedTarget, { runtime, jobs, out }: CapPlan, watch: Watch): Evaluator {
-  if (runtime.name === simRuntime.name) return poolEvaluator(testbed.modules, { jobs });
-  return evaluatorOn(testbed, { runtime, store: out, version: version(), reporters, ...watch });
-}
-
-/** Does the work for each item, at most `lanes` at a time. */
-async function inLanes<T>(
-  lanes: number,
-  items: readonly T[],
-  work: (item: T) => Promise<void>,
-): Promise<void> {
-  const left = items.values();
-  const lane = async (): Promise<void> => {
-    for (const item of left) await work(item);
-  };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  return { name, summary, workload: context.workloads[0].name, nodes: context.nodes.length, cells };
 }
 
 /** A run in which the harness fails gets no verdict, and the other runs go on. */
@@ -85,23 +98,14 @@ async function evaluate(evaluator: Evaluator, scenario: Scenario): Promise<Outco
   }
 }
 
-function toCell(
-  planned: PlannedCell,
+async function storeFirstFailure(
   trials: readonly Trial[],
-  { out, runtime }: CapPlan,
-  name: string,
-): CapCell {
-  const { family, notApplicable: why } = planned;
-  if (why !== undefined) return notApplicable(family, why);
-  const inOrder = planned.scenarios.flatMap((scenario) =>
-    trials.filter((trial) => trial.scenario === scenario),
-  );
-  const cell = cellOf(family, inOrder);
-  const broken = inOrder.find(({ outcome }) => outcome.valid === false);
-  if (broken?.outcome.failure === undefined) return cell;
-  const { scenario } = broken;
-  const directory = createRunDirectory(out, name, new Date(), scenario.seed);
-  const repro = writeRepro(directory, { scenario, failure: broken.outcome.failure });
-  const where = runtime.name === simRuntime.name ? '' : ` --runtime ${runtime.name}`;
-  return { ...cell, repeat: `npx splitbrain replay ${quoted(fromHere(repro))}${where}` };
+  context: Context,
+): Promise<Pick<CapCell, 'repeat'>> {
+  const failed = trials.find(({ outcome }) => outcome.valid === false);
+  if (failed?.outcome.failure === undefined) return {};
+  const { failure, directory } = failed.outcome;
+  const found = { scenario: failed.scenario, failure, directory };
+  const stored = await storeFailure(found, { store: context.store }, context);
+  return { repeat: summarizeFailure(stored, context.runtime).command };
 }

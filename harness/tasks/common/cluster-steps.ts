@@ -7,7 +7,7 @@ import { EXIT, HarnessError } from '../../base/errors.ts';
 import { exitNow, exitRefused } from '../../base/threads/exit-guard.ts';
 import { formatDuration } from '../../base/time.ts';
 import { runtimes } from '../../stock/registry.ts';
-import type { TerminalObserver } from './terminal.ts';
+import { type TerminalObserver, terminalObserver } from './terminal.ts';
 
 /** The progress display of a run, and the signal that ends it early. */
 export interface Watch {
@@ -30,6 +30,31 @@ export async function requireRuntime(runtime: Runtime): Promise<void> {
 /** Removes containers, networks and processes of runs whose harness is dead, and says so. */
 export async function reapLeftovers(runtime: Runtime, say: (line: string) => void): Promise<void> {
   for (const line of await runtime.reap()) say(`cleaned up after a dead run: ${line}`);
+}
+
+export async function prepareRuntime(runtime: Runtime, observer: TerminalObserver): Promise<void> {
+  await requireRuntime(runtime);
+  await reapLeftovers(runtime, (line) => observer.phase(line));
+}
+
+interface WatchOptions {
+  /** Output for machines has no progress. */
+  readonly json?: boolean | undefined;
+  /** Is prepared before the work begins. */
+  readonly runtime?: Runtime;
+  /** What the first Ctrl-C does. Default: it stops the cluster. */
+  readonly interruption?: string;
+}
+
+/** Does the work of a command, with progress on the terminal and a clean end after Ctrl-C. */
+export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) => Promise<T>): Promise<T> {
+  const observer = terminalObserver(options.json === true);
+  if (options.runtime !== undefined) await prepareRuntime(options.runtime, observer);
+  const consequence = options.interruption && `${options.interruption} (once more to stop at once)`;
+  const say = (line: string): void => observer.phase(line);
+  return interruptibly(say, (signal) => work({ observer, signal }), consequence).finally(() =>
+    observer.end(),
+  );
 }
 
 /** A single Ctrl-C may arrive twice: from the terminal, and from the launcher or npm, which pass it on. */

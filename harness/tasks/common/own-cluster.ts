@@ -13,7 +13,7 @@ import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
 import type { Target } from '../../run/target.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { noteFacts } from '../../store/running.ts';
-import { reapLeftovers, requireRuntime, type Watch } from './cluster-steps.ts';
+import { prepareRuntime, type Watch } from './cluster-steps.ts';
 import { findRuntime } from '../../stock/registry.ts';
 
 interface Host extends Pick<ClusterPlan, 'settings'> {
@@ -57,8 +57,7 @@ export async function withOwnCluster<T>(
   work: (cluster: Cluster) => Promise<T>,
 ): Promise<T | undefined> {
   const say = (line: string): void => observer.phase(line);
-  await requireRuntime(runtime);
-  await reapLeftovers(runtime, say);
+  await prepareRuntime(runtime, observer);
   // Keeps `splitbrain serve` from deleting the directory.
   noteFacts(directory, { owner: ownMark() });
   const nodes = nodesOn(runtime, rest.nodes);

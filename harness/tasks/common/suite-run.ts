@@ -2,7 +2,7 @@
  * What a suite tells the `splitbrain test` that it launches for a run. It goes through the environment, because the
  * launcher of a base commit may be too old for an option.
  */
-import type { Prepared } from '../../plan/test.ts';
+import { type PlannedTest, withRequiredFaults } from '../../plan/test.ts';
 
 const VARIABLE = 'SPLITBRAIN_SUITE_RUN';
 
@@ -11,10 +11,13 @@ export function suiteRunEnvironment(known: readonly string[] | undefined): Recor
 }
 
 /** In a suite, a run goes on past known failures, and needs only one fault: its entry needs all that are named. */
-export function adaptToSuite(prepared: Prepared): Prepared {
+export function adaptToSuite(test: PlannedTest): PlannedTest {
   const text = process.env[VARIABLE];
-  if (text === undefined) return prepared;
-  const { known } = JSON.parse(text) as Pick<Prepared['plan'], 'known'>;
-  const { requires: _named, ...plan } = prepared.plan;
-  return { ...prepared, plan: { ...plan, ...(known && { known }) } };
+  if (text === undefined) return test;
+  const { known } = JSON.parse(text) as { readonly known?: readonly string[] };
+  const createScenario: PlannedTest['createScenario'] = (seed) => ({
+    ...test.createScenario(seed),
+    ...(known && { known }),
+  });
+  return { ...withRequiredFaults(test), createScenario };
 }

@@ -3,8 +3,7 @@
  * overwrites the live line; other outputs repeat it every few seconds. Progress goes to standard error, so standard
  * output holds only results.
  */
-import { knownWidth } from '../../base/shell.ts';
-import { fromHere } from '../../base/shell.ts';
+import { fromHere, knownWidth } from '../../base/shell.ts';
 import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
 import { printable, printableLines } from '../../base/words.ts';
 import type { LiveCounts, RunObserver } from '../../run/drive.ts';

@@ -26,7 +26,7 @@ export interface AboutShrunk {
   readonly file: string;
   readonly tookMs: number;
   /** Absent: the simulator. */
-  readonly runtime?: string;
+  readonly runtime?: string | undefined;
 }
 
 /** The end of a command that repeats or shrinks a failure on this runtime. */

@@ -1,109 +1,117 @@
-/** Shrinks a failure on real clusters for `shrink`, `explore` and `test --shrink`, and writes `repro.json`. */
+/** Shrinks a failure to a repro, in the simulator or on real clusters. The simulator also diagnoses it. */
+import assert from 'node:assert/strict';
+import { storyOf } from '../../../reports/story.ts';
 import { messageOf } from '../../base/errors.ts';
 import { formatDuration } from '../../base/time.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
+import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
-import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
-import { shrinkReal, triesFor, type Try } from '../../explore/shrink/real.ts';
+import { isFatal } from '../../explore/evaluate/pool.ts';
+import { simulatedLeads } from '../../explore/shrink/leads.ts';
+import { shrinkReal, triesFor } from '../../explore/shrink/real.ts';
 import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
-import type { Testbed } from '../../explore/testbed.ts';
-import { type Repro, writeRepro } from '../../run/repro/repro.ts';
-import { scenarioOf } from '../../run/repro/scenario.ts';
-import { RUN_FILES } from '../../store/directory.ts';
-import { decisive } from '../../store/results.ts';
-import { readPlan } from '../../store/shapes.ts';
-import { showing, type Watch } from '../common/cluster-steps.ts';
-import { amendRun, type WrittenShrunk } from './follow-up.ts';
+import type { Repro } from '../../run/repro/repro.ts';
+import { symptomsOf } from '../../store/results.ts';
+import { showing } from '../common/cluster-steps.ts';
 import { liveShrinking } from './messages.ts';
+import type { FailureContext, FoundFailure } from './store.ts';
 
-/** The least runs in which a failure may show again before shrinking gives up. */
-const REPEATS_MIN = 5;
+/** The least runs on real clusters in which a failure may show again before shrinking gives up. */
+const RERUNS_MIN = 5;
 
-export interface RealFailure extends Pick<Repro, 'scenario' | 'failure' | 'fails'> {
-  /** The run that has failed so, on this runtime. Without it, the scenario is run until it fails. */
-  readonly run?: WrittenRun;
+type ShrinkContext = FailureContext & Pick<DiagnoseOptions, 'budgetMs' | 'leads' | 'isThorough'>;
+type Shrinking = ShrinkContext & {
+  readonly signal: AbortSignal;
+  readonly progress: (now: ShrinkProgress) => void;
+};
+
+export interface ShrunkFailure extends Diagnosed {
+  readonly repro: Omit<Repro, 'versions'>;
+  readonly tookMs: number;
 }
 
-export interface RealShrinking {
-  readonly testbed: Testbed;
-  readonly runtime: Runtime;
-  readonly budgetMs: number;
-  readonly watch: Watch;
+/** A recorded failure did not show again on real clusters. */
+export class NotRepeated extends Error {
+  readonly outcomes: readonly Outcome[];
+
+  constructor(outcomes: readonly Outcome[]) {
+    super('it did not fail again');
+    this.outcomes = outcomes;
+  }
 }
 
-/** Writes the result into this directory. If the failure does not show again, returns the outcomes of those runs. */
-export async function shrinkOnClusters(
-  directory: string,
-  found: RealFailure,
-  shrinking: RealShrinking,
-): Promise<WrittenShrunk | Outcome[]> {
-  const { testbed, runtime, budgetMs, watch } = shrinking;
-  const { signal, observer } = watch;
-  const { failure } = found;
-  // Checks that follow a run need a thread of their own, and a short run gains nothing from them.
-  const { failFast: _failFast, ...given } = found.scenario;
+/** Rejects like `shrink`, or with NotRepeated. */
+export async function shrinkFailure(found: FoundFailure, context: ShrinkContext): Promise<ShrunkFailure> {
+  const { watch, budgetMs } = context;
+  const runtime = context.runtime.simulates ? undefined : context.runtime.name;
   const begun = performance.now();
-  const tries = new Tries(testbed, runtime, signal);
   let state: ShrinkProgress | undefined;
-  const work = async (): Promise<WrittenShrunk | Outcome[]> => {
-    const first = found.run
-      ? tryOf(given, found.run)
-      : await repeat({ ...found, scenario: given }, tries, shrinking);
-    if (Array.isArray(first)) return first;
-    const { outcome } = first;
-    const scenario = given.operations === undefined ? (outcome.recorded ?? given) : given;
-    const shrunk = await shrinkReal({ ...first, scenario }, tries, {
-      budgetMs: budgetMs - (performance.now() - begun),
-      signal,
-      progress: (now) => (state = now),
-    });
+  const shrinking: Shrinking = { ...context, signal: watch.signal, progress: (now) => (state = now) };
+  const shrunk = await showing(
+    `shrinking it${runtime ? ` on ${runtime}` : ''} for ${formatDuration(budgetMs)} at most`,
+    watch,
+    () => (runtime ? shrinkOnClusters : shrinkSimulated)(found, shrinking),
+    (elapsedMs) => liveShrinking(state, elapsedMs, runtime ? 'run' : 'scenario'),
+  );
+  const repro = { ...reproOf(shrunk, found.failure), ...locateCertainEvent(shrunk), runtime };
+  return { ...shrunk, repro, tookMs: performance.now() - begun };
+}
+
+function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
+  if (diagnosis?.certain === undefined) return {};
+  const { event, tied } = diagnosis.certain;
+  return {
+    certain: { node: event.node, time: event.time, tied, ...(event.what === 'answer' && { isAnswer: true }) },
+  };
+}
+
+function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
+  assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
+  return diagnose(found.scenario, found.failure, shrinking.evaluator, {
+    leads: findLeads(found),
+    ...shrinking,
+  });
+}
+
+/** Small scenarios that the checker's evidence suggests. */
+function findLeads({ record, scenario, failure }: FoundFailure): DiagnoseOptions['leads'] {
+  if (record === undefined || isFatal(failure.kind)) return undefined;
+  const story = storyOf(record);
+  const symptoms = symptomsOf(record.results);
+  if (story === undefined || symptoms === undefined) return undefined;
+  const problem = { ...story.problem, ...(story.scene.period && { window: story.scene.period }) };
+  return { scenarios: simulatedLeads(scenario, record.history, problem), symptoms };
+}
+
+/** Without a stored run on this runtime, the scenario is first run until it fails. */
+async function shrinkOnClusters(
+  { scenario, failure, fails, directory, record }: FoundFailure,
+  { testbed, runtime, budgetMs, signal, progress, watch: { observer } }: Shrinking,
+): Promise<Diagnosed> {
+  // Checks that follow a run need a thread of their own, and a short run gains nothing from them.
+  const { failFast: _failFast, ...given } = scenario;
+  const deadline = performance.now() + budgetMs;
+  const reruns = Math.max(RERUNS_MIN, fails === undefined ? 0 : 2 * triesFor(fails));
+  const tries = new Tries(testbed, runtime, signal);
+  try {
+    const isStored = directory !== undefined && record?.plan.runtime === runtime.name;
+    let first = isStored ? tryOf(given, { directory, record }) : await tries.attempt(given, true);
+    const misses: Outcome[] = [];
+    while (!failsAlike(first.outcome, { failure })) {
+      misses.push(first.outcome);
+      if (misses.length >= reruns || performance.now() >= deadline || signal.aborted)
+        throw new NotRepeated(misses);
+      first = await tries.attempt(given, true);
+    }
+    const listed = given.operations === undefined ? (first.outcome.recorded ?? given) : given;
+    const options = { budgetMs: deadline - performance.now(), signal, progress };
+    const shrunk = await shrinkReal({ ...first, scenario: listed }, tries, options);
     if (shrunk.trouble !== undefined)
       observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
-    const file = writeRepro(directory, { ...reproOf(shrunk, failure), runtime: runtime.name });
-    return { ...shrunk, file, tookMs: performance.now() - begun };
-  };
-  try {
-    const phase = `shrinking it on ${runtime.name} for ${formatDuration(budgetMs)} at most`;
-    return await showing(phase, watch, work, (elapsedMs) => liveShrinking(state, elapsedMs, 'run'));
+    return shrunk;
   } finally {
     await tries.close().catch((error: unknown) => {
       observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);
     });
   }
-}
-
-/** Shrinks a run that has just failed, and writes its reports again. Never rejects. */
-export async function followUpOnClusters(
-  run: WrittenRun,
-  shrinking: RealShrinking,
-): Promise<WrittenRun & { readonly shrunk?: WrittenShrunk }> {
-  const { directory, record } = run;
-  const failure = decisive(record.results, false);
-  if (failure === undefined || shrinking.watch.signal.aborted) return run;
-  try {
-    const scenario = scenarioOf(readPlan(directory), RUN_FILES.plan);
-    const shrunk = await shrinkOnClusters(directory, { scenario, failure, run }, shrinking);
-    return Array.isArray(shrunk) ? run : { ...(await amendRun(run)), shrunk };
-  } catch (error) {
-    shrinking.watch.observer.phase(`not shrunk: ${messageOf(error)}`);
-    return run;
-  }
-}
-
-/** The first run that fails in the recorded way, or else the outcomes of all runs. */
-async function repeat(
-  { scenario, failure, fails }: RealFailure,
-  tries: Tries,
-  { budgetMs, watch }: RealShrinking,
-): Promise<Try | Outcome[]> {
-  const deadline = performance.now() + budgetMs;
-  const runs = Math.max(REPEATS_MIN, fails === undefined ? 0 : 2 * triesFor(fails));
-  const outcomes: Outcome[] = [];
-  do {
-    const tried = await tries.attempt(scenario, true);
-    if (failsAlike(tried.outcome, { failure })) return tried;
-    outcomes.push(tried.outcome);
-  } while (outcomes.length < runs && performance.now() < deadline && !watch.signal.aborted);
-  return outcomes;
 }

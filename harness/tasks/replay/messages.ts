@@ -82,7 +82,7 @@ export function repeatedWords({ runs, failed, same }: Repeated): string[] {
 
 export interface RealRun {
   readonly valid: Validity;
-  readonly failure?: Failure;
+  readonly failure?: Failure | undefined;
 }
 
 /** Tells how often the violation showed on another runtime. */

@@ -5,30 +5,23 @@ import type { Assertion } from '../../explore/coverage/tally.ts';
 import type { ExploreRequest } from '../../explore/explore.ts';
 import { revisionAt } from '../../suite/git.ts';
 import { JournalWriter } from '../../suite/journal.ts';
-import { parseShard } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
-import type { ExploreOptions, PreparedExploration } from './plan.ts';
-import { commandOf } from './report.ts';
+import type { PreparedExploration } from './plan.ts';
 import { aboutOf, requiring } from '../suite/entry.ts';
 import { keptLine } from '../suite/failures.ts';
 import { simulatedFacts } from '../suite/lines.ts';
 import { contentOf, digestOf, reachOf } from '../suite/plan.ts';
 
 export interface SearchJournal {
-  readonly shards: number;
   readonly ended: NonNullable<ExploreRequest['ended']>;
   close(report: ExplorationReport): void;
 }
 
-export function searchJournal(
-  prepared: PreparedExploration,
-  options: ExploreOptions,
-  assertions: Assertion[],
-): SearchJournal {
-  const { space, testbed, firstSeed, runs, budgetMs, required, coverage } = prepared;
-  const command = commandOf(space.target, options, {});
+export function searchJournal(prepared: PreparedExploration, assertions: Assertion[]): SearchJournal {
+  const { fixed, flags, shard, testbed, firstSeed, runs, budgetMs, required, coverage } = prepared;
+  const command = prepared.command();
   const entry = {
-    ...aboutOf(space.target, testbed, space.variant),
+    ...aboutOf(fixed.target, testbed, fixed.variant),
     name: command.replace('npx splitbrain ', ''),
     kind: 'test' as const,
     runtime: 'sim',
@@ -39,9 +32,9 @@ export function searchJournal(
     required,
     points: coverage?.program.files,
   };
-  const journal = new JournalWriter(resolve(options.out), {
-    shard: parseShard(options.shard),
-    plan: digestOf([version(), command, options.seeds, contentOf(space.target), ...reachOf(entry)]),
+  const journal = new JournalWriter(resolve(flags.out), {
+    shard,
+    plan: digestOf([version(), command, flags.seeds, contentOf(fixed.target), ...reachOf(entry)]),
     checkout: revisionAt('.').checkout,
     seed: String(firstSeed),
     seedFrom: runs === undefined ? 'fresh' : 'given',
@@ -52,7 +45,6 @@ export function searchJournal(
     entries: [entry],
   });
   return {
-    shards: journal.header.shard.count,
     ended(scenario, outcome, ms) {
       const { seed } = scenario;
       const facts = simulatedFacts(entry, scenario, outcome);

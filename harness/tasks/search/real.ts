@@ -3,61 +3,45 @@
  * its directory, as after `splitbrain test`.
  */
 import type { ExplorationReport } from '../../../reports/index.ts';
+import { verdictWords } from '../../../reports/words.ts';
 import { fromHere } from '../../base/shell.ts';
-import { version } from '../../base/version.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
 import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
-import { writeRun } from '../../explore/evaluate/write-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
 import type { Watch } from '../common/cluster-steps.ts';
-import { reporters } from '../../stock/registry.ts';
-import type { ExploreOptions, PreparedExploration } from './plan.ts';
-import { commandOf } from './report.ts';
+import { runAndStore } from '../common/runs.ts';
+import { type PreparedExploration, seedDestination } from './plan.ts';
 
 export class RealRuns implements Evaluator {
   /** Clusters side by side would disturb each other's timing, and a running cluster exists only once. */
   readonly width = 1;
-  readonly runtime: Runtime;
   /** The directory of each run, by its seed. */
   readonly directories = new Map<string, string>();
   readonly #prepared: PreparedExploration;
-  readonly #options: ExploreOptions;
   readonly #watch: Watch;
   /** The families of which a valid run had a confirmed fault. */
   readonly #confirmed = new Set<string>();
 
-  constructor(runtime: Runtime, prepared: PreparedExploration, options: ExploreOptions, watch: Watch) {
-    this.runtime = runtime;
+  constructor(prepared: PreparedExploration, watch: Watch) {
     this.#prepared = prepared;
-    this.#options = options;
     this.#watch = watch;
   }
 
   async evaluate(scenario: Scenario): Promise<Outcome> {
-    const { testbed } = this.#prepared;
+    const { testbed, runtime, flags } = this.#prepared;
     const { observer, signal } = this.#watch;
     const { seed, workload, faults } = scenario;
-    const run = createRun(this.#options.out, testbed.target.name, seed);
+    const run = createRun(flags.out, testbed.target.name, seed);
     this.directories.set(seed, run.directory);
     const families = [...new Set(faults.map(({ plan }) => plan.family))].join(',') || 'none';
     observer.phase(`run ${this.directories.size}, seed ${seed}: workload ${workload}, faults ${families}`);
-    const { record } = await writeRun(scenario, testbed, {
-      run,
-      runtime: this.runtime,
-      store: this.#options.out,
-      command: commandOf(scenario.target, this.#options, { seeds: `${seed}..${seed}` }),
-      version: version(),
-      reporters,
-      observer,
-      signal,
-    });
+    const options = { ...seedDestination(this.#prepared, seed), run, runtime };
+    const { record } = await runAndStore(scenario, testbed, options, this.#watch);
     const outcome = outcomeOfRun(record);
     if (outcome.valid !== false) signal.throwIfAborted();
     if (outcome.valid === true) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
-    const word = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' }[`${outcome.valid}`];
-    observer.phase(`${word} ${fromHere(run.directory)}`);
+    observer.phase(`${verdictWords(outcome.valid).word} ${fromHere(run.directory)}`);
     return outcome;
   }
 
@@ -69,7 +53,7 @@ export class RealRuns implements Evaluator {
     const { parts, rareParts = [] } = this.#prepared.space;
     const families = [...parts, ...rareParts].map(({ family }) => family.name);
     return {
-      runtime: this.runtime.name,
+      runtime: this.#prepared.runtime.name,
       confirmed: families.filter((name) => this.#confirmed.has(name)),
       unconfirmed: families.filter((name) => !this.#confirmed.has(name)),
     };

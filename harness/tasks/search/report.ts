@@ -1,51 +1,22 @@
 /** Turns the result of a search into the data that reports show. */
 import type { Exploration } from '../../explore/explore.ts';
 import type { Validity } from '../../history/checker.ts';
-import { targetInCommand } from '../../run/checkout.ts';
-import { quoted } from '../../base/shell.ts';
+import { defined } from '../../base/json.ts';
 import type { ExplorationReport, ExplorationState } from '../../../reports/index.ts';
-import { BUDGET, type ExploreOptions, type PreparedExploration } from './plan.ts';
-
-/** The command for a search with the same scenarios: all options that scenarios depend on, and then `rest`. */
-export function commandOf(
-  target: string,
-  options: ExploreOptions,
-  rest: { readonly seeds?: string | undefined; readonly budget?: string | undefined },
-): string {
-  const { variant, workload, nemesis, claims, nodes, concurrency, rate, timeLimit, operationTimeout, sim } =
-    options;
-  const given = Object.entries({
-    runtime: options.runtime,
-    variant,
-    workload,
-    nemesis,
-    claims,
-    nodes,
-    concurrency,
-    rate,
-    'time-limit': timeLimit,
-    'operation-timeout': operationTimeout,
-    sim,
-    ...rest,
-  }).flatMap(([name, value]) => (value === undefined ? [] : [`--${name} ${quoted(value)}`]));
-  return ['npx splitbrain explore', quoted(targetInCommand(target)), ...given].join(' ');
-}
+import { BUDGET, type PreparedExploration } from './plan.ts';
 
 /** Commands for the next step, if there is one: repeat a run without a verdict, or continue the search. */
 function commandsAfter(
   { runs, next, interrupted, unjudged }: Exploration,
-  { space, firstSeed, runs: planned }: PreparedExploration,
-  options: ExploreOptions,
+  { command, flags, firstSeed, runs: planned }: PreparedExploration,
 ): Pick<ExplorationReport, 'repeat' | 'goOn'> {
   // Prefer a seed of a workload or fault family that was never tested. Otherwise take the most frequent reason.
   const seed = (unjudged.untested.at(0) ?? unjudged.reasons.at(0))?.seeds.at(0);
-  const repeat =
-    seed === undefined ? {} : { repeat: commandOf(space.target, options, { seeds: `${seed}..${seed}` }) };
+  const repeat = seed === undefined ? {} : { repeat: command({ seeds: `${seed}..${seed}` }) };
   if (!interrupted && runs > 0) return repeat;
   const seeds = planned === undefined ? undefined : `${next}..${firstSeed + planned - 1}`;
-  const budget = interrupted ? options.budget : BUDGET;
-  const flags = options.keepGoing === true ? ' --keep-going' : '';
-  return { ...repeat, goOn: `${commandOf(space.target, options, { seeds, budget })}${flags}` };
+  const budget = interrupted ? flags.budget : BUDGET;
+  return { ...repeat, goOn: command({ seeds, budget, keepGoing: flags.keepGoing }) };
 }
 
 export function stateOf(exploration: Exploration): ExplorationState {
@@ -64,18 +35,16 @@ export function reportOf(
   exploration: Exploration,
   valid: Validity,
   prepared: PreparedExploration,
-  options: ExploreOptions,
 ): Omit<ExplorationReport, 'found'> {
-  const { testbed, space, jobs, firstSeed, runs: planned } = prepared;
+  const { testbed, values, jobs, firstSeed, runs: planned } = prepared;
   const { runs, operations, interrupted } = exploration;
   const { thin, harnessFailures, reasons, untested } = exploration.unjudged;
   return {
     valid,
     targetName: testbed.target.name,
-    ...(space.variant === undefined ? {} : { variant: space.variant }),
+    ...defined({ variant: values.variant, planned }),
     jobs,
     seeds: { first: firstSeed, last: firstSeed + Math.max(0, runs - 1) },
-    ...(planned === undefined ? {} : { planned }),
     ...stateOf(exploration),
     operations,
     claims: testbed.target.claims.map(({ property }) => ({
@@ -89,6 +58,6 @@ export function reportOf(
     notJudged: reasons,
     untested: untested.map(({ part }) => part),
     neverJudged: untested,
-    ...commandsAfter(exploration, prepared, options),
+    ...commandsAfter(exploration, prepared),
   };
 }

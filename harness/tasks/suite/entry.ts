@@ -1,34 +1,25 @@
 /**
- * Turns an entry into runs. An entry is checked by the code that checks `splitbrain test`, and its runs
- * are those that `test` or `explore` would make with the same options and seed.
+ * Turns an entry into runs. It goes through the same planner as `test` and `explore`, so its runs are those that these
+ * commands would make with the same options and seed.
  */
 import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import { programOf, requiredOf, scanProgram, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
-import { type Scenario, scenarioOf } from '../../run/repro/scenario.ts';
-import { drawScenario } from '../../explore/swarm.ts';
-import { findTestbed } from '../../stock/testbed.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { isPath } from '../../run/load-target.ts';
-import { ANY_FAULT, type Requirement, metByPlan, runRequirements } from '../../run/checks/requirements.ts';
-import { scheduleFor } from '../../run/faults/schedule.ts';
+import { ANY_FAULT, type Requirement, metByPlan } from '../../run/checks/requirements.ts';
 import type { Entry } from '../../suite/entries.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
-import { searchRequirements, spaceOf } from '../search/plan.ts';
-import { commandOf as searchCommandOf } from '../search/report.ts';
+import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../../plan/options.ts';
+import { type Runs, type Subject, loadSubject, requireSimulator } from '../../plan/plan.ts';
+import { planSearch } from '../../plan/search.ts';
+import { planTest } from '../../plan/test.ts';
 import { duration, seedAfter } from '../../plan/values.ts';
-import {
-  type Prepared,
-  type TestOptions,
-  USUAL_SEARCH,
-  commandOf,
-  prepare,
-  requireSimulator,
-} from '../../plan/test.ts';
-import { testCommand } from '../../cli/test.ts';
 
 export interface PlannedEntry {
   readonly about: JournalEntry;
@@ -39,7 +30,7 @@ export interface PlannedEntry {
   /** Estimated real time of one run. */
   readonly runMs: number;
   /** Present for simulated runs and for regressions. Other runs start the command in `words`. */
-  readonly scenarioOf?: (seed: string) => Scenario;
+  readonly scenarioOf?: ((seed: string) => Scenario) | undefined;
   readonly extras?: Extras;
   readonly words: (seed: string) => string[];
   /** As in the plan of a test. */
@@ -49,10 +40,6 @@ export interface PlannedEntry {
   readonly shrinkMs?: number | undefined;
 }
 
-/** Options that fix the faults. A search draws its own faults, so an entry with one of these runs like `test`. */
-const FIXING = ['schedule', 'interval', 'spares'] as const;
-/** Options that a suite's search supports, but that `splitbrain explore` has no flags for. */
-const BEYOND_EXPLORE = ['progressLimit', 'recoveryLimit', 'finalTimeout', 'checkLimit', 'failFast'] as const;
 const SHRINK = '20s';
 /** Rough estimates: simulated milliseconds per real one, and the time to start and check a real cluster. */
 const SIM_SPEED = 40;
@@ -69,44 +56,38 @@ export function targetHere(home: string, target: string): string {
 /** Throws a UsageError that names the option by its command line flag. */
 export async function planEntry(entry: Entry, home: string, suiteSeed: string): Promise<PlannedEntry> {
   const target = targetHere(home, entry.target);
-  const given = optionsOf(entry, home);
-  const options = { ...testCommand().opts<TestOptions>(), ...given };
-  const prepared = await prepare(target, options);
-  const testbed = await findTestbed(target);
-  requireFitting(entry, prepared);
-  const { plan } = prepared;
-  const isSimulated = plan.runtime === 'sim';
-  const isSearched = isSimulated && (entry.search ?? FIXING.every((field) => entry[field] === undefined));
-  const { command, timeLimitMs, requirements, ...runs } = isSearched
-    ? await searched(prepared, testbed, given)
-    : tested(prepared, options);
-  const { shrink = true } = entry;
+  const { seed, shrink = true, ...rest } = entry;
+  const fields: RunOptions = {
+    ...rest,
+    schedule: entry.schedule && relative('', resolve(home, entry.schedule)),
+  };
+  const options = Object.fromEntries(listGiven(fields).map(([name]) => [name, fields[name]]));
+  const subject = await loadSubject(target, options);
+  const { testbed, runtime } = subject;
+  refuseConflicts(entry, subject);
+  const isSearched =
+    runtime.simulates === true && (entry.search ?? !listGiven(entry).some(([, row]) => row.fixesFaults));
+  const { command, requirements, values, createScenario } = planRuns(subject, options, isSearched);
+  const scenarioOf = runtime.simulates ? createScenario : undefined;
   const { counted, ...reach } = await reachOf(entry, testbed);
-  const first =
-    entry.seed === undefined
-      ? firstSeed(suiteSeed, entry, requirements, runs.scenarioOf)
-      : String(entry.seed);
+  const first = String(seed ?? firstSeed(suiteSeed, entry, requirements, scenarioOf));
   return {
     about: {
       ...aboutOf(target, testbed, entry.variant),
       name: entry.name,
       kind: entry.expect === 'caught' ? 'caught' : 'test',
-      runtime: plan.runtime,
+      runtime: runtime.name,
       ...requiring(requirements),
       command,
       ...reach,
     },
     testbed,
-    ...runs,
+    scenarioOf,
     runs: entry.runs,
     seedOf: (run) => seedAfter(first, run),
-    runMs: estimateRunMs(plan.runtime, timeLimitMs),
-    extras: {
-      verifyDeterminism: entry.verifyDeterminism === true,
-      ...(counted && { counted }),
-      ...(plan.checkLimitMs === undefined ? {} : { checkMs: plan.checkLimitMs }),
-    },
-    words: (seed) => ['test', target, ...flagsOf({ ...given, seed })],
+    runMs: estimateRunMs(runtime.name, values.timeLimit),
+    extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
+    words: (runSeed) => ['test', target, ...toArguments({ ...options, seed: runSeed })],
     isSearched,
     failFast: entry.failFast === true,
     shrinkMs: shrink === false ? undefined : duration('--shrink', shrink === true ? SHRINK : shrink),
@@ -140,89 +121,38 @@ async function reachOf(
   };
 }
 
-/** The options that the entry gives to a run, as if they were typed. */
-function optionsOf(entry: Entry, home: string): Partial<TestOptions> {
-  const own = [
-    'target',
-    'name',
-    'runs',
-    'testCount',
-    'expect',
-    'search',
-    'seed',
-    'shrink',
-    'coverage',
-    'requireSometimes',
-  ];
-  const schedule =
-    entry.schedule === undefined ? {} : { schedule: relative('', resolve(home, entry.schedule)) };
-  const fields = Object.entries({ ...entry, ...schedule }).filter(([field]) => !own.includes(field));
-  return Object.fromEntries(
-    fields.map(([field, value]) => [field, typeof value === 'number' ? String(value) : value]),
-  );
+function listGiven(options: RunOptions): typeof OPTION_ROWS {
+  return OPTION_ROWS.filter(([name]) => options[name] !== undefined);
 }
 
-function flagsOf(options: Partial<TestOptions>): string[] {
-  return Object.entries(options).flatMap(([field, value]) => {
-    const flag = `--${field.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-    return typeof value === 'string' ? `${flag}=${value}` : value ? flag : [];
-  });
-}
-
-function requireFitting(entry: Entry, prepared: Prepared): void {
+function refuseConflicts(entry: Entry, subject: Subject): void {
   for (const field of ['search', 'verifyDeterminism', 'shrink', 'coverage'] as const)
-    if (entry[field] !== undefined && entry[field] !== false) requireSimulator(`--${field}:`, prepared);
+    if (entry[field] !== undefined && entry[field] !== false) requireSimulator(`--${field}:`, subject);
   if (entry.expect === 'caught' && (entry.requireSometimes ?? false) !== false)
     throw new UsageError(
       '--require-sometimes: an entry that must be caught stops early; leave one of them out',
     );
-  const fixing = FIXING.find((field) => entry[field] !== undefined);
-  if (entry.search === true && fixing !== undefined)
-    throw new UsageError(`--${fixing}: a search draws this itself; leave it out, or search`);
-  if (entry.schedule !== undefined && (entry.nemesis ?? entry.interval) !== undefined)
-    throw new UsageError('--schedule: has all faults; leave out nemesis and interval');
+  for (const [name, { fixesFaults, conflicts = [] }] of listGiven(entry)) {
+    if (entry.search === true && fixesFaults)
+      throw new UsageError(`--${name}: a search draws this itself; leave it out, or search`);
+    if (conflicts.some((other) => other in entry))
+      throw new UsageError(`--${name}: replaces ${conflicts.join(' and ')}; leave them out`);
+  }
 }
 
-type Runs = Pick<PlannedEntry, 'scenarioOf'> &
-  Pick<JournalEntry, 'command'> &
-  Pick<Scenario, 'timeLimitMs'> & { readonly requirements: readonly Requirement[] };
-
-function tested(prepared: Prepared, options: TestOptions): Runs {
-  const { plan } = prepared;
-  const runs = {
-    command: commandOf(plan, options, '0').replace(/ 0$/, ''),
-    timeLimitMs: plan.timeLimitMs,
-    requirements: runRequirements(plan),
-  };
-  if (plan.runtime !== 'sim') return runs;
-  const scenarioWith = (seed: string): Scenario =>
-    scenarioOf(
-      { ...plan, seed, schedule: scheduleFor({ ...prepared, plan: { ...plan, seed } }) },
-      'the plan',
-    );
-  return { ...runs, scenarioOf: scenarioWith };
-}
-
-async function searched({ plan }: Prepared, testbed: Testbed, given: Partial<TestOptions>): Promise<Runs> {
-  const options = { ...USUAL_SEARCH, ...given, shrink: false, out: '' };
-  const { recoveryLimitMs: usual, progressLimitMs, ...rest } = await spaceOf(plan.target, testbed, options);
-  const recoveryLimitMs = (given.recoveryLimit === undefined ? usual : plan.recoveryLimitMs) ?? 0;
-  const space = {
-    ...rest,
-    progressLimitMs: given.progressLimit === undefined ? progressLimitMs : (plan.progressLimitMs ?? 0),
-    ...(recoveryLimitMs === 0 ? {} : { recoveryLimitMs }),
-  };
-  const isPlain = BEYOND_EXPLORE.every((field) => given[field] === undefined);
-  return {
-    scenarioOf: (seed) => ({
-      ...drawScenario(space, seed),
-      ...(plan.finalTimeoutMs === undefined ? {} : { finalTimeoutMs: plan.finalTimeoutMs }),
-      ...(plan.failFast === true ? { failFast: true } : {}),
-    }),
-    command: isPlain ? `${searchCommandOf(space.target, options, {})} --seeds` : undefined,
-    timeLimitMs: space.timeLimitMs,
-    requirements: searchRequirements(space, given.nemesis),
-  };
+/** The journal's command lacks only the seed. A search has none if `explore` lacks a flag for one of its options. */
+function planRuns(
+  subject: Subject,
+  options: RunOptions,
+  isSearched: boolean,
+): Runs & Pick<JournalEntry, 'command'> {
+  if (!isSearched) {
+    const test = planTest(subject, options);
+    return { ...test, command: `${test.command()} --seed` };
+  }
+  const search = planSearch(subject, options);
+  const hasFlags = listGiven(options).every(([, row]) => row.isPassive ?? hasFlag(row, 'explore'));
+  return { ...search, command: hasFlags ? `${search.command()} --seeds` : undefined };
 }
 
 /**

@@ -5,11 +5,14 @@ import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
+import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
 import type { Finding } from '../../suite/gate.ts';
 import type { JournalWriter, KeptLine } from '../../suite/journal.ts';
 import type { Watch } from '../common/cluster-steps.ts';
-import { keepFailure } from '../search/failures.ts';
+import { followUp } from '../failure/follow-up.ts';
+import { storeFailure } from '../failure/store.ts';
+import { type FailureSummary, summarizeFailure } from '../failure/summary.ts';
 import type { PlannedEntry } from './entry.ts';
 import { inStore } from './lines.ts';
 import { linkLatest } from '../../store/directory.ts';
@@ -50,27 +53,18 @@ export async function keepFirstFailures(
     if (isShrunk) shrunk.add(bug);
     // The entry's command does not know the known failures, so its run would stop at one.
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
-    const keeper = {
-      testbed,
-      evaluator: evaluatorOf(testbed),
-      store,
-      run,
-      watch,
-      ...(command && { command }),
-    };
+    const context = { testbed, runtime: simRuntime, evaluator: evaluatorOf(testbed), watch };
     watch.observer.phase(`following up the failure of ${about.name}, seed ${scenario.seed}`);
-    const kept = await keepFailure(first, isShrunk ? shrinkMs : undefined, keeper).catch((error: unknown) => {
+    const stored = await storeFailure(first, { store, run, command }, context).catch((error: unknown) => {
       watch.observer.phase(`no report: ${messageOf(error)}`);
     });
-    if (kept !== undefined) journal.add(keptLine(place, kept, store));
+    if (stored === undefined) continue;
+    const failure = await followUp(stored, { ...context, budgetMs: isShrunk ? shrinkMs : undefined });
+    journal.add(keptLine(place, summarizeFailure(failure, simRuntime), store));
   }
 }
 
-export function keptLine(
-  entry: number,
-  kept: Awaited<ReturnType<typeof keepFailure>>,
-  store: string,
-): KeptLine {
+export function keptLine(entry: number, kept: FailureSummary, store: string): KeptLine {
   const { seed, directory, report, shrunk } = kept;
   return {
     line: 'kept',

@@ -1,21 +1,23 @@
 /** `splitbrain keep`: saves a failure as a regression, which every later suite runs first. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { EXIT, UsageError } from '../../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { testbedFor } from '../../stock/testbed.ts';
 import { type Earlier, readEarlier } from '../../explore/replay.ts';
 import { type Repro, reproFor, reproText } from '../../run/repro/repro.ts';
-import { failsAlike, reproOf, shrink } from '../../explore/shrink/shrink.ts';
+import { failsAlike } from '../../explore/shrink/shrink.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
 import { findConfig, loadConfig } from '../../suite/config-shape.ts';
-import { formatDuration } from '../../base/time.ts';
-import { type Watch, interruptibly, showing } from '../common/cluster-steps.ts';
+import { simRuntime } from '../../runtimes/sim/runtime.ts';
+import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
-import { terminalObserver } from '../common/terminal.ts';
+import { withEvaluator } from '../common/runs.ts';
+import { onRuntime } from '../failure/messages.ts';
+import { shrinkFailure } from '../failure/shrink.ts';
 import { digestOf, regressionsOf } from './plan.ts';
 import { regressionRequirements } from '../../explore/regression/regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
@@ -28,7 +30,8 @@ export interface KeepOptions {
 
 type Kept = Omit<Repro, 'versions'>;
 
-export async function keepRegression(path: string, options: KeepOptions): Promise<number> {
+/** Returns the path of the regression. */
+export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
   const budgetMs = duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
@@ -36,26 +39,16 @@ export async function keepRegression(path: string, options: KeepOptions): Promis
   const directory = regressionsOf({ config: await loadConfig(config), home: dirname(resolve(config)) });
   const earlier = await readEarlier(path);
   const testbed = await testbedFor(earlier);
-  const observer = terminalObserver(false);
-  const kept = await interruptibly(
-    (line) => observer.phase(line),
-    (signal) => smallestOf(earlier, testbed, budgetMs, { observer, signal }),
-    'keeping the smallest run so far',
-  );
-  const repro = reproFor(directory, kept);
+  const repro = reproFor(directory, await smallestOf(earlier, testbed, budgetMs, watch));
   const usual = `${testbed.target.name}-${repro.failure.kind}-${digestOf(repro.scenario).slice(0, 6)}`;
   const name = `${(options.name ?? usual.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
-  const where = repro.runtime === undefined ? '' : ` --runtime ${repro.runtime}`;
-  const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${where}`);
+  const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${onRuntime(repro.runtime)}`);
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
     throw new UsageError(`${file} holds another regression; choose another --name`);
   makeDirectory(directory);
   writeRunFile(directory, name, text);
-  process.stdout.write(
-    `Kept as ${file}. Every suite now runs it first. Commit it:\n  git add ${quoted(file)}\n`,
-  );
-  return EXIT.valid;
+  return file;
 }
 
 /** Shrinks a simulated failure. A real run is kept unchanged, because the simulator may not show its failure. */
@@ -67,14 +60,13 @@ async function smallestOf(earlier: Earlier, testbed: Testbed, budgetMs: number, 
     );
   const given: Kept = repro?.shrunk
     ? repro
-    : { scenario, failure, ...(runtime === 'sim' ? {} : { runtime }) };
+    : { scenario, failure, runtime: runtime === 'sim' ? undefined : runtime };
   const symptoms = earlier.results && symptomsOf(earlier.results);
   // The stored results tell what happened only in the run as it was before shrinking.
   const shown = given.shrunk === undefined ? earlier.results?.shown : undefined;
   const asRecorded = noteEvidence(given, { symptoms, shown });
   if (given.runtime !== undefined || testbed.target.system !== undefined) return asRecorded;
-  const evaluator = poolEvaluator(testbed.modules);
-  try {
+  return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {
     const outcome = await evaluator.evaluate(given.scenario);
     // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.
     const isSame = symptoms
@@ -83,13 +75,12 @@ async function smallestOf(earlier: Earlier, testbed: Testbed, budgetMs: number, 
     if (!isSame) return asRecorded;
     // The few seconds that `test` takes for shrinking are often too few to finish.
     if (given.shrunk?.finished === true) return noteEvidence(given, outcome);
-    const phase = `shrinking it for ${formatDuration(budgetMs)} at most`;
-    const options = { testbed, budgetMs, signal: watch.signal };
-    const shrunk = await showing(phase, watch, () => shrink(given.scenario, failure, evaluator, options));
-    return noteEvidence(reproOf(shrunk, failure), shrunk.outcome);
-  } finally {
-    await evaluator.close();
-  }
+    // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
+    const isThorough = given.certain !== undefined;
+    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, isThorough };
+    const shrunk = await shrinkFailure({ scenario: given.scenario, failure }, context);
+    return noteEvidence(shrunk.repro, shrunk.outcome);
+  });
 }
 
 /** Notes which failure the regression guards against, and which of its faults and operations took effect. */

@@ -16,7 +16,7 @@ import { commitOf } from '../../suite/git.ts';
 import { type Journal, type Line, findJournals, readJournal, writeJournal } from '../../suite/journal.ts';
 import { outDirectory } from '../../plan/values.ts';
 import { slowProgress } from '../pages/suite-page.ts';
-import { clearVerdict, tellVerdict } from './verdict.ts';
+import { type WrittenVerdict, clearVerdict, writeVerdict } from './verdict.ts';
 
 export interface MergeOptions extends Pick<Expected, 'commit' | 'plan'> {
   readonly out: string;
@@ -26,8 +26,8 @@ export interface MergeOptions extends Pick<Expected, 'commit' | 'plan'> {
   readonly notes?: readonly string[];
 }
 
-/** Returns the exit code. A missing directory counts as a shard without results, not as a usage error. */
-export function mergeShards(directories: readonly string[], options: MergeOptions): Promise<number> {
+/** A missing directory counts as a shard without results, not as a usage error. */
+export function mergeShards(directories: readonly string[], options: MergeOptions): Promise<WrittenVerdict> {
   const store = realpathSync(outDirectory(options.out));
   clearVerdict(store);
   const progress = slowProgress();
@@ -44,7 +44,7 @@ export function mergeShards(directories: readonly string[], options: MergeOption
     .map((path) => `There is no directory ${path}.`);
   const problems = [...joined.problems, ...unreadable, ...(options.problems ?? [])];
   const notes = [...absent, ...joined.notes, ...(options.notes ?? [])];
-  return tellVerdict({ ...joined, problems, notes }, { store, json: options.json === true, expected });
+  return writeVerdict({ ...joined, problems, notes }, store, expected);
 }
 
 function readJournals(

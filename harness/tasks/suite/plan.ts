@@ -18,6 +18,7 @@ import type { JournalEntry, ShardPlan } from '../../suite/journal.ts';
 import type { Queued } from '../../suite/queue.ts';
 import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
+import { rewriteForFields } from '../../plan/options.ts';
 import { duration } from '../../plan/values.ts';
 import { type PlannedEntry, planEntry, plannedFaults, requiring, targetHere } from './entry.ts';
 import { findRegressions, planRegression } from './regressions.ts';
@@ -184,25 +185,13 @@ function testsIn({ config, home, place }: SuiteSource, profile: string, { scale 
         throw new UsageError(`${at(['runs'])}: scaled, they exceed ${LIMITS.runs.most}; lower the scale`);
       places.set(name, index);
       const files = [targetHere(home, target), schedule && resolve(home, schedule)].map(contentOf);
-      return { name, content: [entry, files], plan: (seed: string) => planAt(at, entry, home, seed) };
+      const plan = (seed: string): Promise<PlannedEntry> =>
+        planEntry(entry, home, seed).catch((error: unknown) => {
+          throw rewriteForFields(error, (field) => at([field]));
+        });
+      return { name, content: [entry, files], plan };
     });
   });
-}
-
-/** Rewrites errors, which name flags, to name the fields that the user has written. */
-async function planAt(at: Place, entry: Entry, home: string, seed: string): Promise<PlannedEntry> {
-  try {
-    return await planEntry(entry, home, seed);
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-    const fieldOf = (flag: string): string =>
-      flag.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
-    const [, flag = 'target', rest = error.message] = /^--([\w-]+): (.*)$/s.exec(error.message) ?? [];
-    const words = rest
-      .replaceAll(/--runtime (\w+)/g, "runtime: '$1'")
-      .replaceAll(/(?<= )--([a-z][a-z-]+)/g, (_, other: string) => fieldOf(other));
-    throw new UsageError(`${at([fieldOf(flag)])}: ${words}`, { cause: error });
-  }
 }
 
 async function choose(

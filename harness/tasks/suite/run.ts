@@ -15,7 +15,7 @@ import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.t
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Watch } from '../common/cluster-steps.ts';
-import { keepRepro } from '../failure/follow-up.ts';
+import { keepRepro } from '../failure/store.ts';
 import type { BaseSettings } from './base-checkout.ts';
 import { tryOnBase } from './base.ts';
 import { type FirstFailure, keepFirstFailures } from './failures.ts';

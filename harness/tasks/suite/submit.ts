@@ -11,13 +11,13 @@ import { Kubectl, NAMESPACE } from '../../engine/kubectl.ts';
 import { commitWords } from '../../suite/attempts.ts';
 import type { Header } from '../../suite/journal.ts';
 import { readDurations } from '../../suite/shards.ts';
-import { interruptibly } from '../common/cluster-steps.ts';
+import { withWatch } from '../common/cluster-steps.ts';
 import { duration, outDirectory, wholeNumber } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
 import { mergeShards } from './merge.ts';
 import { type SuitePlan, planSuite } from './plan.ts';
 import { type SuiteOptions, selectionOf, sourceOf } from './suite.ts';
-import { clearVerdict } from './verdict.ts';
+import { type WrittenVerdict, clearVerdict } from './verdict.ts';
 import { runJob } from './kubernetes/job.ts';
 import { readPodTemplate } from './kubernetes/manifest.ts';
 
@@ -47,8 +47,10 @@ const START_TIMEOUT = '5m';
 /** The job's deadline is several budgets, because pods are replaced or wait for each other, plus time for reports. */
 const DEADLINE = { budgets: 3, extraMs: 10 * 60_000, withoutBudgetMs: 6 * 3_600_000 };
 
-/** Returns the exit code. */
-export async function submitSuite(given: string | undefined, options: SubmitOptions): Promise<number> {
+export async function submitSuite(
+  given: string | undefined,
+  options: SubmitOptions,
+): Promise<WrittenVerdict> {
   const { kubectl, deadlineMs, ...settings } = settingsOf(options);
   const observer = terminalObserver(options.json === true);
   const source = await sourceOf(given);
@@ -78,16 +80,15 @@ export async function submitSuite(given: string | undefined, options: SubmitOpti
     directory: join(store, `.${name}`),
     whyForeign: (theirs: Origin) => whyForeign(header, theirs, settings.image),
   };
-  const merge = async (signal: AbortSignal): Promise<number> => {
-    const { problems, notes } = await runJob(job, observer, signal);
+  const interruption = 'deleting the job; finished runs are merged';
+  return withWatch({ json: options.json, interruption }, async (watch) => {
+    const { problems, notes } = await runJob(job, watch.observer, watch.signal);
     const expected = { plan: header.plan, ...(header.checkout && { commit: header.checkout.commit }) };
     const all = { problems, notes: [...notes, ...doubtsAbout(header)] };
-    const code = await mergeShards([job.directory], { out: store, json: options.json, ...expected, ...all });
+    const verdict = await mergeShards([job.directory], { out: store, ...expected, ...all });
     rmSync(job.directory, { recursive: true, force: true });
-    return code;
-  };
-  const consequence = 'deleting the job; finished runs are merged (once more to stop at once)';
-  return interruptibly((line) => observer.phase(line), merge, consequence);
+    return verdict;
+  });
 }
 
 /** Validates the options that need neither the configuration nor the cluster. */

@@ -1,19 +1,16 @@
 /** `splitbrain suite`, step by step: plan.ts checks and plans, run.ts runs, and verdict.ts judges and reports. */
-import { availableParallelism } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { EXIT, UsageError, messageOf } from '../../base/errors.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
 import { joinAttempts } from '../../suite/attempts.ts';
 import { findConfig, loadConfig, placeIn } from '../../suite/config-shape.ts';
 import { findBase } from '../../suite/git.ts';
 import { parseShard } from '../../suite/shards.ts';
-import { interruptibly } from '../common/cluster-steps.ts';
-import { outDirectory, wholeNumber } from '../../plan/values.ts';
+import { withWatch } from '../common/cluster-steps.ts';
+import { outDirectory, parseJobs } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
-import { planText } from '../../cli/suite/list.ts';
-import { type Selection, type SuiteSource, planSuite } from './plan.ts';
-import { Simulators, runShard } from './run.ts';
-import { clearVerdict, lastFailed, tellVerdict } from './verdict.ts';
-import { printable } from '../../base/words.ts';
+import { type Selection, type SuitePlan, type SuiteSource, planSuite } from './plan.ts';
+import { type Running, Simulators, runShard } from './run.ts';
+import { type WrittenVerdict, clearVerdict, lastFailed, writeVerdict } from './verdict.ts';
 
 export interface SuiteOptions {
   readonly profile?: string;
@@ -60,35 +57,34 @@ function patternOf(text: string | undefined): RegExp | undefined {
   }
 }
 
-/** Returns the exit code. */
-export async function runSuite(given: string | undefined, options: SuiteOptions): Promise<number> {
-  const jobs = options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1);
-  const json = options.json === true;
+type PreparedSuite = SuitePlan & Pick<Running, 'base'> & { readonly jobs: number };
+
+export async function prepareSuite(given: string | undefined, options: SuiteOptions): Promise<PreparedSuite> {
+  const jobs = parseJobs(options.jobs);
   const selection = selectionOf(options);
   const source = await sourceOf(given);
   const { config, home } = source;
   // A pipeline passes an empty `--base` if the event that started it has no base commit.
   const base = options.base ? { ...findBase(home, options.base), home, setup: config.baseSetup } : undefined;
-  const observer = terminalObserver(json);
-  if (options.list !== true) observer.phase(`checking ${source.file ?? ''}`);
-  const plan = await planSuite(source, selection);
-  if (options.list === true) {
-    for (const warning of plan.header.warnings ?? [])
-      process.stderr.write(`warning: ${printable(warning)}\n`);
-    process.stdout.write(`${planText(plan, json)}\n`);
-    return EXIT.valid;
-  }
+  terminalObserver(options.json ?? options.list ?? false).phase(`checking ${source.file ?? ''}`);
+  return { ...(await planSuite(source, selection)), base, jobs };
+}
+
+export function runSuite(
+  { base, jobs, ...plan }: PreparedSuite,
+  options: SuiteOptions,
+): Promise<WrittenVerdict> {
   const store = outDirectory(options.out);
   clearVerdict(store, options.lastFailed);
   const simulators = new Simulators(jobs);
-  return interruptibly(
-    (line) => observer.phase(line),
-    async (signal) => {
-      const running = { store, simulators, base, watch: { observer, signal } };
-      const journal = await runShard(plan, running).finally(() => simulators.close());
-      const expected = { shard: selection.shard.index };
-      return tellVerdict(joinAttempts([journal], expected), { store, json, expected });
+  return withWatch(
+    { json: options.json, interruption: 'stopping; finished runs are kept' },
+    async (watch) => {
+      const journal = await runShard(plan, { store, simulators, base, watch }).finally(() =>
+        simulators.close(),
+      );
+      const expected = { shard: plan.header.shard.index };
+      return writeVerdict(joinAttempts([journal], expected), store, expected);
     },
-    'stopping; finished runs are kept (once more to stop at once)',
   );
 }

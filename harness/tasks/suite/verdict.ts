@@ -4,8 +4,6 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { sharesWords } from '../../../reports/coverage.ts';
 import { gateJunit } from '../../../reports/suite/gate-junit.ts';
-import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
-import { findingTitle } from '../../../reports/suite/gate-words.ts';
 import { SIGNATURE } from '../../../reports/suite/view.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/json-file.ts';
@@ -19,8 +17,6 @@ import { placedGate } from '../../suite/places.ts';
 import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
-import { annotate } from '../common/annotations.ts';
-import { terminalWidth, useColour } from '../common/terminal.ts';
 import { PAGE_FILES, requireSigned, slowProgress, writePage } from '../pages/suite-page.ts';
 import { LCOV, writeCoverage } from '../common/coverage-files.ts';
 import type { Selection } from './plan.ts';
@@ -40,26 +36,22 @@ export function clearVerdict(store: string, isRepeat = false): void {
   for (const name of names) if (!isRepeat || name !== FILES.gate) rmSync(join(store, name), { force: true });
 }
 
-export interface VerdictOptions {
-  readonly store: string;
-  readonly json: boolean;
-  readonly expected: Expected;
+export interface WrittenVerdict {
+  /** The content of `gate.json`. */
+  readonly gate: Gate;
+  readonly page: string | undefined;
 }
 
-/** Returns the exit code. The verdict stands even if a file cannot be written. */
-export async function tellVerdict(
+/** The verdict stands even if a file cannot be written. */
+export async function writeVerdict(
   joined: Joined,
-  { store, json, expected }: VerdictOptions,
-): Promise<number> {
+  store: string,
+  expected: Expected,
+): Promise<WrittenVerdict> {
   const judged = placedGate(judgeSuite(joined, store, expected), store);
   const header = joined.own.at(-1)?.header;
-  const files =
-    header === undefined
-      ? []
-      : coverageOf(
-          header,
-          joined.runs.map(({ run }) => run),
-        );
+  const runs = joined.runs.map(({ run }) => run);
+  const files = header === undefined ? [] : coverageOf(header, runs);
   const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
   const where =
     coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
@@ -72,16 +64,7 @@ export async function tellVerdict(
     writeRunJson(store, FILES.durations, durationsOf(gate, joined));
     return fromHere(writePage(store, await new Catalogue(store).ofGate(gate, joined, slowProgress())).page);
   })().catch((error: unknown) => void process.stderr.write(`note: ${messageOf(error)}\n`));
-  const text = json
-    ? JSON.stringify(data)
-    : gateSummary(gate, { colour: useColour(), width: terminalWidth(), page });
-  process.stdout.write(`${text}\n`);
-  // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
-  if (expected.shard === undefined || header?.shard.count === 1)
-    annotate(
-      gate.findings.filter(({ blocks }) => blocks).map((one) => ({ ...one, title: findingTitle(one) })),
-    );
-  return gate.exitCode;
+  return { gate: data, page };
 }
 
 /** The mean time of a run; for a variant, the time until it was caught. */

@@ -3,7 +3,7 @@
  * cluster. Each is loaded only when it is called, because it brings the engines with it.
  */
 import { Command, Option } from 'commander';
-import { clusterOptions } from '../../../harness/plan/values.ts';
+import { clusterOptions } from '../../../harness/cli/common/options.ts';
 import type { JobOptions } from './plan.ts';
 
 const RUN_EXAMPLES = `

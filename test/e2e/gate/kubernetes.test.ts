@@ -83,15 +83,12 @@ describe('splitbrain suite --kubernetes', () => {
 
   /** Submits from this process, which saves the start of a command. */
   async function submit(commit: string): Promise<Gate> {
-    const { write } = process.stdout;
     process.env.SPLITBRAIN_COMMIT = commit;
-    process.stdout.write = () => true;
     try {
       const flags = { profile: 'night', durations: 'times.json', base: '', startTimeout: '100s' };
-      const exitCode = await submitSuite('splitbrain.config.mjs', { ...usual, ...flags });
-      return { ...JSON.parse(readFileSync('store/gate.json', 'utf8')), exitCode };
+      const { gate } = await submitSuite('splitbrain.config.mjs', { ...usual, ...flags });
+      return { ...JSON.parse(readFileSync('store/gate.json', 'utf8')), exitCode: gate.exitCode };
     } finally {
-      process.stdout.write = write;
       delete process.env.SPLITBRAIN_COMMIT;
     }
   }

@@ -1,14 +1,15 @@
 /** A system that gives no wrong answer passes only if it has given enough answers. */
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { type TestOptions, prepare } from '../../../harness/plan/test.ts';
-import { type Scenario, asRecorded, scenarioOf } from '../../../harness/run/repro/scenario.ts';
+import type { RunOptions } from '../../../harness/plan/options.ts';
+import { loadSubject } from '../../../harness/plan/plan.ts';
+import { planTest } from '../../../harness/plan/test.ts';
+import { type Scenario, asRecorded } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
 import { faultSpans, waitsIn } from '../../../harness/history/recovery.ts';
 import { decisive } from '../../../harness/store/results.ts';
-import { scheduleFor } from '../../../harness/run/faults/schedule.ts';
 import type { Target } from '../../../harness/run/target.ts';
 import type { Ailment } from '../../fixtures/targets/ailing-target.ts';
 
@@ -19,8 +20,6 @@ const DEFAULTS = {
   concurrency: '4',
   timeLimit: '30s',
   operationTimeout: '3s',
-  testCount: '1',
-  out: '',
 };
 const NO_FAULTS = { nemesis: 'none', timeLimit: '5s' };
 const NEVER = 1e9;
@@ -30,13 +29,13 @@ const READ = { f: 'read', value: null };
 /** What `splitbrain test` does, in memory. */
 async function tested(
   ailment: Ailment,
-  options: Partial<TestOptions> = {},
+  options: RunOptions = {},
   change = (target: Target): Partial<Target> => target,
   more: Partial<Scenario> = {},
 ) {
-  const prepared = await prepare(TARGET, { ...DEFAULTS, ...options });
-  const plan = { ...prepared.plan, seed: '1' };
-  const scenario = scenarioOf({ ...plan, schedule: scheduleFor({ ...prepared, plan }) }, 'the plan');
+  const scenario = planTest(await loadSubject(TARGET, DEFAULTS), { ...DEFAULTS, ...options }).createScenario(
+    '1',
+  );
   const found = await findTestbed(TARGET);
   const testbed = { ...found, target: { ...found.target, ...change(found.target), options: ailment } };
   const run = await simulate({ ...scenario, ...more }, testbed);

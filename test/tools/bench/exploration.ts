@@ -17,15 +17,12 @@ const BYTES_A_MIB = 2 ** 20;
 function spaceOf({ families }: Testbed): SearchSpace {
   const parts = families.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
   return {
-    target: 'raft',
     workloads: ['kv'],
     nodeCounts: [3],
     parts: parts.filter(({ family }) => ['partition', 'kill', 'pause'].includes(family.name)),
-    concurrency: 3,
+    concurrency: () => 3,
     rate: 20,
-    timeLimitMs: 500,
-    operationTimeoutMs: 500,
-    progressLimitMs: 0,
+    fixed: { target: 'raft', timeLimitMs: 500, operationTimeoutMs: 500, progressLimitMs: 0, final: true },
   };
 }
 

@@ -7,8 +7,8 @@
  * Each result also runs on the correct target, where it must pass as a regression.
  */
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
-import { USUAL_SEARCH } from '../../../../harness/plan/test.ts';
-import { spaceOf } from '../../../../harness/tasks/search/plan.ts';
+import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planSearch } from '../../../../harness/plan/search.ts';
 import type { Evaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { Explorer } from '../../../../harness/explore/explore.ts';
@@ -52,12 +52,7 @@ async function measure(
   evaluator: Evaluator,
 ): Promise<Measurement> {
   const name = `${testbed.target.name} ${variant}`;
-  const space = await spaceOf(testbed.target.name, testbed, {
-    ...USUAL_SEARCH,
-    variant,
-    shrink: true,
-    out: '',
-  });
+  const { space } = planSearch(await loadSubject(testbed.target.name, {}, 'sim'), { variant });
   const search = await new Explorer({
     draw: (seed) => drawScenario(space, seed),
     evaluator,

@@ -6,10 +6,9 @@
  * A failed run is never a parent, because a real search would have ended with it. SPLITBRAIN_SEEDS sets the runs of
  * each way.
  */
-import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import { createRandom, type Random } from '../../../../harness/base/random.ts';
-import { USUAL_SEARCH } from '../../../../harness/plan/test.ts';
-import { spaceOf } from '../../../../harness/tasks/search/plan.ts';
+import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planSearch } from '../../../../harness/plan/search.ts';
 import { programOf, scanProgram } from '../../../../harness/explore/coverage/program.ts';
 import type { Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
@@ -69,8 +68,7 @@ function near(parent: Scenario, fresh: Scenario, random: Random): Scenario {
 }
 
 async function failuresOf({ target, patch }: Mistake, runsEach: number): Promise<Record<Way, number>> {
-  const testbed = await findTestbed(target);
-  const space = await spaceOf(target, testbed, { ...USUAL_SEARCH, shrink: false, out: '' });
+  const { space, testbed } = planSearch(await loadSubject(target, {}, 'sim'), {});
   const parents = { assertions: new Parents(), coverage: new Parents() };
   const failures = { fresh: 0, assertions: 0, coverage: 0 };
   const wayOf = (seed: string): Way => WAYS[Number(seed) % WAYS.length];

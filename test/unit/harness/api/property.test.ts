@@ -6,6 +6,7 @@ import type { Checker } from '../../../../harness/history/checker.ts';
 import { defineTarget } from '../../../../harness/run/target.ts';
 import { kill } from '../../../../nemesis/index.ts';
 import { register } from '../../../../targets/workloads/index.ts';
+import threePhaseCommit from '../../../../targets/three-phase-commit/target.ts';
 
 const earthquake = { ...kill, name: 'earthquake' };
 
@@ -61,5 +62,39 @@ describe('clusterProperty and the kind of problem', () => {
     assert.match(await failureOf(property, 1, true), /first/);
     kind = 'second';
     assert.match(await failureOf(property, 2, true), /second/);
+  });
+});
+
+describe('clusterProperty and the search space of a target', () => {
+  const sample = (changes) =>
+    fc
+      .sample(clusterProperty({ ...target(['kill']), ...changes }, { timeLimit: '100ms' }), {
+        seed: 1,
+        numRuns: 20,
+      })
+      .flat();
+
+  it('should pass a correct target that needs timely messages', async () => {
+    await fc.assert(clusterProperty(threePhaseCommit), { seed: 1, numRuns: 10, endOnFailure: true });
+  });
+
+  it('should lose and hold back messages only if the target can bear that', () => {
+    const isLate = ({ settings }) => settings.loss > 0 || settings.late !== undefined;
+    assert.ok(sample({}).some(isLate));
+    assert.ok(!sample({ needsTimelyMessages: true }).some(isLate));
+  });
+
+  it("should vary the target's searchOptions", () => {
+    const batches = sample({ searchOptions: { batch: { oneOf: [1, 2] } } }).map(
+      ({ options }) => options?.batch,
+    );
+    assert.deepEqual(new Set(batches), new Set([undefined, 1, 2]));
+  });
+
+  it('should name a wrong option by its field, and take a fraction for the rate', () => {
+    const create = (options) => () => clusterProperty(target(['kill']), options);
+    assert.throws(create({ timeLimit: 'soon' }), /clusterProperty: timeLimit: expected a duration/);
+    assert.throws(create({ concurrency: 0 }), /clusterProperty: concurrency: expected a whole number/);
+    assert.doesNotThrow(create({ rate: 0.5 }));
   });
 });

@@ -5,7 +5,7 @@ import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/ev
 import { Explorer, type Exploration, type ExploreRequest } from '../../../../harness/explore/explore.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
-import { didHarnessFail, verdictOf } from '../../../../harness/cli/explore.ts';
+import { didHarnessFail, verdictOf } from '../../../../harness/tasks/search/search.ts';
 
 const RIGHT: Outcome = {
   valid: true,
@@ -39,13 +39,10 @@ function evaluatorOf(
 
 function scenario(workload: string, seed: string): Scenario {
   const space = {
-    target: 'none',
     workloads: [workload],
     nodeCounts: [1],
     parts: [],
-    timeLimitMs: 1000,
-    operationTimeoutMs: 100,
-    progressLimitMs: 0,
+    fixed: { target: 'none', timeLimitMs: 1000, operationTimeoutMs: 100, progressLimitMs: 0, final: true },
   };
   return drawScenario(space, seed);
 }

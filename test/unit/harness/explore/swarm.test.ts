@@ -14,13 +14,10 @@ const partsOf = (...names: readonly string[]): SearchSpace['parts'] =>
     .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 
 const SPACE: SearchSpace = {
-  target: 'raft',
   workloads: ['kv', 'register'],
   nodeCounts: [5, 3],
   parts: partsOf('partition', 'kill', 'pause'),
-  timeLimitMs: 20_000,
-  operationTimeoutMs: 3000,
-  progressLimitMs: 0,
+  fixed: { target: 'raft', timeLimitMs: 20_000, operationTimeoutMs: 3000, progressLimitMs: 0, final: true },
 };
 
 const SEEDS = Array.from({ length: 200 }, (_, index) => String(index));
@@ -72,7 +69,7 @@ describe('drawing scenarios', () => {
   });
 
   it('should keep everything that the user set', () => {
-    for (const scenario of drawn({ workloads: ['kv'], nodeCounts: [4], concurrency: 7, rate: 33 })) {
+    for (const scenario of drawn({ workloads: ['kv'], nodeCounts: [4], concurrency: () => 7, rate: 33 })) {
       assert.equal(scenario.workload, 'kv');
       assert.deepEqual(scenario.nodes, ['n1', 'n2', 'n3', 'n4']);
       assert.equal(scenario.concurrency, 7);

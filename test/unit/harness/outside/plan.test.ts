@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { prepare } from '../../../../harness/plan/test.ts';
+import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planTest } from '../../../../harness/plan/test.ts';
 import { launchOf } from '../../../../harness/outside/launch.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 
@@ -25,8 +26,11 @@ describe('plan for an outside system', () => {
     writeFileSync(file, imports + workloads + target);
     return file;
   }
-  const planOf = async (system, options = {}) =>
-    (await prepare(fileOf(system), { ...OPTIONS, ...options })).plan;
+  async function planOf(system, options = {}) {
+    const subject = await loadSubject(fileOf(system), options);
+    const { runtime, requested, nodes } = planTest(subject, { ...OPTIONS, ...options });
+    return { runtime: runtime.name, nemesis: requested.nemesis, nodes };
+  }
 
   for (const [system, runtime, nemesis, nodes] of [
     [IMAGE, 'docker', 'partition,kill,pause', ['n1', 'n2', 'n3']],

@@ -5,23 +5,30 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { concurrencyOf, duration, seedsOf, wholeNumber } from '../../../../harness/plan/values.ts';
-import { type TestOptions, commandOf, prepare } from '../../../../harness/plan/test.ts';
+import { duration, seedsOf, wholeNumber } from '../../../../harness/plan/values.ts';
+import { parseOptions } from '../../../../harness/plan/options.ts';
+import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planTest } from '../../../../harness/plan/test.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 const ROSTER = fileURLToPath(new URL('../../../fixtures/targets/roster-target.ts', import.meta.url));
 const CHECKED = fileURLToPath(new URL('../../../fixtures/targets/checked-target.ts', import.meta.url));
 
-const OPTIONS: TestOptions = {
+const OPTIONS = {
   runtime: 'process',
   nemesis: 'partition,kill',
   interval: '3s',
   concurrency: '2n',
   timeLimit: '30s',
   operationTimeout: '3s',
-  testCount: '1',
-  out: 'store',
 };
+
+async function prepare(reference, options) {
+  const test = planTest(await loadSubject(reference, options), options);
+  return { ...test, plan: { ...test.createScenario('1'), ...test.requested } };
+}
+
+const countClients = (concurrency, nodes) => parseOptions({ concurrency }, 'test').concurrency(nodes);
 
 describe('plan', () => {
   const scratch = temporaryDirectory();
@@ -33,14 +40,14 @@ describe('plan', () => {
       assert.throws(() => wholeNumber('--nodes', text, 1), /--nodes: expected a whole number of at least 1/);
     assert.equal(duration('--interval', '250ms'), 250);
     for (const text of ['0s', 'soon', '']) assert.throws(() => duration('--interval', text), /--interval/);
-    assert.deepEqual([concurrencyOf('10', 5), concurrencyOf('2n', 5)], [10, 10]);
-    for (const text of ['0n', 'n', '2x', '0']) assert.throws(() => concurrencyOf(text, 5), /--concurrency/);
+    assert.deepEqual([countClients('10', 5), countClients('2n', 5)], [10, 10]);
+    for (const text of ['0n', 'n', '2x', '0']) assert.throws(() => countClients(text, 5), /--concurrency/);
   });
 
   it('should write out in the command all that the run depends on', async () => {
-    const { plan } = await prepare('raft', { ...OPTIONS, variant: 'no-dedup' });
+    const { command } = await prepare('raft', { ...OPTIONS, variant: 'no-dedup' });
     assert.equal(
-      commandOf(plan, OPTIONS, "it's 7"),
+      command("it's 7"),
       'npx splitbrain test raft --variant no-dedup --runtime process --workload kv ' +
         '--nemesis partition,kill --interval 3s --nodes 5 --concurrency 10 --time-limit 30s ' +
         "--operation-timeout 3s --seed 'it'\\''s 7'",
@@ -60,14 +67,14 @@ describe('plan', () => {
     ];
     writeFileSync(schedule, JSON.stringify(given));
     const options = { ...OPTIONS, schedule };
-    const { plan, faults, nemesis } = await prepare('raft', options);
+    const { plan, faults, nemesis, command } = await prepare('raft', options);
     assert.deepEqual([faults, plan.scheduleFile, plan.intervalMs], [given, schedule, 0]);
     assert.equal(plan.nemesis, 'partition,kill');
     assert.deepEqual(
       nemesis.map(({ kinds }) => kinds),
       [['one'], ['leader']],
     );
-    assert.match(commandOf(plan, options, '7'), /--workload kv --schedule \S+given\.json --nodes 5/);
+    assert.match(command('7'), /--workload kv --schedule \S+given\.json --nodes 5/);
     await assert.rejects(
       prepare('raft', { ...options, timeLimit: '50ms' }),
       /\[0\]\.start: is not before the end/,
@@ -75,7 +82,7 @@ describe('plan', () => {
   });
 
   it('should have as many spares as the faults want, or as are asked for', async () => {
-    const sparesOf = async (reference: string, options: Partial<TestOptions>): Promise<unknown> => {
+    const sparesOf = async (reference: string, options: object): Promise<unknown> => {
       const all = { ...OPTIONS, runtime: 'sim', ...options };
       return (await prepare(reference, all)).plan.spares;
     };
@@ -90,12 +97,12 @@ describe('plan', () => {
   });
 
   it('should follow the run with --fail-fast, which a repetition does as well', async () => {
-    const { plan } = await prepare('raft', { ...OPTIONS, failFast: true });
+    const { plan, command } = await prepare('raft', { ...OPTIONS, failFast: true });
     assert.equal(plan.failFast, true);
-    assert.match(commandOf(plan, OPTIONS, '7'), / --fail-fast --seed 7$/);
-    const { plan: usual } = await prepare('raft', OPTIONS);
-    assert.equal(usual.failFast, undefined);
-    assert.doesNotMatch(commandOf(usual, OPTIONS, '7'), /fail-fast/);
+    assert.match(command('7'), / --fail-fast --seed 7$/);
+    const usual = await prepare('raft', OPTIONS);
+    assert.equal(usual.plan.failFast, undefined);
+    assert.doesNotMatch(usual.command('7'), /fail-fast/);
   });
 
   it('should require progress in the simulator, elsewhere on request, and name it in the command', async () => {
@@ -108,9 +115,9 @@ describe('plan', () => {
     ] as const) {
       const given = progressLimit === undefined ? {} : { progressLimit };
       const options = { ...OPTIONS, runtime, operationTimeout, ...given };
-      const { plan } = await prepare('raft', options);
+      const { plan, command } = await prepare('raft', options);
       assert.equal(plan.progressLimitMs, ms);
-      assert.equal(/ --progress-limit (\S+)/.exec(commandOf(plan, options, '1'))?.[1], words);
+      assert.equal(/ --progress-limit (\S+)/.exec(command('1'))?.[1], words);
     }
   });
 

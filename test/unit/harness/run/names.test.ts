@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { standardCheckers } from '../../../../checkers/standard/index.ts';
-import { prepare } from '../../../../harness/plan/test.ts';
+import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planTest } from '../../../../harness/plan/test.ts';
 import { FAULT_NAMES, STANDARD_CHECKER_NAMES } from '../../../../harness/run/names.ts';
 import { faults } from '../../../../nemesis/index.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 const OPTIONS = { interval: '3s', concurrency: '2', timeLimit: '1s', operationTimeout: '1s', variant: 'v' };
+const prepare = async (file, options) => planTest(await loadSubject(file, options), options);
 
 describe('names in a target', () => {
   const directory = temporaryDirectory();
@@ -41,7 +43,7 @@ describe('names in a target', () => {
   ]) {
     it(`should refuse a variant with ${wrong}`, async () => {
       await assert.rejects(prepare(fileOf(wrong), OPTIONS), { name: 'UsageError', message });
-      assert.equal((await prepare(fileOf(right), OPTIONS)).plan.variant, 'v');
+      assert.equal((await prepare(fileOf(right), OPTIONS)).fixed.variant, 'v');
     });
   }
 

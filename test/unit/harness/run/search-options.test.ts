@@ -9,7 +9,7 @@ import {
 } from '../../../../harness/run/search-options.ts';
 
 const draws = (ranges) =>
-  Array.from({ length: 400 }, (_, seed) => drawOptions(ranges, createRandom(String(seed))));
+  Array.from({ length: 400 }, (_, seed) => drawOptions(ranges, 0.5, createRandom(String(seed))));
 const valuesOf = (range) => draws({ a: range }).map(({ a }) => a);
 
 describe('search options', () => {

@@ -40,8 +40,8 @@ describe("Maelstrom's flags", () => {
     loadTarget(pathToFileURL(fileOf(parse(line, ...more).module)).href);
 
   it("should have Maelstrom's defaults", async () => {
-    const { options, rate } = parse('');
-    const { concurrency, timeLimit, nemesis, operationTimeout } = options;
+    const { options } = parse('');
+    const { concurrency, timeLimit, nemesis, operationTimeout, rate } = options;
     assert.deepEqual(
       [concurrency, timeLimit, nemesis, operationTimeout, rate],
       ['1n', '60', 'none', '1000ms', 5],
@@ -152,6 +152,6 @@ describe("Maelstrom's flags", () => {
       [`--bin ${fileOf('', 'plain')}`, /--bin: .*plain is not executable/],
     ];
     for (const [line, words] of REFUSALS) assert.throws(() => parse(line), words);
-    assert.equal(parse('--rate 0.5 --availability total --no-ssh').rate, 0.5);
+    assert.equal(parse('--rate 0.5 --availability total --no-ssh').options.rate, 0.5);
   });
 });

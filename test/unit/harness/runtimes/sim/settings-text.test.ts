@@ -1,12 +1,14 @@
 /** Settings of the simulator on the command line. */
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS } from '../../../../../harness/runtimes/sim/options.ts';
-import { settingsFromText } from '../../../../../harness/runtimes/sim/settings-text.ts';
+import { DEFAULT_SETTINGS, parseSettings } from '../../../../../harness/runtimes/sim/options.ts';
+import { changesFromText } from '../../../../../harness/runtimes/sim/settings-text.ts';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 
 describe('simulator: settings as text', () => {
   it('should read every form, and use defaults for the rest', () => {
-    const read = settingsFromText('--sim', 'latency=exp:0.2+20, sync=1..20,read=3,timers=exp:4,loss=0.01');
+    const read = parseSettings(
+      changesFromText('--sim', 'latency=exp:0.2+20, sync=1..20,read=3,timers=exp:4,loss=0.01'),
+    );
     assert.deepEqual(read, {
       ...DEFAULT_SETTINGS,
       latencyMs: { exponential: { least: 0.2, mean: 20 } },
@@ -29,12 +31,12 @@ describe('simulator: settings as text', () => {
   ])
     it(`should refuse "${text}", and name the expected form`, () => {
       assert.throws(
-        () => settingsFromText('--sim', text),
+        () => changesFromText('--sim', text),
         (error) => error instanceof UsageError && /^--sim: expected .* got "/.test(error.message),
       );
     });
 
   it('should refuse a share above one', () => {
-    assert.throws(() => settingsFromText('--sim', 'loss=2'), UsageError);
+    assert.throws(() => changesFromText('--sim', 'loss=2'), UsageError);
   });
 });

@@ -1,11 +1,8 @@
 /** What a search on real clusters draws, refuses, and needs for a pass. No cluster is started. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import {
-  prepareExploration,
-  searchRequirements,
-  withRuntime,
-} from '../../../../../harness/tasks/search/plan.ts';
+import { searchRequirements } from '../../../../../harness/plan/search.ts';
+import { prepareExploration } from '../../../../../harness/tasks/search/plan.ts';
 import { needsOf } from '../../../../../harness/cluster/fault.ts';
 import { drawScenario } from '../../../../../harness/explore/swarm.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
@@ -15,9 +12,8 @@ const TALLY = join(ROOT, 'test/fixtures/outside/tally/target.ts');
 describe('a search on real clusters', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
-  const USUAL = { timeLimit: '20s', operationTimeout: '3s', shrink: true, out: scratch.path };
-  const prepare = async (target, more = {}) =>
-    prepareExploration(target, await withRuntime(target, { ...USUAL, ...more }, 'timeLimit' in more));
+  const USUAL = { shrink: true, out: scratch.path };
+  const prepare = (target, more = {}) => prepareExploration(target, { ...USUAL, ...more });
 
   async function drawn(target, more = {}) {
     const prepared = await prepare(target, more);
@@ -27,14 +23,14 @@ describe('a search on real clusters', () => {
   }
 
   it('should be the default only for an outside system, with shorter runs and more time', async () => {
-    const about = ({ runtime, space, budgetMs }) => [runtime?.name, space.timeLimitMs, budgetMs];
+    const about = ({ runtime, space, budgetMs }) => [runtime.name, space.fixed.timeLimitMs, budgetMs];
     assert.deepEqual(about(await prepare(TALLY)), ['process', 10_000, 300_000]);
     assert.deepEqual(about(await prepare('raft', { runtime: 'process', timeLimit: '4s' })), [
       'process',
       4000,
       300_000,
     ]);
-    assert.deepEqual(about(await prepare('raft')), [undefined, 20_000, 60_000]);
+    assert.deepEqual(about(await prepare('raft')), ['sim', 20_000, 60_000]);
   });
 
   it('should give every run faults that the runtime can do, and no setting of the simulator', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import { exploreCommand } from '../../../../../harness/cli/explore.ts';
-import { spaceOf } from '../../../../../harness/tasks/search/plan.ts';
+import { loadSubject } from '../../../../../harness/plan/plan.ts';
+import { planSearch } from '../../../../../harness/plan/search.ts';
 import { targets } from '../../../../../targets/index.ts';
 import { chooseMistakes, readCatalogue, type Planted } from '../../../../tools/mutants/catalogue/halves.ts';
 import { patched } from '../../../../tools/mutants/catalogue/patch.ts';
@@ -34,7 +34,8 @@ describe('the catalogue', () => {
       if (witness === undefined) continue;
       const command = exploreCommand();
       assert.deepEqual(command.parseOptions(witness.split(' ')), { operands: [], unknown: [] }, name);
-      await assert.doesNotReject(spaceOf(target, await findTestbed(target), command.opts()), name);
+      const subject = await loadSubject(target, {}, 'sim');
+      assert.doesNotThrow(() => planSearch(subject, command.opts()), name);
     }
   });
 

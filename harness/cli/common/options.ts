@@ -1,0 +1,29 @@
+/** The flags that several commands share. */
+import { type Command, Option } from 'commander';
+import { OPTION_ROWS, type RunCommand, hasFlag, toFlag, withDefaults } from '../../plan/options.ts';
+
+/** Adds the command's flags from the table of run options. The planner applies their defaults. */
+export function addRunOptions(command: Command): Command {
+  const name = command.name() as RunCommand;
+  const defaults = withDefaults({}, name);
+  for (const [field, row] of OPTION_ROWS) {
+    if (!hasFlag(row, name)) continue;
+    const { placeholder = '', choices } = row.type;
+    const note = defaults[field] === undefined ? '' : ` (default: ${defaults[field]})`;
+    const option = new Option(
+      `${toFlag(field)} ${placeholder}`.trim(),
+      (row.helpIn?.[name] ?? row.help) + note,
+    );
+    if (choices !== undefined) option.choices(choices);
+    command.addOption(option.conflicts([...(row.conflicts ?? [])]));
+  }
+  return command;
+}
+
+/** Adds the options of every command that starts a cluster outside a test. */
+export function clusterOptions(command: Command): Command {
+  return command
+    .option('--runtime <name>', 'docker or process (default: docker)')
+    .option('--memory <size>', 'memory limit of each container, such as 256MB (default: 512MB)')
+    .option('--out <directory>', 'store for logs and pages', 'store');
+}

@@ -1,0 +1,112 @@
+/** The action of `splitbrain replay`. command.ts says why it is loaded late. */
+import { terminalSummary } from '../../../reports/index.ts';
+import { verdictWords } from '../../../reports/words.ts';
+import { EXIT, UsageError } from '../../base/errors.ts';
+import { plural } from '../../base/words.ts';
+import { readEarlier, requireAble, usualRuntime } from '../../explore/replay.ts';
+import { toFlag } from '../../plan/options.ts';
+import { wholeNumber } from '../../plan/values.ts';
+import { runtimeFor } from '../../stock/registry.ts';
+import { testbedFor } from '../../stock/testbed.ts';
+import { decisive } from '../../store/results.ts';
+import { withWatch } from '../../tasks/common/cluster-steps.ts';
+import { verifyDeterminism } from '../../tasks/common/runs.ts';
+import { summaryOptions } from '../../tasks/common/terminal.ts';
+import * as messages from '../../tasks/replay/messages.ts';
+import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/replay/runs.ts';
+import { exitCodeOf } from '../common/exit-code.ts';
+import { print, printLabelled, printNote } from '../common/print.ts';
+import { type DebugOptions, debug } from './debug.ts';
+
+export interface ReplayOptions extends DebugOptions {
+  readonly runtime?: string;
+  readonly times?: string;
+  readonly trace?: boolean;
+  readonly verifyDeterminism?: boolean;
+  readonly debug?: boolean;
+  readonly out: string;
+  readonly json?: boolean;
+}
+
+const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as const;
+
+/** Returns the exit code. `realTimes` is the default number of runs on real clusters. */
+export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
+  const given = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
+  const stored = await readEarlier(path);
+  const testbed = await testbedFor(stored);
+  const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {
+    runtime: options.runtime ?? usualRuntime(stored, testbed),
+    variant: stored.scenario.variant,
+  });
+  if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target.system !== undefined);
+  for (const note of stored.notes) printNote(note);
+  if (options.debug === true) return debug(stored, testbed, options);
+  const times = given ?? (runtime.simulates ? 1 : realTimes);
+  const run = runtime.simulates ? runSimulated : runOnClusters;
+  return withWatch({ json: options.json, runtime }, (watch) =>
+    run({ stored, testbed, runtime, times, store: options.out, watch }, options),
+  );
+}
+
+function refuseSimulatorFlags(options: ReplayOptions, isExternal: boolean): void {
+  const name = SIMULATOR_ONLY.find((one) => options[one] !== undefined);
+  if (name === undefined) return;
+  const change =
+    options.runtime === undefined ? 'add --runtime sim' : `leave out --runtime ${options.runtime}`;
+  const remedy = isExternal
+    ? `an outside system cannot run there, so leave out ${toFlag(name)} and read the nodes' logs in the report`
+    : change;
+  throw new UsageError(`${toFlag(name)} works only in the simulator; ${remedy}`);
+}
+
+async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
+  const { stored, testbed, watch } = request;
+  if (options.verifyDeterminism === true) {
+    await verifyDeterminism(stored.scenario, testbed, watch);
+    if (watch.signal.aborted) return EXIT.unknown;
+  }
+  const { directory, record, runs, comparison, repeated } = await replaySimulated(
+    request,
+    options.trace === true,
+  );
+  const { plan, results } = record;
+  if (options.json) {
+    print({ directory, plan, results, replay: { comparison, repeated } });
+  } else {
+    print(terminalSummary(record, summaryOptions(directory)));
+    if (comparison) printLabelled('Replay', messages.comparisonWords(comparison, stored));
+    if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
+      printLabelled('Failure', messages.failureWords(stored.failure, runs[0].failure));
+    if (repeated) printLabelled('Repeated', messages.repeatedWords(repeated));
+  }
+  const verdicts = runs.map(({ valid }) => valid);
+  return exitCodeOf(verdicts, results.harnessProblems.length > 0, watch.signal);
+}
+
+async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<number> {
+  const { stored, testbed, times, watch } = request;
+  const runtime = request.runtime.name;
+  requireAble(stored, testbed, request.runtime);
+  const ignored = messages.settingsBeyond(stored.scenario.settings).join(', ');
+  if (ignored !== '')
+    printNote(
+      `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
+    );
+  const fails = stored.file === stored.path && stored.runtime === runtime && stored.repro?.fails;
+  if (fails) printNote(`when it was shrunk, it failed in ${fails.times} of ${plural(fails.of, 'run')}`);
+  const { runs, error } = await replayOnClusters(
+    request,
+    ({ directory, record: { plan, results } }, number) => {
+      const label = `run ${number} of ${times}`.padEnd(16);
+      const verdict =
+        verdictWords(results.valid).word.padEnd(9) + (decisive(results, false)?.kind ?? '').padEnd(16);
+      print(json ? { directory, plan, results, replay: { number, runtime } } : label + verdict + directory);
+      if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + results.summary);
+    },
+  );
+  if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
+  if (!json) print(messages.shareWords(stored.failure, runs, runtime));
+  const verdicts = runs.map(({ valid }) => valid);
+  return exitCodeOf(verdicts, error !== undefined, watch.signal);
+}

@@ -1,0 +1,101 @@
+/**
+ * All weights of a search, simulated or real. A number is a probability unless its name says otherwise. From a list,
+ * one entry is picked. Between `low` and `high`, each order of magnitude is equally likely.
+ */
+import type { Random } from '../base/random.ts';
+import type { FaultFamily } from '../cluster/fault.ts';
+
+type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
+
+export const WEIGHTS = {
+  /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
+  smallCluster: { size: 3, share: 0.5 },
+  /** `FaultFamily` explains the two fields. */
+  families: {
+    'crash-point': { searchShare: 0.7, intervalMsMin: 1500 },
+    partition: { searchShare: 0.6 },
+    kill: { searchShare: 0.5 },
+    clients: { searchShare: 0.3 },
+    membership: { searchShare: 0.3, intervalMsMin: 3000 },
+    // A shorter fault ends before a late request has got its late response.
+    'slow-link': { searchShare: 0.3, intervalMsMin: 2500 },
+    // A shorter hunt ends before the second election.
+    hunt: { searchShare: 0.25, intervalMsMin: 3000 },
+    pause: { searchShare: 0.25 },
+    packets: { intervalMsMin: 4000 },
+    'restart-storm': { intervalMsMin: 4000 },
+    scenario: { intervalMsMin: 4000 },
+  } as Readonly<Partial<Record<string, FamilyWeights>>>,
+  faults: {
+    /** The most for a family without a `searchShare`, and the probability of each kind within a family. */
+    included: 0.5,
+    /** The mean number of such families in a run, if there are more than `few`. Many at once stall a system. */
+    others: { counts: [0, 1, 1, 2, 2, 4, 8], few: 4 },
+    /** The probability of one rare family, and the limit on the sum over all of them. */
+    rare: { each: 0.1, all: 0.4 },
+    /** Time between two faults of a family. Below the lower bound, a fault ends before the system has noticed it. */
+    intervalMs: { low: 400, high: 8000 },
+    /** A run has one sequence of faults and nothing else. */
+    sequence: 0.25,
+    /** Long crashes in the middle of a protocol, and their share of the runs without a sequence. */
+    outages: { aims: ['leader', 'leader', 'one'], intervalMs: 7000, share: 0.25 },
+    /** The partitions of a run are chosen to cover a goal (covering.ts). */
+    covering: 0.5,
+    /** Real faults take time to inject and to confirm. So a run has the family whose turn it is, and about one more. */
+    real: { intervalMs: { low: 1500, high: 5000 }, others: 1 },
+  },
+  /**
+   * The share of the time limit that stalls may cost before they prolong a run, and how often a run goes on when its
+   * verdict would be unknown. A new run is worth more than a long one.
+   */
+  stalls: { tolerated: 0.5, overtimes: 3 },
+  simulator: {
+    /** For each of latency, loss, duplicates and syncs. */
+    worse: 0.5,
+    latencyMs: { least: 0.2, constant: [0.2, 10], uniform: [2, 50], exponential: [1, 20] },
+    syncMs: { least: 0.1, mean: [1, 30] },
+    loss: { low: 0.001, high: 0.1 },
+    duplicates: { low: 0.001, high: 0.2 },
+  },
+  /** Rules for late messages (runtimes/sim/late.ts). A late copy stalls nothing, so there can be many more. */
+  late: {
+    rules: [0, 0, 1, 1, 2],
+    copies: 0.5,
+    types: [0.2, 0.5, 1],
+    chance: { low: 0.05, high: 1 },
+    everyMs: { held: { low: 100, high: 3000 }, copies: { low: 20, high: 1000 } },
+    mostMs: { low: 100, high: 15_000 },
+  },
+  /** The share of a program's `rarely` points that a run opens. */
+  rarePaths: [0, 0, 0.25, 0.5, 1],
+  /** The share of a target's options that a run changes. Not always all, since one small limit can hide another. */
+  options: [0, 0.3, 0.6, 0.6, 1],
+  clients: {
+    /** At least three, because a workload may reserve clients for roles. At a low rate, they work one at a time. */
+    counts: [3, 3, 3, 5, 5, 5, 10, 10, 10, 20, 20, 50],
+    rate: { low: 15, high: 140 },
+    /** Operations of one client in a second. A slower client would lose every lease between two of its steps. */
+    rateEachMin: 2,
+  },
+  habits: {
+    contention: { share: 0.5, factors: [0.2, 0.5, 2, 2, 4] },
+    keyLife: { share: 0.4, factors: [0.1, 0.3, 3] },
+    /** The mix changes within a run, so that no function is rare in all of it and goes untested. */
+    mix: { share: 0.35, everyMs: { low: 500, high: 5000 } },
+    /** A rest can outlast a lease or a session. It is too short to look like a stall (history/stalls.ts). */
+    bursts: { share: 0.35, restMs: { low: 50, high: 3000 }, workPerRest: { low: 0.1, high: 2 } },
+    crowd: { share: 0.25, slow: 0.5, slowMs: { low: 5, high: 200 } },
+    impatience: { share: 0.4, givenUp: { low: 0.01, high: 0.2 }, lateMs: { low: 50, high: 10_000 } },
+  },
+} as const;
+
+/** A user's family can bring weights of its own. */
+export function familyWeights(family: FaultFamily): FamilyWeights {
+  return { ...WEIGHTS.families[family.name], ...family };
+}
+
+export type LogRange = Readonly<Record<'low' | 'high', number>>;
+
+export function logBetween(random: Random, { low, high }: LogRange): number {
+  return low * (high / low) ** random.next();
+}

@@ -1,0 +1,99 @@
+/** The types of run options. Each reads both the text of a flag and the typed value of a program. */
+import { UsageError } from '../base/errors.ts';
+import { type Limit, within } from '../base/limits.ts';
+import { parseDuration } from '../base/time.ts';
+import { duration, wholeNumber } from './values.ts';
+
+export interface OptionType<Typed = unknown, Value = unknown> {
+  /** Follows the flag in the help. Absent if the flag takes no value. */
+  readonly placeholder?: string;
+  readonly choices?: readonly string[];
+  /** Whether a suite may have this value, and what it is told otherwise. */
+  readonly accepts: (value: unknown) => value is Typed;
+  readonly expected: string;
+  /** A suite cannot have a list of such values. */
+  readonly isSingle?: true;
+  /** Throws a UsageError that begins with the flag. */
+  readonly parse: (flag: string, input: unknown) => Value;
+}
+
+type Single<Value> = OptionType<Value, Value> & { readonly isSingle: true };
+
+export const isText = (value: unknown): value is string => typeof value === 'string' && value.trim() !== '';
+
+export function text(placeholder: string): OptionType<string, string> {
+  return { placeholder, accepts: isText, expected: 'a text', parse: (_, input) => String(input) };
+}
+
+export function choice<Word extends string>(...choices: Word[]): Single<Word> {
+  return {
+    placeholder: '<which>',
+    choices,
+    accepts: (value): value is Word => choices.includes(value as Word),
+    expected: choices.map((word) => `'${word}'`).join(' or '),
+    isSingle: true,
+    parse: (_, input) => input as Word,
+  };
+}
+
+export const FLAG: Single<boolean> = {
+  accepts: (value) => typeof value === 'boolean',
+  expected: 'true or false',
+  isSingle: true,
+  parse: (_, input) => input === true,
+};
+
+const NUMBER = {
+  placeholder: '<number>',
+  // A configuration may take a number from an environment variable.
+  accepts: (value: unknown): value is number => Number.isSafeInteger(value) || isText(value),
+  expected: 'a whole number',
+};
+
+export function count(least: number, limit: Limit): OptionType<number, number> {
+  return { ...NUMBER, parse: (flag, input) => wholeNumber(flag, String(input), least, limit) };
+}
+
+/** Programs may give a fraction. */
+export function rate(limit: Limit): OptionType<number, number> {
+  const parse = (flag: string, input: unknown): number =>
+    typeof input === 'number' && input > 0 ? within(limit, flag, input) : count(1, limit).parse(flag, input);
+  return { ...NUMBER, parse };
+}
+
+/** `10`, or `2n` for two on each node. The value is a function, because a search varies the number of nodes. */
+export function countPerNode(limit: Limit): OptionType<number | `${number}n`, (nodes: number) => number> {
+  return {
+    ...NUMBER,
+    parse(flag, input) {
+      const perNode = /^(\d+)n$/.exec(String(input))?.[1];
+      const value = wholeNumber(flag, perNode ?? String(input), 1, limit);
+      return (nodes) => (perNode === undefined ? value : within(limit, flag, value * nodes));
+    },
+  };
+}
+
+export const SEED: OptionType<number | string, string> = {
+  placeholder: '<seed>',
+  accepts: NUMBER.accepts,
+  expected: 'a whole number or a word',
+  parse(flag, input) {
+    if (isText(String(input))) return String(input);
+    throw new UsageError(`${flag}: expected a number or a word; left out, one is drawn`);
+  },
+};
+
+export const DURATION: OptionType<string, number> = {
+  placeholder: '<duration>',
+  // A bare number could be meant as seconds or as milliseconds.
+  accepts: (value): value is string => isText(value) && (parseDuration(value) ?? 0) > 0,
+  expected: "a duration such as '30s' or '10m'",
+  parse: (flag, input) => duration(flag, String(input)),
+};
+
+export const DURATION_OR_ZERO: OptionType<string | 0, number> = {
+  ...DURATION,
+  accepts: (value): value is string | 0 => value === 0 || value === '0' || DURATION.accepts(value),
+  expected: `0 or ${DURATION.expected}`,
+  parse: (flag, input) => (parseDuration(String(input)) === 0 ? 0 : DURATION.parse(flag, input)),
+};

@@ -1,0 +1,160 @@
+/**
+ * The planner. It checks the options against the target and the runtime before anything starts, and works out what all
+ * runs with these options share. Only the faults and the clients are left: test.ts takes them as given, search.ts picks
+ * them at random, and cap.ts measures one fault at a time.
+ */
+import { resolve } from 'node:path';
+import { didYouMean, UsageError } from '../base/errors.ts';
+import { type JsonObject, defined } from '../base/json.ts';
+import type { Runtime } from '../cluster/cluster.ts';
+import type { Testbed } from '../explore/testbed.ts';
+import type { NodeId } from '../node/program.ts';
+import type { Requirement } from '../run/checks/requirements.ts';
+import { nodesOn } from '../run/cluster-nodes.ts';
+import { findWorkload, isPath, requireFamilies, requireOperations } from '../run/load-target.ts';
+import { canProveProgress } from '../run/phases/progress.ts';
+import { usualRecoveryMs } from '../run/phases/recovery.ts';
+import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
+import type { Target, Workload } from '../run/target.ts';
+import { changesFromText } from '../runtimes/sim/settings-text.ts';
+import { runtimeFor } from '../stock/registry.ts';
+import { findTestbed } from '../stock/testbed.ts';
+import { type Mode, type RunOptions, type RunValues, parseOptions, toFlag, withDefaults } from './options.ts';
+import { wholeNumber } from './values.ts';
+
+/** What is tested, and where. */
+export interface Subject {
+  /** The target's name or path, as the user gave it. */
+  readonly reference: string;
+  readonly testbed: Testbed;
+  readonly runtime: Runtime;
+}
+
+export interface Plan extends Subject {
+  /** As the user spelt them, with the defaults. */
+  readonly options: RunOptions;
+  readonly values: RunValues;
+  readonly nodes: readonly NodeId[];
+  /** Only a search has more than one. */
+  readonly workloads: readonly Workload[];
+  /** The settings of the simulator that the user gave. */
+  readonly settings: JsonObject;
+  readonly fixed: FixedFields;
+}
+
+/** A plan with a run for each seed. */
+export interface Runs extends Plan {
+  readonly createScenario: (seed: string) => Scenario;
+  /** What the runs must show together for a pass. */
+  readonly requirements: readonly Requirement[];
+}
+
+/** The default progress limit in the simulator. Testing progress is almost free there, so every run does it. */
+const SIM_PROGRESS_MS = 10_000;
+
+/** `defaultRuntime` is for node programs. An external system has its own default. */
+export async function loadSubject(
+  reference: string,
+  { runtime, variant }: RunOptions,
+  defaultRuntime?: string,
+): Promise<Subject> {
+  const testbed = await findTestbed(reference);
+  const name = runtime ?? (testbed.target.system === undefined ? defaultRuntime : undefined);
+  const { target, modules } = testbed;
+  return {
+    reference,
+    testbed,
+    runtime: await runtimeFor(target, modules.targetModule, { runtime: name, variant }),
+  };
+}
+
+/** Throws a UsageError that names the flag. */
+export function createPlan<In extends Mode>(
+  subject: Subject,
+  given: RunOptions,
+  mode: In,
+): Plan & { readonly values: RunValues<In> } {
+  const { reference, runtime } = subject;
+  const { target, families } = subject.testbed;
+  const values = parseOptions<Mode>(given, mode);
+  const { variant, workload, claims, sim } = values;
+  requireFamilies(target, families);
+  requireVariant(target, variant);
+  const usesAll = workload === undefined && (mode === 'explore' || mode === 'real');
+  const workloads = usesAll ? target.workloads : [findWorkload(target, workload)];
+  for (const one of workloads) requireOperations(target, one, variant);
+  if (sim !== undefined) requireSimulator('--sim:', subject);
+  const nodes = planNodes(values.nodes, target, runtime);
+  // Refuses too many clients now, rather than in the first run.
+  values.concurrency?.(nodes.length);
+  const plan = { ...subject, options: withDefaults(given, mode), values, nodes, workloads };
+  const fixed: FixedFields = {
+    // An absolute path, so that a run can be repeated from any directory.
+    target: isPath(reference) ? resolve(reference) : reference,
+    ...defined({ variant, claims, finalTimeoutMs: values.finalTimeout }),
+    timeLimitMs: values.timeLimit,
+    operationTimeoutMs: values.operationTimeout,
+    progressLimitMs: planProgress(plan),
+    ...(values.recoveryLimit !== 0 && {
+      recoveryLimitMs: checkRetryTime('recoveryLimit', plan) ?? usualRecoveryMs(values.operationTimeout),
+    }),
+    ...(values.failFast && { failFast: true }),
+    final: true,
+  };
+  const settings = sim === undefined ? {} : changesFromText('--sim', sim);
+  return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed };
+}
+
+export function requireVariant(target: Target, name: string | undefined): void {
+  const variants = Object.keys(target.variants ?? {});
+  if (name === undefined || variants.includes(name)) return;
+  const known = variants.length === 0 ? 'it has none' : `it has ${variants.join(', ')}`;
+  throw new UsageError(
+    `--variant: ${target.name} has no variant "${name}"${didYouMean(name, variants)}; ${known}`,
+  );
+}
+
+export function requireSimulator(option: string, { runtime, testbed }: Subject): void {
+  if (runtime.simulates === true) return;
+  const remedy =
+    testbed.target.system === undefined ? 'add --runtime sim' : 'an outside system cannot run there';
+  throw new UsageError(`${option} works only in the simulator: ${remedy}`);
+}
+
+export function planNodes(count: number | undefined, target: Target, runtime: Runtime): readonly NodeId[] {
+  if (count === undefined) return nodesOn(runtime, target.nodes);
+  const nodes = nodesOn(runtime, wholeNumber('--nodes', String(count), target.nodesMin ?? 1));
+  if (count === nodes.length) return nodes;
+  throw new UsageError(
+    `--nodes: the system of ${target.name} has the nodes ${nodes.join(' ')}; leave it out`,
+  );
+}
+
+/** The time in which a healthy majority must make progress. 0 means that the run does not test progress. */
+function planProgress(plan: Omit<Plan, 'fixed' | 'settings'>): number {
+  const { values, workloads, runtime } = plan;
+  const { target } = plan.testbed;
+  if (values.progressLimit === 0) return 0;
+  if (workloads.some((workload) => canProveProgress(target, workload))) {
+    const defaultMs = runtime.simulates === true ? Math.max(SIM_PROGRESS_MS, 3 * values.operationTimeout) : 0;
+    return checkRetryTime('progressLimit', plan) ?? defaultMs;
+  }
+  if (values.progressLimit === undefined) return 0;
+  throw new UsageError(
+    `--progress-limit: there is nothing to limit: ${target.name} must claim progress ` +
+      '(a claim with the checker "progress"), ' +
+      `and the workload ${workloads[0].name} must have a progressGenerator; leave the option out`,
+  );
+}
+
+/** Returns the limit. Within it, a client whose request went to an unreachable node must have time to try another. */
+function checkRetryTime(
+  name: 'progressLimit' | 'recoveryLimit',
+  { options, values }: Pick<Plan, 'options' | 'values'>,
+): number | undefined {
+  if ((values[name] ?? Infinity) >= 2 * values.operationTimeout) return values[name];
+  throw new UsageError(
+    `${toFlag(name)}: expected at least twice the --operation-timeout of ${options.operationTimeout}, ` +
+      `got "${options[name]}"`,
+  );
+}

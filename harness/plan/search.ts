@@ -1,0 +1,111 @@
+/**
+ * Plans a search, for `explore`, a suite and `clusterProperty`, simulated or on real clusters. What the options leave
+ * open is the search space, from which explore/swarm.ts picks each run.
+ */
+import type { Ability } from '../cluster/cluster.ts';
+import { ableKinds, needsOf } from '../cluster/fault.ts';
+import { DAMAGING } from '../explore/evaluate/kept-cluster.ts';
+import { type SearchSpace, drawScenario } from '../explore/swarm.ts';
+import { WEIGHTS, familyWeights } from '../explore/weights.ts';
+import { targetInCommand } from '../run/checkout.ts';
+import { isClaimed } from '../run/checks/claims.ts';
+import { type Requirement, requiredFaults, underFault } from '../run/checks/requirements.ts';
+import { type NemesisPart, ableFamilies, parseNemesis } from '../run/faults/nemesis-spec.ts';
+import { rangesByWorkload } from '../run/search-options.ts';
+import { type RunOptions, formatCommand } from './options.ts';
+import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
+
+export interface PlannedSearch extends Runs {
+  readonly space: SearchSpace;
+  /** The command for a search in the same space, with these flags of `explore`. */
+  readonly command: (more?: Parameters<typeof formatCommand>[3]) => string;
+}
+
+type Families = Pick<SearchSpace, 'parts' | 'rareParts'>;
+
+/** A single node has no links. */
+const LINK_ABILITIES: readonly Ability[] = ['cut', 'reset', 'delay', 'rate', 'loss', 'duplicate', 'reorder'];
+
+/** Throws a UsageError that names the flag. */
+export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
+  const runtime = subject.runtime.simulates === true ? undefined : subject.runtime.name;
+  const plan = createPlan(subject, { ...given, runtime }, runtime === undefined ? 'explore' : 'real');
+  const space = createSpace(plan, chooseFamilies(plan));
+  return {
+    ...plan,
+    space,
+    createScenario: (seed) => drawScenario(space, seed),
+    command: (more) => formatCommand('explore', [targetInCommand(plan.fixed.target)], plan.options, more),
+    requirements: searchRequirements(space, given.nemesis),
+  };
+}
+
+export function createSpace(plan: Plan, families: Families): SearchSpace {
+  const { fixed, settings, nodes, values, runtime } = plan;
+  const { target } = plan.testbed;
+  const { size } = WEIGHTS.smallCluster;
+  const canBeSmall = values.nodes === undefined && size < nodes.length && size >= (target.nodesMin ?? 1);
+  const real = {
+    nodes,
+    inTurn: chooseRotation(families, values.nemesis),
+    isOutside: target.system !== undefined,
+  };
+  return {
+    ...families,
+    fixed,
+    settings,
+    workloads: plan.workloads.map(({ name }) => name),
+    nodeCounts: canBeSmall ? [nodes.length, size] : [nodes.length],
+    concurrency: values.concurrency,
+    rate: values.rate,
+    isTimely: target.needsTimelyMessages,
+    hasNoElections: target.hasNoElections,
+    options: rangesByWorkload(target),
+    real: runtime.simulates === true ? undefined : real,
+  };
+}
+
+/** A search on real clusters has so few runs that it must also show each workload. */
+export function searchRequirements(
+  { parts, rareParts = [], workloads, real }: SearchSpace,
+  nemesis: string | undefined,
+): Requirement[] {
+  const faults = parts.length + rareParts.length === 0 ? [] : requiredFaults(nemesis);
+  const each = real === undefined ? [] : workloads.map((name) => `workload ${name}`);
+  return [...faults, ...(faults.length === 0 ? each : each.map(underFault))];
+}
+
+/** All families that the user names, or else the simple ones that many known bugs need. */
+function chooseRotation({ parts, rareParts = [] }: Families, nemesis?: string): readonly NemesisPart[] {
+  const main = parts.filter(
+    ({ family }) => familyWeights(family).searchShare !== undefined && !family.takesMs,
+  );
+  return [nemesis === undefined ? main : [], parts].find(({ length }) => length > 0) ?? rareParts;
+}
+
+/**
+ * The families that the user names, or else all that the runtime supports and under which the target makes all of its
+ * claims. Families under which it makes only some claims are rare.
+ */
+function chooseFamilies({ testbed: { target, families }, runtime, nodes, values }: Plan): Families {
+  const { claims } = target;
+  if (values.nemesis !== undefined)
+    return { parts: parseNemesis(values.nemesis, { families, runtime, nodes, target }) };
+  const excluded: readonly Ability[] = [
+    // Few systems survive damaged data. An external system meets it only if its claims or the user ask for that.
+    ...(target.system !== undefined && claims.length === 0 && values.claims === undefined ? DAMAGING : []),
+    ...(runtime.simulates !== true && nodes.length === 1 ? LINK_ABILITIES : []),
+  ];
+  const supported = ableFamilies(families, runtime, target).flatMap((family) => {
+    const kinds = ableKinds(family, runtime.abilities).filter(
+      (kind) => !needsOf(family, kind).some((ability) => excluded.includes(ability)),
+    );
+    return kinds.length === 0 ? [] : [{ family, kinds }];
+  });
+  const countClaims = ({ family }: NemesisPart): number =>
+    claims.filter((claim) => isClaimed(claim, [family.name], values.claims)).length;
+  return {
+    parts: supported.filter((part) => countClaims(part) === claims.length),
+    rareParts: supported.filter((part) => countClaims(part) > 0 && countClaims(part) < claims.length),
+  };
+}

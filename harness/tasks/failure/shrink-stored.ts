@@ -1,0 +1,128 @@
+/** `splitbrain shrink`: follows up a stored failure. The code may have changed since, so the run is repeated first. */
+import { realpathSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { UsageError } from '../../base/errors.ts';
+import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { type Earlier, readEarlier, requireAble, usualRuntime } from '../../explore/replay.ts';
+import type { Validity } from '../../history/checker.ts';
+import { duration, outDirectory, parseJobs } from '../../plan/values.ts';
+import { writeRepro } from '../../run/repro/repro.ts';
+import { simRuntime } from '../../runtimes/sim/runtime.ts';
+import { runtimeFor } from '../../stock/registry.ts';
+import { testbedFor } from '../../stock/testbed.ts';
+import { isRunDirectory } from '../../store/directory.ts';
+import { loadRun } from '../../store/load.ts';
+import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
+import { withEvaluator } from '../common/runs.ts';
+import { interruptedWords, nothingToShrink, notRepeatedWords } from './messages.ts';
+import { NotRepeated, type ShrunkFailure, shrinkFailure } from './shrink.ts';
+import { type FailureContext, updateReports } from './store.ts';
+
+export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };
+
+export interface ShrinkStoredOptions {
+  readonly budget?: string;
+  readonly runtime?: string;
+  readonly jobs?: string;
+  readonly out?: string;
+}
+
+interface NotShrunk {
+  readonly valid: Validity;
+  readonly message: string;
+  readonly unknown?: string | undefined;
+  readonly harnessFailed?: boolean;
+}
+
+type Context = Pick<FailureContext, 'testbed' | 'watch'> & { readonly options: ShrinkStoredOptions };
+
+export async function shrinkStored(
+  path: string,
+  options: ShrinkStoredOptions,
+  watch: Watch,
+): Promise<(ShrunkFailure & { readonly file: string }) | NotShrunk> {
+  // Refuses malformed flags before anything is read.
+  if (options.budget !== undefined) duration('--budget', options.budget);
+  const jobs = parseJobs(options.jobs);
+  const stored = await readEarlier(path);
+  const testbed = await testbedFor(stored);
+  const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
+  const directory = options.out === undefined ? home : outDirectory(options.out);
+  const isSimulated =
+    testbed.target.system === undefined && (options.runtime ?? usualRuntime(stored, testbed)) === 'sim';
+  if (!isSimulated && options.jobs !== undefined && jobs > 1)
+    throw new UsageError(
+      '--jobs works only in the simulator, since real clusters run one at a time; leave it out',
+    );
+  const context = { testbed, watch, options };
+  const simulated = isSimulated ? await trySimulator(stored, jobs, context) : undefined;
+  const result = simulated ?? (await tryClusters(stored, context));
+  if ('message' in result) return result;
+  const file = writeRepro(directory, result.repro);
+  if (isRunDirectory(directory) && realpathSync(directory) === dirname(stored.file))
+    await updateReports({ directory, record: await loadRun(directory) }, result.diagnosis);
+  return { ...result, file };
+}
+
+/** Undefined if the failure needs the real clusters on which it was found. */
+function trySimulator(
+  { scenario, runtime = 'sim', path, file, repro, failure: recorded }: Earlier,
+  jobs: number,
+  { testbed, watch, options }: Context,
+): Promise<ShrunkFailure | NotShrunk | undefined> {
+  return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
+    watch.observer.phase('running it as it is');
+    const outcome = await evaluator.evaluate(scenario);
+    const { failure, symptoms, valid, unknown } = outcome;
+    const failedElsewhere = runtime !== 'sim' && recorded !== undefined && options.runtime === undefined;
+    if (failure === undefined && !failedElsewhere)
+      return { valid, unknown, message: nothingToShrink(outcome, scenario.seed, path) };
+    if (watch.signal.aborted) return unknownBecause(interruptedWords(path));
+    if (failure === undefined) {
+      watch.observer.phase(`it does not fail in the simulator; going on where it failed, on ${runtime}`);
+      return undefined;
+    }
+    // A run that `test` has shrunk a little goes on from there.
+    const begun = path !== file && repro?.shrunk && { ...repro.scenario, target: scenario.target };
+    const leads = begun && symptoms ? { scenarios: [begun], symptoms } : undefined;
+    const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
+    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, leads };
+    return shrinkFailure({ scenario, failure }, { ...context, isThorough: options.budget === undefined });
+  });
+}
+
+async function tryClusters(
+  stored: Earlier,
+  { testbed, watch, options }: Context,
+): Promise<ShrunkFailure | NotShrunk> {
+  const { scenario, failure, repro, path, results } = stored;
+  const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {
+    runtime: options.runtime ?? stored.runtime,
+    variant: scenario.variant,
+  });
+  requireAble(stored, testbed, runtime);
+  if (failure === undefined)
+    return {
+      valid: results?.valid ?? 'unknown',
+      message: 'The run did not fail, so there is nothing to shrink.',
+    };
+  await prepareRuntime(runtime, watch.observer);
+  const found = { ...repro, scenario, failure, directory: path, record: results && (await loadRun(path)) };
+  const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.real);
+  try {
+    return await shrinkFailure(found, { testbed, runtime, budgetMs, watch });
+  } catch (error) {
+    if (!(error instanceof NotRepeated)) throw error;
+    if (watch.signal.aborted) return unknownBecause(interruptedWords(path));
+    const { outcomes } = error;
+    const message = notRepeatedWords(outcomes, failure, runtime.name);
+    const verdict = outcomes.every(({ valid }) => valid === true)
+      ? { valid: true, message }
+      : unknownBecause(message);
+    return { ...verdict, harnessFailed: outcomes.every(({ harnessFailed }) => harnessFailed) };
+  }
+}
+
+function unknownBecause(message: string): NotShrunk {
+  return { valid: 'unknown', unknown: message, message };
+}

@@ -1,0 +1,132 @@
+/**
+ * Stores a failure: its run directory with the reports, and `repro.json` with its test. They are written before
+ * shrinking and again after it, so they exist even if the user stops the command early.
+ */
+import { messageOf } from '../../base/errors.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
+import { isFatal } from '../../explore/evaluate/pool.ts';
+import { type WriteRunOptions, type WrittenRun, writeRun } from '../../explore/evaluate/write-run.ts';
+import type { Testbed } from '../../explore/testbed.ts';
+import { type Repro, writeRepro } from '../../run/repro/repro.ts';
+import { reproIn } from '../../run/repro/run-repro.ts';
+import { type Scenario, asItRan } from '../../run/repro/scenario.ts';
+import { UnfinishedRun, createRun } from '../../run/run.ts';
+import { reporters } from '../../stock/reports.ts';
+import { loadRun } from '../../store/load.ts';
+import type { RunRecord } from '../../store/reporter.ts';
+import { type CheckResult, type Diagnosis, decisive } from '../../store/results.ts';
+import { noteFacts } from '../../store/running.ts';
+import { saveRun, saveWarnings } from '../../store/save.ts';
+import { type Watch, showing } from '../common/cluster-steps.ts';
+import { finishRun } from '../common/recheck.ts';
+
+export interface FailureContext {
+  readonly testbed: Testbed;
+  readonly runtime: Runtime;
+  /** In the simulator: the pool that shrinks, and that records a run which kills its process. */
+  readonly evaluator?: Evaluator;
+  readonly watch: Watch;
+}
+
+export interface FoundFailure extends Pick<Repro, 'scenario' | 'failure' | 'fails'> {
+  readonly directory?: string | undefined;
+  /** Absent if the run is not stored, or if the harness could not perform it. */
+  readonly record?: RunRecord | undefined;
+}
+
+export interface StoredFailure extends FoundFailure {
+  readonly directory: string;
+  /** The path to replay. */
+  readonly file: string;
+  /** Whether the stored run repeats one that was made in memory. */
+  readonly isRerun?: boolean;
+}
+
+export type Destination = Pick<WriteRunOptions, 'store' | 'run' | 'command'>;
+type Written = Pick<StoredFailure, 'directory' | 'record'>;
+
+/** Time limit for checks in a pool process. A hanging checker must time out before the pool kills the process. */
+const POOL_CHECK_MS = 30_000;
+
+/** A real run cannot be made again, so it must have its directory already. */
+export async function storeFailure(
+  { scenario, failure, directory }: FoundFailure,
+  destination: Destination,
+  context: FailureContext,
+): Promise<StoredFailure> {
+  if (directory !== undefined) {
+    const record = await loadRun(directory);
+    const repro = { scenario: asItRan(scenario, record.history), failure, runtime: context.runtime.name };
+    return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
+  }
+  const written = await storeSimulated(scenario, destination, context, isFatal(failure.kind));
+  const file = keepRepro(written.directory, { scenario, failure });
+  return { scenario, failure, ...written, file, isRerun: true };
+}
+
+/** Simulates the run again, with a directory. If it would crash or block this process, the pool records it. */
+export function storeSimulated(
+  scenario: Scenario,
+  destination: Destination,
+  { testbed, evaluator, watch }: FailureContext,
+  killsProcess = false,
+): Promise<Written> {
+  return showing('writing its run directory', watch, async () => {
+    const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
+    const { directory } = run;
+    try {
+      if (!killsProcess) return await writeRun(scenario, testbed, { ...destination, run, reporters });
+      const written = { ...destination, run, checkLimitMs: POOL_CHECK_MS };
+      const failure = (await evaluator?.evaluate(scenario, { written }))?.failure;
+      if (failure !== undefined && isFatal(failure.kind)) noteFacts(directory, { fatal: failure });
+      return await writeReports(directory, await finishRun(directory));
+    } catch (error) {
+      if (killsProcess) watch.observer.phase(`no report: ${messageOf(error)}`);
+      else if (!(error instanceof UnfinishedRun)) throw error;
+      return { directory };
+    }
+  });
+}
+
+/** Writes `repro.json`, and returns the path to replay: the run's directory if the file does not fit on the disk. */
+export function keepRepro(directory: string, repro: Omit<Repro, 'versions'>): string {
+  try {
+    return writeRepro(directory, repro);
+  } catch (error) {
+    process.stderr.write(`note: ${messageOf(error)}\n`);
+    return directory;
+  }
+}
+
+export function failedChecks(checks: readonly CheckResult[]): string[] {
+  return checks.filter(({ valid }) => valid === false).map(({ checker }) => checker);
+}
+
+/**
+ * Writes a failing run's results and reports again, with the `repro.json` that is in its directory now.
+ *
+ * @param diagnosis replaces that of an older repro
+ * @param reruns for each other run of the same scenario, the checks that failed in it
+ */
+export async function updateReports(
+  { directory, record }: WrittenRun,
+  diagnosis: Diagnosis | undefined,
+  reruns: readonly (readonly string[])[] = [],
+): Promise<WrittenRun> {
+  const { diagnosis: _older, ...before } = record.results;
+  const failure = decisive(before, false);
+  if (failure === undefined) return { directory, record };
+  const replays = {
+    runs: reruns.length,
+    same: reruns.filter((failed) => failed.includes(failure.kind)).length,
+  };
+  const results = { ...before, ...(diagnosis && { diagnosis }), ...(reruns.length > 0 && { replays }) };
+  return await writeReports(directory, { ...record, results, ...reproIn(directory, record) });
+}
+
+async function writeReports(directory: string, record: RunRecord): Promise<WrittenRun> {
+  for (const line of saveWarnings(await saveRun(directory, record, reporters)))
+    process.stderr.write(`note: ${line}\n`);
+  return { directory, record };
+}

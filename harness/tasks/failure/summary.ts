@@ -1,0 +1,60 @@
+/** A failure as the summary of a search and the journal of a suite describe it. */
+import { join } from 'node:path';
+import type { ExplorationReport } from '../../../reports/index.ts';
+import { certainOf, storyOf } from '../../../reports/story.ts';
+import { defined } from '../../base/json.ts';
+import { fromHere, quoted } from '../../base/shell.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import { varietyOf } from '../../history/variety.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { FollowedUp } from './follow-up.ts';
+import { onRuntime } from './messages.ts';
+import type { ShrunkFailure } from './shrink.ts';
+import type { StoredFailure } from './store.ts';
+
+export type FailureSummary = Omit<ExplorationReport['found'][number], 'after'>;
+
+export function summarizeFailure(
+  { scenario, failure, directory, record, file, shrunk, unrepeatable }: StoredFailure & FollowedUp,
+  { simulates, name }: Runtime,
+): FailureSummary {
+  const story = record?.results.valid === false ? storyOf(record) : undefined;
+  const args = quoted(fromHere(file)) + onRuntime(simulates ? undefined : name);
+  return {
+    kind: failure.kind,
+    summary: failure.summary,
+    seed: scenario.seed,
+    drawn: listRandomChoices(shrunk?.scenario ?? scenario),
+    directory: fromHere(directory),
+    command: `npx splitbrain replay ${args}`,
+    ...defined({
+      sentence: story?.problem.sentence,
+      place: story?.problem.place,
+      certain: certainOf(story).at(0),
+      report: record && fromHere(join(directory, 'report.html')),
+      repro: simulates ? fromHere(file) : undefined,
+      unrepeatable,
+      shrunk: shrunk && summarizeShrinking(shrunk),
+      further: shrunk?.finished === false ? `npx splitbrain shrink ${args}` : undefined,
+    }),
+  };
+}
+
+function summarizeShrinking(shrunk: ShrunkFailure): FailureSummary['shrunk'] {
+  const { scenario, outcome, tried, finished, fails, tookMs } = shrunk;
+  const size = {
+    operations: outcome.operations,
+    faults: scenario.faults.length,
+    nodes: scenario.nodes.length,
+  };
+  return { ...size, broken: outcome.faults, tried, tookMs, finished, ...defined({ fails }) };
+}
+
+/** Rare paths and options come first, because the summary may have no room for the rest. */
+function listRandomChoices(scenario: Scenario): string[] {
+  const prefixes = { 'rare paths': '', options: 'options ', 'late messages': '', habit: 'clients ' };
+  const variety = varietyOf(scenario);
+  return Object.entries(prefixes).flatMap(([subject, prefix]) =>
+    variety.filter((one) => one.subject === subject).map(({ words }) => prefix + words),
+  );
+}

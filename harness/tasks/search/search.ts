@@ -1,0 +1,125 @@
+/** The steps of `splitbrain explore`: search, judge all runs together, and follow up the failures. */
+import { type ExplorationReport, explorationLine } from '../../../reports/index.ts';
+import { messageOf } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import { programOf, writtenAssertions } from '../../explore/coverage/program.ts';
+import { Tally, unmet } from '../../explore/coverage/tally.ts';
+import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { type Exploration, type ExploreRequest, Explorer } from '../../explore/explore.ts';
+import { awaitedChecker } from '../../explore/testbed.ts';
+import { areEnoughJudged } from '../../explore/unjudged.ts';
+import type { Validity } from '../../history/checker.ts';
+import { Checklist, describeMissing } from '../../run/checks/requirements.ts';
+import type { Watch } from '../common/cluster-steps.ts';
+import { writeCoverage } from '../common/coverage-files.ts';
+import { withEvaluator } from '../common/runs.ts';
+import { type SearchContext, followUpFailures, storeUnknownRun } from './failures.ts';
+import { searchJournal } from './journal.ts';
+import type { PreparedExploration } from './plan.ts';
+import { RealRuns } from './real.ts';
+import { reportOf, stateOf } from './report.ts';
+
+/** A real cluster that does not start takes a minute to say so. */
+const REAL_HOPELESS = 2;
+/** The time in which the first real run may begin, however small the budget is. */
+const FIRST_RUN_MS = 500;
+
+interface SearchResult {
+  readonly report: ExplorationReport;
+  readonly harnessFailed: boolean;
+}
+
+export function runSearch(prepared: PreparedExploration, watch: Watch): Promise<SearchResult> {
+  const { runtime, testbed, jobs, coverage } = prepared;
+  const realRuns = runtime.simulates ? undefined : new RealRuns(prepared, watch);
+  const evaluator = realRuns ?? poolEvaluator(testbed.modules, { jobs, coverage: coverage !== undefined });
+  const context = { ...prepared, jobs: evaluator.width, evaluator, realRuns, watch };
+  return withEvaluator(evaluator, watch.signal, () => searchAndJudge(context));
+}
+
+/** A failure outranks everything. */
+export function verdictOf({ found, runs, unjudged, interrupted }: Exploration): Validity {
+  if (found.length > 0) return false;
+  return areEnoughJudged(runs, unjudged) && !interrupted ? true : 'unknown';
+}
+
+/** Whether the harness itself failed in most runs. */
+export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): boolean {
+  return 2 * unjudged.harnessFailures > runs && !interrupted;
+}
+
+async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
+  const { flags, testbed, coverage, required = [], shard, realRuns } = context;
+  // The program is read while the search runs.
+  const written = coverage?.program.assertions ?? writtenAssertions(programOf(testbed.target, flags.variant));
+  const journal = flags.shard === undefined ? undefined : searchJournal(context, await written);
+  const tally = new Tally();
+  const checklist = new Checklist(context.requirements);
+  const exploration = await search(context, (scenario, outcome, ms) => {
+    tally.see(outcome);
+    checklist.add(outcome.shown, scenario.seed);
+    journal?.ended(scenario, outcome, ms);
+  });
+  const assertions = tally.assertions(await written);
+  // Shards meet the requirements together, so `merge` checks them.
+  const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
+  const neverTrue = shard.count === 1 ? unmet(assertions, required) : [];
+  const verdict = verdictOf(exploration);
+  const lacksEvidence = neverTrue.length > 0 || missing.length > 0;
+  const real = realRuns && {
+    ...realRuns.reach,
+    missing: missing.map(({ requirement }) => `the ${requirement}`),
+  };
+  const report = {
+    ...reportOf(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
+    ...defined({ real }),
+    ...(missing.length > 0 && {
+      missing: describeMissing(missing, 'raise --budget or --seeds, or change --nemesis'),
+    }),
+    assertions,
+    ...(neverTrue.length > 0 && { unmet: neverTrue }),
+    ...(coverage && { coverage: writeCoverage(tally.coverage(coverage.program.files), coverage.file) }),
+    found: await followUpFailures(exploration, context),
+    ...(await storeUnknownRun(exploration, context)),
+  };
+  journal?.close(report);
+  return { report, harnessFailed: didHarnessFail(exploration) };
+}
+
+async function search(
+  context: SearchContext,
+  ended: NonNullable<ExploreRequest['ended']>,
+): Promise<Exploration> {
+  const { runs, budgetMs, firstSeed, space, jobs, evaluator } = context;
+  const { observer, signal } = context.watch;
+  // A real run takes its time limit at least, so none but the first begins unless it fits.
+  const lastStartMs =
+    budgetMs && space.real ? Math.max(FIRST_RUN_MS, budgetMs - space.fixed.timeLimitMs) : budgetMs;
+  const explorer = new Explorer({
+    draw: context.createScenario,
+    evaluator,
+    firstSeed,
+    ...defined({ runs, budgetMs: lastStartMs, hopeless: space.real && REAL_HOPELESS }),
+    keepGoing: context.flags.keepGoing === true,
+    caughtBy: awaitedChecker(context.testbed, space),
+    signal,
+    counted: context.coverage?.program.counted,
+    ended,
+  });
+  observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`);
+  observer.watch((columns) => {
+    const state = stateOf(explorer.state);
+    return explorationLine(state, budgetMs === undefined ? undefined : budgetMs - state.elapsedMs, columns);
+  });
+  try {
+    await explorer.run();
+  } catch (error) {
+    // An error that ends the search must not hide earlier failures.
+    if (explorer.state.found.length === 0) throw error;
+    observer.phase(`ended early: ${messageOf(error)}`);
+  }
+  observer.end();
+  for (const { failure, scenario, after } of explorer.state.found)
+    observer.phase(`found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${failure.summary}`);
+  return explorer.state;
+}

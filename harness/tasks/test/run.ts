@@ -1,0 +1,102 @@
+/** The runs of `splitbrain test`: one for each seed, each in its own directory. */
+import { availableParallelism } from 'node:os';
+import { HarnessError, messageOf } from '../../base/errors.ts';
+import { programOf, writtenAssertions } from '../../explore/coverage/program.ts';
+import { type Assertion, Tally, assertedIn } from '../../explore/coverage/tally.ts';
+import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
+import type { Validity } from '../../history/checker.ts';
+import type { PlannedTest } from '../../plan/test.ts';
+import { decisive } from '../../store/results.ts';
+import type { Watch } from '../common/cluster-steps.ts';
+import { runAndStore, verifyDeterminism, withEvaluator } from '../common/runs.ts';
+import { followUp } from '../failure/follow-up.ts';
+import { writeSuite } from '../pages/suite-page.ts';
+
+interface RunSettings {
+  readonly store: string;
+  /** Real time for shrinking a failure. Default: a few seconds in the simulator, otherwise none. */
+  readonly shrinkMs?: number | false | undefined;
+}
+
+interface SeriesSettings extends RunSettings {
+  readonly seeds: readonly string[];
+  /** Whether the first run that does not pass is the last. */
+  readonly failFast: boolean;
+  readonly onRun: (run: WrittenRun) => void;
+}
+
+export interface Series {
+  readonly verdicts: Validity[];
+  readonly reached: Tally;
+  harnessFailed: boolean;
+  /** Why the last run has no verdict. */
+  error?: HarnessError;
+}
+
+/** The shrinking that nobody has asked for. Each process has to warm up, so more of them gain little in this time. */
+const QUICK = { budgetMs: 4000, limitMs: 4300, jobs: 4 };
+
+export async function runSeries(test: PlannedTest, settings: SeriesSettings, watch: Watch): Promise<Series> {
+  const { seeds, store } = settings;
+  const { observer, signal } = watch;
+  const series: Series = { verdicts: [], reached: new Tally(), harnessFailed: false };
+  try {
+    for (const [index, seed] of seeds.entries()) {
+      if (seeds.length > 1) observer.phase(`run ${index + 1} of ${seeds.length}, seed ${seed}`);
+      if (test.values.verifyDeterminism)
+        await verifyDeterminism(test.createScenario(seed), test.testbed, watch);
+      if (signal.aborted) break;
+      // Unless it is asked for, shrinking adds its seconds to the command only once.
+      const shrinkMs = settings.shrinkMs ?? (series.verdicts.includes(false) ? false : undefined);
+      const run = await runOnce(test, seed, { store, shrinkMs }, watch);
+      settings.onRun(run);
+      const { valid, harnessProblems } = run.record.results;
+      series.verdicts.push(valid);
+      series.reached.see({ valid, asserted: assertedIn(run.record.logs) });
+      series.harnessFailed = harnessProblems.length > 0;
+      if (watch.signal.aborted || series.harnessFailed || (settings.failFast && valid !== true)) break;
+    }
+  } catch (error) {
+    if (!(error instanceof HarnessError)) throw error;
+    series.harnessFailed = true;
+    series.error = error;
+  }
+  // The verdicts stand even if the page cannot be written.
+  if (seeds.length > 1 && !signal.aborted)
+    await writeSuite(store).then(
+      ({ page }) => observer.phase(`the suite page: ${page}`),
+      (error: unknown) => observer.phase(`no suite page: ${messageOf(error)}`),
+    );
+  return series;
+}
+
+/** Makes the run with this seed, and follows up a failure. */
+export async function runOnce(
+  { testbed, runtime, requested, values, createScenario, command }: PlannedTest,
+  seed: string,
+  { store, shrinkMs }: RunSettings,
+  watch: Watch,
+): Promise<WrittenRun> {
+  const scenario = createScenario(seed);
+  const options = { store, runtime, requested, command: command(seed), checkLimitMs: values.checkLimit };
+  const run = await runAndStore(scenario, testbed, options, watch);
+  const failure = decisive(run.record.results, false);
+  if (failure === undefined || watch.signal.aborted) return run;
+  const stored = { ...run, scenario, failure };
+  const budget = shrinkMs === undefined && runtime.simulates ? QUICK : { budgetMs: shrinkMs || undefined };
+  const context = { testbed, runtime, watch, ...budget };
+  if (!runtime.simulates || shrinkMs === false) return followUp(stored, context);
+  const jobs = Math.min(availableParallelism(), shrinkMs === undefined ? QUICK.jobs : Infinity);
+  // The processes load the target while this one repeats the run.
+  const pool = poolEvaluator(testbed.modules, { jobs });
+  return withEvaluator(pool, watch.signal, (evaluator) => followUp(stored, { ...context, evaluator }));
+}
+
+export async function findUnreached(
+  { testbed, values }: PlannedTest,
+  { reached }: Series,
+): Promise<Assertion[]> {
+  const written = await writtenAssertions(programOf(testbed.target, values.variant));
+  return reached.assertions(written).filter(({ runs }) => runs === 0);
+}
