@@ -127,10 +127,10 @@ async function tryRun(
 
 /** The commands that repeat a run. A shrunk run is tried too, because a short run survives more changes to the code. */
 function commandsOf(entry: PlannedEntry, { seed, directory }: RunLine, trying: BaseRequest): string[][] {
-  if (entry.scenarioOf === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
+  if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
   const file = directory === undefined ? '' : join(trying.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
-  const scenarios = [entry.scenarioOf(seed), ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
+  const scenarios = [entry.createScenario(seed), ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
   return scenarios.map((scenario) => ['replay', reproOnBase(scenario, trying)]);
 }
 

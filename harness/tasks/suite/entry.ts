@@ -30,7 +30,7 @@ export interface PlannedEntry {
   /** Estimated real time of one run. */
   readonly runMs: number;
   /** Present for simulated runs and for regressions. Other runs start the command in `words`. */
-  readonly scenarioOf?: ((seed: string) => Scenario) | undefined;
+  readonly createScenario?: ((seed: string) => Scenario) | undefined;
   readonly extras?: Extras;
   readonly words: (seed: string) => string[];
   /** As in the plan of a test. */
@@ -67,10 +67,10 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
   refuseConflicts(entry, subject);
   const isSearched =
     runtime.simulates === true && (entry.search ?? !listGiven(entry).some(([, row]) => row.fixesFaults));
-  const { command, requirements, values, createScenario } = planRuns(subject, options, isSearched);
-  const scenarioOf = runtime.simulates ? createScenario : undefined;
+  const { command, requirements, values, ...runs } = planRuns(subject, options, isSearched);
+  const createScenario = runtime.simulates ? runs.createScenario : undefined;
   const { counted, ...reach } = await reachOf(entry, testbed);
-  const first = String(seed ?? firstSeed(suiteSeed, entry, requirements, scenarioOf));
+  const first = String(seed ?? firstSeed(suiteSeed, entry, requirements, createScenario));
   return {
     about: {
       ...aboutOf(target, testbed, entry.variant),
@@ -82,7 +82,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
       ...reach,
     },
     testbed,
-    scenarioOf,
+    createScenario,
     runs: entry.runs,
     seedOf: (run) => seedAfter(first, run),
     runMs: estimateRunMs(runtime.name, values.timeLimit),
@@ -163,7 +163,7 @@ function firstSeed(
   suiteSeed: string,
   { name, runs }: Entry,
   requirements: readonly Requirement[],
-  draw: PlannedEntry['scenarioOf'],
+  draw: PlannedEntry['createScenario'],
 ): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
   if (draw === undefined || requirements.length === 0) return String(first);

@@ -54,14 +54,16 @@ export async function launch(words: readonly string[], launching: Launching): Pr
   });
   const interrupt = (): void => void child.kill('SIGINT');
   signal.addEventListener('abort', interrupt);
-  let [output, errors] = ['', ''];
+  let output = '';
+  let errors = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
   child.stderr
     .setEncoding('utf8')
     .on('data', (text: string) => (errors = (errors + text).slice(-ERRORS_MAX)));
   try {
     const [code, killedBy] = (await once(child, 'close')) as [number | null, string | null];
-    const [at, said] = [output.lastIndexOf(RESULT), errors.lastIndexOf('splitbrain: ')];
+    const at = output.lastIndexOf(RESULT);
+    const said = errors.lastIndexOf('splitbrain: ');
     const ended = `the process of the run ended with ${killedBy ?? `exit code ${String(code)}`}`;
     const error =
       said < 0 ? `${ended} ${errors}`.trim() : errors.slice(said).replace('splitbrain: ', '').trim();

@@ -138,13 +138,13 @@ function withKnown<Planned extends PlannedEntry>(
   all: ShardPlan['known'],
   mayBeOld: boolean,
 ): Planned {
-  const { about, scenarioOf } = entry;
+  const { about, createScenario } = entry;
   const known = all.filter(({ entries }) => entries.includes(place)).flatMap(({ failures }) => failures);
   if (about.kind === 'caught' || (known.length === 0 && !mayBeOld)) return entry;
   return {
     ...entry,
     known,
-    ...(scenarioOf && { scenarioOf: (seed: string) => ({ ...scenarioOf(seed), known }) }),
+    ...(createScenario && { createScenario: (seed: string) => ({ ...createScenario(seed), known }) }),
   };
 }
 
@@ -206,7 +206,7 @@ async function choose(
     if (runtime !== undefined && entry.about.runtime !== runtime) continue;
     const seeds = entry.about.kind === 'test' ? (only?.get(name) ?? []) : [];
     // A repetition of some seeds can show only the faults of those seeds.
-    const planned = seeds.map((one) => entry.scenarioOf && plannedFaults(entry.scenarioOf(one)));
+    const planned = seeds.map((one) => entry.createScenario && plannedFaults(entry.createScenario(one)));
     const requires = entry.about.requires?.filter((one) =>
       planned.some((faults) => faults?.has(one) !== false),
     );

@@ -58,7 +58,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
   const { replays, neighbours } = isSimulated
     ? { replays: 1, neighbours: countNeighbours(scenario) }
     : REAL_RUNS;
-  const scenarioOf = (seed: string): Scenario =>
+  const createScenario = (seed: string): Scenario =>
     seed === scenario.seed ? scenario : makeNeighbour(scenario, Number(seed.split('-').at(-1)));
   return {
     about: {
@@ -74,7 +74,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
     runs: replays + neighbours,
     runMs: estimateRunMs(runtime, scenario.timeLimitMs) + 1,
     seedOf: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
-    scenarioOf,
+    createScenario,
     words: () => words,
     failFast: true,
   };

@@ -146,7 +146,7 @@ class ShardRun {
     const { store, simulators, watch } = this.#running;
     const entry = this.#plan.entries[place];
     const { about, known } = entry;
-    const scenario = entry.scenarioOf?.(seed);
+    const scenario = entry.createScenario?.(seed);
     if (scenario === undefined || about.runtime !== 'sim') {
       const words = scenario === undefined ? entry.words(seed) : writeReplay(scenario, about, store);
       return launchedFacts(about, await launch(words, { store, known, signal: watch.signal }), store);

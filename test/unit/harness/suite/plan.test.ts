@@ -118,7 +118,7 @@ describe('the plan of a suite', () => {
   it('should begin every search with a run that has faults', async () => {
     for (const seed of 'abcdefgh') {
       const [entry] = (await plan({ tests: [{ ...RAFT, nemesis: 'kill' }] }, { seed })).entries;
-      assert.notEqual(entry.scenarioOf?.(entry.seedOf(0)).faults.length, 0);
+      assert.notEqual(entry.createScenario?.(entry.seedOf(0)).faults.length, 0);
     }
   });
 
