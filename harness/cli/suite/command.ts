@@ -11,7 +11,7 @@ import { type KeepOptions, keepRegression } from '../../tasks/suite/keep.ts';
 import { runPod } from '../../tasks/suite/kubernetes/pod.ts';
 import { type MergeOptions, mergeShards } from '../../tasks/suite/merge.ts';
 import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';
-import { prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
+import { type SuiteOptions, prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
 import type { WrittenVerdict } from '../../tasks/suite/verdict.ts';
 import { print } from '../common/print.ts';
 import { planText } from './list.ts';
@@ -76,16 +76,21 @@ export function suiteCommand(): Command {
     .option('--deadline <duration>', 'the cluster ends the job after this time (default: 3 budgets and 15m)')
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
-      const { json = false } = options;
-      if (FOR_KUBERNETES.some((name) => options[name] !== undefined))
-        return printVerdict(await submitSuite(config, options), json);
-      const suite = await prepareSuite(config, options);
-      const { shard, warnings = [] } = suite.header;
-      // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
-      if (!options.list) return printVerdict(await runSuite(suite, options), json, shard.count === 1);
-      for (const warning of warnings) process.stderr.write(`warning: ${printable(warning)}\n`);
-      return print(planText(suite, json));
+      if (FOR_KUBERNETES.every((name) => options[name] === undefined)) await runHere(config, options);
+      else printVerdict(await submitSuite(config, options), options.json);
     });
+}
+
+async function runHere(config: string | undefined, options: SuiteOptions): Promise<void> {
+  const suite = await prepareSuite(config, options);
+  const { shard, warnings = [] } = suite.header;
+  if (options.list) {
+    for (const warning of warnings) process.stderr.write(`warning: ${printable(warning)}\n`);
+    print(planText(suite, options.json === true));
+  } else {
+    // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
+    printVerdict(await runSuite(suite, options), options.json, shard.count === 1);
+  }
 }
 
 function printVerdict({ gate, page }: WrittenVerdict, json = false, annotates = true): void {

@@ -12,7 +12,7 @@ import { fromHere } from '../../base/shell.ts';
 import { entriesOf as filesIn } from '../../store/list.ts';
 import { DEFAULT_PROFILE, type Place, requireProfile } from '../../suite/config-shape.ts';
 import type { Profile, SuiteConfig } from '../../suite/config.ts';
-import { type Entry, entriesOf } from '../../suite/entries.ts';
+import { entriesOf } from '../../suite/entries.ts';
 import { type Revision, revisionAt } from '../../suite/git.ts';
 import type { JournalEntry, ShardPlan } from '../../suite/journal.ts';
 import type { Queued } from '../../suite/queue.ts';
