@@ -1,19 +1,18 @@
 /**
- * A real Kubernetes of one node, from the scripts in `../shared/kubernetes`, which are not part of this project. This
- * file adds what a StatefulSet needs: DNS and volumes. Everything runs in the cluster's own namespaces, with its own
- * kubeconfig, so no other cluster can be reached. It needs root. `KUBE_DIR` keeps the programs between runs.
+ * A real Kubernetes of one node, from the scripts in `test/tools/kubernetes`, and objects to run on it. Everything runs
+ * in the cluster's own namespaces, with its own kubeconfig, so no other cluster can be reached.
  */
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually } from '../../../harness/base/polling.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 
-export const SCRIPTS = join(ROOT, '../shared/kubernetes');
-export const HOME = process.env.KUBE_DIR ?? join(tmpdir(), 'splitbrain-kubernetes-tests');
+const SCRIPTS = join(ROOT, 'test/tools/kubernetes');
+export const HOME = process.env.KUBE_DIR ?? join(tmpdir(), 'splitbrain-kubernetes');
 /** Busybox and iptables. */
 export const PLAIN = 'localhost/plain:1';
 /** The same with iptables-restore. */
@@ -28,9 +27,9 @@ const run = promisify(execFile);
  * splitbrain cannot see the processes outside, and would clean up after their runs as if they were dead.
  */
 export function startInside(...command: string[]): ChildProcess {
-  const temporary = join(HOME, 's/tmp');
+  const temporary = join(HOME, 'state/tmp');
   mkdirSync(temporary, { recursive: true });
-  return spawn(join(SCRIPTS, 'in.sh'), ['env', `TMPDIR=${temporary}`, ...command], {
+  return spawn(join(SCRIPTS, 'exec.sh'), ['env', `TMPDIR=${temporary}`, ...command], {
     env,
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -38,7 +37,7 @@ export function startInside(...command: string[]): ChildProcess {
 }
 
 export async function inside(command: string[], input = ''): Promise<string> {
-  const running = run(join(SCRIPTS, 'in.sh'), command, { env, timeout: 200_000 });
+  const running = run(join(SCRIPTS, 'exec.sh'), command, { env, timeout: 200_000 });
   running.child.stdin.on('error', () => undefined).end(input);
   return (await running).stdout.trim();
 }
@@ -53,7 +52,7 @@ export async function apply(...items: object[]): Promise<void> {
 function isUp(): boolean {
   try {
     return readFileSync(`/proc/${Number(readFileSync(join(HOME, 'pid'), 'utf8'))}/cmdline`).includes(
-      '/inside.sh',
+      '/init.sh',
     );
   } catch {
     return false;
@@ -63,44 +62,19 @@ function isUp(): boolean {
 /** Returns the function that takes the cluster down. */
 export async function clusterUp(): Promise<() => Promise<unknown>> {
   assert.ok(!isUp(), `a cluster runs in ${HOME} already; end it with down.sh, or set another KUBE_DIR`);
-  if (!existsSync(join(HOME, 'img/tools.tar'))) await run(join(SCRIPTS, 'install.sh'), { env });
-  if (!existsSync(join(HOME, 'env/bin/coredns')))
-    await run('micromamba', ['install', '-y', '-q', '-p', join(HOME, 'env'), '-c', 'conda-forge', 'coredns']);
-  rmSync(join(HOME, 's/ready'), { force: true });
+  if (!existsSync(join(HOME, 'images/tools.tar'))) await run(join(SCRIPTS, 'install.sh'), { env });
+  rmSync(join(HOME, 'state/ready'), { force: true });
   const up = spawn(join(SCRIPTS, 'up.sh'), { env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] });
   const down = (): Promise<unknown> => run(join(SCRIPTS, 'down.sh'), { env });
   try {
-    const isReady = (): boolean => existsSync(join(HOME, 's/ready'));
+    const isReady = (): boolean => existsSync(join(HOME, 'state/ready'));
     await eventually(() => isReady() || up.exitCode !== null, { withinMs: 400_000, everyMs: 200 });
-    assert.ok(isReady(), `the cluster did not start; see ${HOME}/s/log`);
-    await addImage();
-    startDns();
+    assert.ok(isReady(), `the cluster did not start; see ${HOME}/state/log`);
     return down;
   } catch (error) {
     await down();
     throw error;
   }
-}
-
-async function addImage(): Promise<void> {
-  const other = join(HOME, 's/other');
-  mkdirSync(join(other, 'img/tools/bin'), { recursive: true });
-  symlinkSync(join(HOME, 'root'), join(other, 'root'));
-  symlinkSync('iptables', join(other, 'img/tools/bin/iptables-restore'));
-  await run(join(SCRIPTS, 'images.sh'), ['small'], { env: { ...env, KUBE_DIR: other } });
-  const images = ['ctr', '-a', join(HOME, 's/containerd.sock'), '-n', 'k8s.io', 'images'];
-  await inside([...images, 'tag', TOOLS, PLAIN]);
-  await inside([...images, 'import', join(other, 'img/tools.tar')]);
-}
-
-/** It ends with the cluster's namespaces. */
-function startDns(): void {
-  const file = join(HOME, 's/Corefile');
-  const zone = `kubernetes cluster.local in-addr.arpa {\nkubeconfig ${HOME}/s/kubeconfig c\nttl 1\n}`;
-  writeFileSync(file, `. {\nbind ${NODE_IP}\n${zone}\n}\n`);
-  const dns = startInside('coredns', '-conf', file);
-  dns.stdout.resume();
-  dns.stderr.resume();
 }
 
 /** The template of pods that run a shell script in `PLAIN`. */
@@ -140,7 +114,7 @@ export function etcdObjects(): object[] {
       ...storage,
       capacity: { storage: '1Gi' },
       claimRef: { namespace: 'default', name: `data-etcd-${n}` },
-      hostPath: { path: join(HOME, `s/volumes/${n}`), type: 'DirectoryOrCreate' },
+      hostPath: { path: join(HOME, `state/volumes/${n}`), type: 'DirectoryOrCreate' },
     },
   }));
   const mounts = [

@@ -7,7 +7,6 @@ import { eventually } from '../../../harness/base/polling.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import {
   PLAIN,
-  SCRIPTS,
   TOOLS,
   apply,
   clusterUp,
@@ -17,6 +16,8 @@ import {
   startInside,
   template,
 } from './kubernetes-cluster.ts';
+import { requirePrograms } from '../../support/programs.ts';
+import { skip } from '../../support/skip.ts';
 
 const etcdTarget = (options: object): string => `import { kubernetes } from 'splitbrain';
 import etcd from ${JSON.stringify(join(ROOT, 'targets/outside/etcd.ts'))};
@@ -81,10 +82,9 @@ describe('a system on Kubernetes', function () {
   let runs = 0;
 
   before(async function () {
-    if (!existsSync(SCRIPTS) || process.getuid?.() !== 0) {
-      process.stdout.write(`  skipped: these tests need root, and the scripts in ${SCRIPTS}\n`);
-      this.skip();
-    }
+    if (process.getuid?.() !== 0 || !existsSync('/sys/fs/cgroup/memory'))
+      skip(this, 'the cluster needs root and cgroup v1');
+    requirePrograms(this, 'micromamba', 'containerd', 'runc', 'iptables');
     down = await clusterUp();
   });
   afterEach(async () => {
