@@ -1,5 +1,4 @@
-/** Histories with coarse clocks, joined logs, long numbers and the like. Each row has the exit codes that are right. */
-import assert from 'node:assert/strict';
+/** The histories of this folder that are too large for the repository. own.test.ts checks the others. */
 import { join } from 'node:path';
 import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
 
@@ -11,8 +10,7 @@ describe('splitbrain check', function () {
   describeCorpus('clocks and numbers', {
     'should be checked with the recorded exit codes': async (directory) => {
       const rows = expectedRows(FOLDER).map((row) => ({ ...row, path: join(directory, FOLDER, row.file) }));
-      assert.ok(rows.length > 0);
-      await requireExitCodes(rows);
+      await requireExitCodes(rows.filter(({ file }) => file.endsWith('.gz')));
     },
   });
 });

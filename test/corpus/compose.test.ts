@@ -1,17 +1,12 @@
-/** Compose files that others wrote. The expected values are those of `docker compose config`. */
+/** Compose files in forms that people write. The expected values are those of `docker compose config`. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { translate } from '../../harness/outside/compose/translate.ts';
 import { ROOT } from '../support/e2e/cli.ts';
 
-const CASES = join(ROOT, '../shared/cases/compose');
+const CASES = join(ROOT, 'test/fixtures/as-saved/compose');
 
-describe('the shared compose files', () => {
-  before(function () {
-    if (!existsSync(CASES)) this.skip();
-  });
-
+describe('unusual compose files', () => {
   for (const [file, partOf, expected] of [
     ['bracket-not-indented', ({ a }) => a.args, ['a', 'b']],
     ['quote-not-indented', ({ a }) => a.args, ['bash', '-c', 'echo a b']],

@@ -1,14 +1,16 @@
 /**
- * The corpus: histories that other projects recorded, with verdicts. It is not part of this repository. On a machine
- * without it, the tests are skipped and counted, and a line says so.
+ * The corpus: histories that other projects recorded, with verdicts. It is not part of this repository:
+ * SPLITBRAIN_CORPUS names its directory (see CONTRIBUTING.md). Without it, its tests are skipped.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve } from 'node:path';
 import { runCommandLines } from '../support/e2e/command-lines.ts';
+import { skip } from '../support/skip.ts';
 
-const PLACE = fileURLToPath(new URL('../../../shared/corpus/', import.meta.url));
+const { SPLITBRAIN_CORPUS } = process.env;
+const PLACE = resolve(SPLITBRAIN_CORPUS || join(import.meta.dirname, '../../../shared/corpus'));
+if (SPLITBRAIN_CORPUS && !existsSync(PLACE)) throw new Error(`SPLITBRAIN_CORPUS: ${PLACE} does not exist`);
 
 /** Undefined if this machine has no corpus. */
 export function corpusDirectory(): string | undefined {
@@ -16,8 +18,8 @@ export function corpusDirectory(): string | undefined {
 }
 
 /** The rows of a folder's expected.tsv, by column name. Empty without a corpus. */
-export function expectedRows(folder: string): Record<string, string>[] {
-  const path = join(PLACE, folder, 'expected.tsv');
+export function expectedRows(folder: string, root = PLACE): Record<string, string>[] {
+  const path = join(root, folder, 'expected.tsv');
   if (!existsSync(path)) return [];
   const [names = [], ...rows] = readFileSync(path, 'utf8')
     .split('\n')
@@ -44,6 +46,7 @@ function argumentsIn(line: string): string[] {
 export async function requireExitCodes(
   rows: readonly Record<'path' | 'args' | 'exit', string>[],
 ): Promise<void> {
+  assert.ok(rows.length > 0, 'no rows to check');
   const lines = rows.map(({ path, args }) => ['check', path, ...argumentsIn(args)]);
   const results = await runCommandLines(lines);
   const wrong = results.flatMap(({ code, stdout, stderr }, row) => {
@@ -54,22 +57,18 @@ export async function requireExitCodes(
   assert.ok(wrong.length === 0, wrong.join('\n'));
 }
 
-/** Without a corpus, the tests of this suite are pending. */
+/** Skips the suite if the corpus, or `folder` relative to it, does not exist. */
 export function describeCorpus(
   title: string,
   tests: Readonly<Record<string, (directory: string) => void | Promise<void>>>,
+  folder = '.',
 ): void {
-  const directory = corpusDirectory();
-  const names = Object.keys(tests);
   describe(title, () => {
-    if (directory === undefined) {
-      before(
-        () => void process.stdout.write(`    corpus not found at ${PLACE}: ${names.length} tests skipped\n`),
-      );
-    }
-    for (const [name, test] of Object.entries(tests)) {
-      if (directory === undefined) it.skip(name);
-      else it(name, () => test(directory));
-    }
+    before(function () {
+      const needed = join(PLACE, folder);
+      if (!existsSync(needed))
+        skip(this, `${needed} does not exist; see SPLITBRAIN_CORPUS in CONTRIBUTING.md`);
+    });
+    for (const [name, test] of Object.entries(tests)) it(name, () => test(PLACE));
   });
 }

@@ -23,12 +23,16 @@ async function runCase(corpus, { folder, arguments: line, exit }) {
 
 const rows = expectedRows(CASES);
 
-describeCorpus('the cases of the gate', {
-  'should be there': () => assert.ok(rows.length > 0),
-  ...Object.fromEntries(
-    rows.map((row) => [
-      `should exit with ${row.exit}: ${row.folder}, ${row.arguments}`,
-      (at) => runCase(at, row),
-    ]),
-  ),
-});
+describeCorpus(
+  'the cases of the gate',
+  {
+    'should be there': () => assert.ok(rows.length > 0),
+    ...Object.fromEntries(
+      rows.map((row) => [
+        `should exit with ${row.exit}: ${row.folder}, ${row.arguments}`,
+        (at) => runCase(at, row),
+      ]),
+    ),
+  },
+  CASES,
+);

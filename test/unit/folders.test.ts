@@ -6,7 +6,7 @@ import { ROOT } from '../support/e2e/cli.ts';
 
 const SOURCES = ['harness', 'targets', 'checkers', 'nemesis', 'reports'];
 const FILES_MAX = 21;
-const LISTS_OF_LIKE_THINGS = ['checkers/models', 'targets/workloads'];
+const LISTS_OF_LIKE_THINGS = ['checkers/models', 'targets/workloads', 'test/fixtures/as-saved/ordinary'];
 
 function filesIn(...tops) {
   return tops

@@ -1,7 +1,7 @@
 /** Compose files that must behave in containers as they do under Compose. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
@@ -10,7 +10,7 @@ import { imageName } from '../../../harness/engine/image/image.ts';
 import { requireDocker } from '../../integration/docker/engine.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
-const CASES = join(ROOT, '../shared/cases/compose');
+const CASES = join(ROOT, 'test/fixtures/as-saved/compose');
 const SHORT = ['--nemesis=none', '--time-limit=3s'];
 const ADVERTISING = join(ROOT, 'test/fixtures/outside/advertising/target.ts');
 
@@ -38,8 +38,7 @@ describe('compose files as people write them', function () {
     ['health-check-initiates.yml', /started/],
     ['toolbox.yml', /started/],
   ])
-    it(`should pass with the shared case ${file}`, async function () {
-      if (!existsSync(CASES)) this.skip();
+    it(`should pass with ${file}`, async () => {
       const { code, output } = await run(join(CASES, 'target.ts'), { FILE: file });
       assert.equal(code, 0, output);
       assert.match(stored('c', 'nodes/db/node.log'), printed);
