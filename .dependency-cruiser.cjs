@@ -1,6 +1,6 @@
 /**
  * The layers of ARCHITECTURE.md as rules: arrows run from targets to checkers and nemesis to the harness's
- * contracts, and only harness/stock and the layers above it see everything. Part of `npm test`.
+ * contracts, and only harness/stock and the layers above it see everything. Part of `npm run check`.
  */
 const { readdirSync } = process.getBuiltinModule('node:fs');
 

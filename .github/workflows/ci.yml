@@ -1,4 +1,4 @@
-# The same as everywhere else: .ci/run installs what is missing and runs the test command.
+# The same as everywhere else: .ci/run installs what is missing and runs all checks and tests.
 name: ci
 on:
   push:

@@ -16,6 +16,7 @@ import {
 } from '../../harness/cluster/probe.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
+import { skip } from '../support/skip.ts';
 
 export const ANSWER_MS = 5000;
 const FILE = 'values.log';
@@ -324,7 +325,7 @@ function testResources(there: There): void {
 
   it('should open no new files across a restart, until the fault ends', async function () {
     const { script, cluster } = there();
-    if (!script.stage.abilities.has('descriptors')) this.skip();
+    if (!script.stage.abilities.has('descriptors')) skip(this, 'this runtime cannot limit file descriptors');
     assert.equal(await probeDescriptors(cluster, 'n1', ANSWER_MS), true);
     await cluster.descriptors.limit('n1', true);
     assert.equal(await probeDescriptors(cluster, 'n1', ANSWER_MS), false);
@@ -341,7 +342,7 @@ function testResources(there: There): void {
 
   it('should have a wrong clock even if it cannot open files', async function () {
     const { script, cluster } = there();
-    if (!script.stage.abilities.has('descriptors')) this.skip();
+    if (!script.stage.abilities.has('descriptors')) skip(this, 'this runtime cannot limit file descriptors');
     await cluster.clocks.skew('n1', { offsetMs: -60_000 });
     await cluster.pause('n1');
     await cluster.descriptors.limit('n1', true);

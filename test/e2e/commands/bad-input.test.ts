@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommandLines } from '../../support/e2e/command-lines.ts';
 import { TEST, newestRun, troubledProject } from '../../support/e2e/troubled.ts';
+import { skip } from '../../support/skip.ts';
 
 const STACK_TRACE = /^\s+at /m;
 
@@ -170,10 +171,7 @@ describe('bad input', function () {
   });
 
   it('should report that the disk with the store is full, and the remedy', async function () {
-    if (process.getuid?.() !== 0) {
-      process.stdout.write('    skipped: mounting a small file system needs root\n');
-      this.skip();
-    }
+    if (process.getuid?.() !== 0) skip(this, 'mounting a small file system needs root');
     const small = join(scratch.path, 'small');
     mkdirSync(small);
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1536k', 'tmpfs', small]);

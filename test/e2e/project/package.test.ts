@@ -23,6 +23,7 @@ import { FORGETFUL } from '../../support/e2e/forgetful.ts';
 import { programsOf } from '../../support/e2e/page-commands.ts';
 import { PAGES } from '../../support/targets/examples.ts';
 import { argumentsOf, follow, sectionsOf } from '../../support/e2e/page-steps.ts';
+import { skip } from '../../support/skip.ts';
 
 /** Too old for splitbrain, but still in wide use. */
 const OLD = '20.20.2';
@@ -320,7 +321,7 @@ describe('the package', function () {
         run(project, [node, command, '--version'], { ...nothing, ...more });
 
       before(function () {
-        if (version !== OLD) this.skip();
+        if (version !== OLD) skip(this, `needs Node.js ${OLD}`);
       });
 
       it('should use a newer Node from PATH, next to the old one, or by name', async () => {
@@ -378,10 +379,7 @@ describe('the package', function () {
     let projectNode = '';
 
     before(async function () {
-      if (!existsSync(join(ROOT, '.git'))) {
-        process.stdout.write('      skipped: these sources are not a git repository\n');
-        this.skip();
-      }
+      if (!existsSync(join(ROOT, '.git'))) skip(this, 'these sources are not a git repository');
       projectNode = await install(project, `git+file://${ROOT}`);
     });
 

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, truncateSync, writeFil
 import { join } from 'node:path';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { LOSING, TEST, newestRun, troubledProject } from '../../support/e2e/troubled.ts';
+import { skip } from '../../support/skip.ts';
 
 describe('the report of a failing run', () => {
   let scratch: ReturnType<typeof temporaryDirectory>;
@@ -91,10 +92,8 @@ describe('the report of a failing run', () => {
   it('should be written when the history fills the disk, so that the run cannot go on', async function () {
     const store = join(cwd, 'store');
     mkdirSync(store);
-    if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=600k', 'tmpfs', store]).status !== 0) {
-      process.stderr.write('    skipped: this user cannot mount a tmpfs\n');
-      this.skip();
-    }
+    if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=600k', 'tmpfs', store]).status !== 0)
+      skip(this, 'this user cannot mount a tmpfs');
     try {
       await run(`${TEST} --time-limit 60s`, 1);
       const { page, results } = newestRun(cwd);

@@ -5,6 +5,7 @@
 import { messageOf } from '../../../harness/base/errors.ts';
 import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { ensureImage } from '../../../harness/engine/image/image.ts';
+import { skip } from '../../support/skip.ts';
 
 const IMAGE_TIMEOUT_MS = 300_000;
 
@@ -16,8 +17,7 @@ export async function requireDocker(this: Mocha.Context): Promise<void> {
     await engine.version();
   } catch (error) {
     if (process.env['SPLITBRAIN_REQUIRE_DOCKER'] === '1') throw error;
-    process.stderr.write(`    skipped: ${messageOf(error)}\n`);
-    this.skip();
+    skip(this, messageOf(error));
   }
   await ensureImage(engine, { progress: () => undefined, signal: new AbortController().signal });
 }

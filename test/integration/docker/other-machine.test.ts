@@ -11,6 +11,7 @@ import { isInstalled } from '../../../harness/engine/image/recipes.ts';
 import { ROOT, splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
 import { requireDocker } from './engine.ts';
 import { startSecondEngine, type SecondEngine } from './second-engine.ts';
+import { skip } from '../../support/skip.ts';
 
 const RUN_TIMEOUT_MS = 100_000;
 const TEST = [
@@ -34,8 +35,7 @@ function requireOwnEngine(this: Mocha.Context): void {
   if (process.env['SPLITBRAIN_REQUIRE_DOCKER'] === '1') return;
   const isHere = process.platform === 'linux' && findEngine().address.startsWith('unix://');
   if (isHere && process.getuid?.() === 0 && ['dockerd', 'ip', 'nsenter'].every(isInstalled)) return;
-  process.stderr.write('    skipped: it takes root on Linux, with dockerd, ip and nsenter\n');
-  this.skip();
+  skip(this, 'it takes root on Linux, with dockerd, ip and nsenter');
 }
 
 describe('docker engine on another machine', function () {
@@ -80,7 +80,7 @@ describe('docker engine whose socket is mounted in a container', function () {
         Image: image,
         Cmd: ['node', `${ROOT}harness/cli/splitbrain.js`, ...TEST],
         WorkingDir: '/tmp',
-        // The compile cache of `npm run mocha` saves the command seconds.
+        // The compile cache of test/tools/groups/run.ts saves the command seconds.
         Env: [`NODE_COMPILE_CACHE=${ROOT}node_modules/.cache/node`],
         Labels: labelsFor('container-test'),
         HostConfig: { Binds: [`${ROOT}:${ROOT}:ro`, `${socket}:/var/run/docker.sock`] },

@@ -14,6 +14,7 @@ import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { MARKER } from '../../fixtures/targets/fatal-target.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';
+import { skip } from '../../support/skip.ts';
 
 const FATAL = moduleBeside(import.meta.url, '../../fixtures/targets/fatal-target');
 const RUMOURS = moduleBeside(import.meta.url, '../../fixtures/targets/rumour-target');
@@ -130,7 +131,7 @@ describe('a pool of evaluating processes', function () {
   });
 
   it('should wait for a process that is starved, and end one that computes for ever', async function () {
-    if (process.platform !== 'linux') this.skip();
+    if (process.platform !== 'linux') skip(this, 'needs Linux');
     start({ stallMs: 2500 });
     assert.equal((await pool.evaluate(scenario('starving'))).valid, true);
     assert.equal((await pool.evaluate(scenario('spinning'))).failure?.kind, RUN_AWAY);

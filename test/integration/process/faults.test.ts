@@ -8,6 +8,7 @@ import type { Cluster } from '../../../harness/cluster/cluster.ts';
 import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { FAULTS_PLAN, testNodeFaults } from '../node-faults.ts';
+import { skip } from '../../support/skip.ts';
 
 describe('faults in processes', () => {
   let directory: string;
@@ -42,7 +43,8 @@ describe('faults in processes', () => {
   }));
 
   it('should leave a node down that ends itself for lack of descriptors, and restart it later', async function () {
-    if (!processRuntime.abilities.has('descriptors')) this.skip();
+    if (!processRuntime.abilities.has('descriptors'))
+      skip(this, 'this runtime cannot limit file descriptors');
     const brittle = processRuntime.create({
       runId: `brittle-${process.pid}`,
       nodes: ['n1'],

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { otherNode } from '../../fixtures/nodes/other-node.ts';
+import { skip } from '../../support/skip.ts';
 
 /** The oldest supported version line. */
 const OLD = '22.23.3';
@@ -27,10 +28,7 @@ describe('simulation on other versions of Node.js', function () {
 
   it(`should give the same history on ${OLD} as on this version, for the same seed`, function () {
     const other = otherNode(OLD);
-    if ('lacking' in other) {
-      process.stdout.write(`      skipped: Node.js ${OLD} cannot be had: ${other.lacking}\n`);
-      this.skip();
-    }
+    if ('lacking' in other) skip(this, `Node.js ${OLD} cannot be had: ${other.lacking}`);
     const [ours, theirs] = [runsOn(process.execPath), runsOn(other.path)];
     for (const [place, seed] of SEEDS.entries()) {
       const [here, there] = [ours[place], theirs[place]];

@@ -20,6 +20,7 @@ import { sleep } from '../../../harness/base/time.ts';
 import { type CliResult, ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { FORGETFUL } from '../../support/e2e/forgetful.ts';
 import { writeImage } from './image.ts';
+import { skip } from '../../support/skip.ts';
 
 const { SPLITBRAIN_KUBERNETES: PLACE, SPLITBRAIN_KUBERNETES_LOAD: LOAD } = process.env;
 
@@ -70,12 +71,8 @@ describe('a suite on Kubernetes', function () {
   }
 
   before(async function () {
-    if (!PLACE || !LOAD) {
-      process.stderr.write(
-        'skipped, no cluster is named: set SPLITBRAIN_KUBERNETES and SPLITBRAIN_KUBERNETES_LOAD\n',
-      );
-      this.skip();
-    }
+    if (!PLACE || !LOAD)
+      skip(this, 'no cluster is named: set SPLITBRAIN_KUBERNETES and SPLITBRAIN_KUBERNETES_LOAD');
     kubectl = kubectlAt(PLACE);
     await kubectl.requireContext();
     mkdirSync(project, { recursive: true });

@@ -1,7 +1,7 @@
 /**
  * The pipelines of `splitbrain init`, given to programs that know the CI systems: actionlint reads the workflows, and
  * gitlab-ci-local runs the jobs in a shell. The project lies in a subdirectory of its repository, and installs the
- * packed archive in every job. That takes minutes, so these tests are not part of `npm test`.
+ * packed archive in every job. That takes minutes, so these tests are not part of CI.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Project } from '../../tools/links/project.ts';
 import { quotesOf, staleQuotes } from '../../tools/links/quotes.ts';
 import * as rules from '../../tools/links/rules.ts';
+import { skip } from '../../support/skip.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (file: string): Buffer => readFileSync(join(ROOT, file));
@@ -24,10 +25,7 @@ describe('the pages', () => {
   let project: Project;
 
   before(function () {
-    if (!existsSync(join(ROOT, '.git'))) {
-      process.stdout.write('      skipped: these sources are not a git repository\n');
-      this.skip();
-    }
+    if (!existsSync(join(ROOT, '.git'))) skip(this, 'these sources are not a git repository');
     // The checkout may belong to a different user than these tests.
     const tracked = execFileSync('git', ['-c', 'safe.directory=*', 'ls-files', '-z'], { cwd: ROOT });
     const files = String(tracked).split('\0');

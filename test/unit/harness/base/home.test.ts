@@ -6,14 +6,14 @@ import { findAddress } from '../../../../harness/engine/docker/address.ts';
 import { DockerEngine } from '../../../../harness/engine/docker/engine.ts';
 import { reapMarked } from '../../../../harness/engine/process/marks.ts';
 import { ensureHome } from '../../../../harness/base/home.ts';
+import { skip } from '../../../support/skip.ts';
 
 const UID = 54_321;
 
 describe('a user without an entry in passwd', () => {
   before(function () {
     if (process.geteuid?.() === 0) return;
-    process.stderr.write('skipped, only root can become another user\n');
-    this.skip();
+    skip(this, 'only root can become another user');
   });
 
   /** The work must be synchronous, because the whole process changes its user. */

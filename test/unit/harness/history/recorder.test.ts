@@ -11,6 +11,7 @@ import type { Operation } from '../../../../harness/history/operation.ts';
 import { parseHistory } from '../../../../harness/history/formats/read.ts';
 import { memoryRecorder, openRecorder, recordTo } from '../../../../harness/history/recorder.ts';
 import { anyJson, histories } from './histories.ts';
+import { skip } from '../../../support/skip.ts';
 
 type Entry = Omit<Operation, 'index'>;
 const invocation: Entry = { time: 1, process: 0, type: 'invoke', f: 'write', value: 'ä' };
@@ -108,10 +109,7 @@ describe('recorder', () => {
   });
 
   it('should name the file on a disk that is really full', function () {
-    if (!existsSync('/dev/full')) {
-      process.stdout.write('      this system has no /dev/full: 1 test skipped\n');
-      this.skip();
-    }
+    if (!existsSync('/dev/full')) skip(this, 'this system has no /dev/full');
     const recorder = openRecorder('/dev/full');
     assert.throws(
       () => recorder.record(invocation),

@@ -18,6 +18,7 @@ import { DiskGate } from '../../../../harness/node/disk-gate.ts';
 import { openDisk, type OpenDisk } from '../../../../harness/node/disk.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { sleep } from '../../../../harness/base/time.ts';
+import { skip } from '../../../support/skip.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -133,10 +134,7 @@ describe('node disk', () => {
 
   it('should poison a file whose write failed, and no other', async function () {
     // A device that is always full. Only Linux has one.
-    if (!existsSync('/dev/full')) {
-      process.stdout.write('    skipped: this system has no /dev/full\n');
-      this.skip();
-    }
+    if (!existsSync('/dev/full')) skip(this, 'this system has no /dev/full');
     symlinkSync('/dev/full', join(directory, 'log'));
     disk.append('log', bytes('a'));
     await assert.rejects(disk.sync('log'), /out of use until a restart: .*ENOSPC/);

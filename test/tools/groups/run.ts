@@ -1,0 +1,71 @@
+/**
+ * Runs the named groups of `.mocharc.js` and prints one total. Mocha's own command cannot do that for groups that need
+ * different numbers of jobs. A failing group does not stop the later ones.
+ */
+import { relative, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import Mocha from 'mocha';
+import { parseSkipReason } from '../../support/skip.ts';
+import { listFiles } from './files.ts';
+
+const { default: options, GROUPS } = await import(pathToFileURL('.mocharc.js').href);
+const { Base } = Mocha.reporters;
+
+const total = { passed: 0, failed: 0 };
+const skipped: Mocha.Test[] = [];
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const formatElapsed = (): string => `${Math.round(process.uptime())} s`;
+
+/** Names a failure at once, in case the run is killed, and prints the details when the group ends. */
+class QuietReporter extends Base {
+  constructor(runner: Mocha.Runner) {
+    super(runner);
+    runner.on('pass', () => total.passed++);
+    runner.on('pending', (test) => skipped.push(test));
+    runner.on('fail', (test, error) => {
+      total.failed++;
+      print(`  FAIL ${relative('.', test.file ?? error.file ?? '.')}: ${test.fullTitle()}`);
+    });
+  }
+
+  done(_failures: number, callback: () => void): void {
+    if (this.failures.length > 0) Base.list(this.failures);
+    callback();
+  }
+}
+
+async function runFiles(files: readonly string[], jobs: number): Promise<void> {
+  // Even a single job gets a worker process, so that no test can end this one.
+  const mocha = new Mocha({ ...options, jobs, reporter: QuietReporter }).parallelMode(true);
+  for (const file of files) mocha.addFile(resolve(file));
+  await new Promise((done) => mocha.run(done));
+}
+
+function printSummary(): void {
+  const byReason = Map.groupBy(skipped, ({ title }) => parseSkipReason(title) ?? 'no reason given');
+  for (const [reason, tests] of byReason) {
+    print(`\n${tests.length} skipped: ${reason}`);
+    for (const file of new Set(tests.map((test) => test.file))) print(`  ${relative('.', file)}`);
+  }
+  print(`\n${total.passed} passed, ${total.failed} failed, ${skipped.length} skipped (${formatElapsed()})`);
+}
+
+const names = process.argv.slice(2);
+if (names.length === 0 || !names.every((name) => Object.hasOwn(GROUPS, name))) {
+  process.stderr.write(
+    `Expected groups: ${Object.keys(GROUPS).join(', ')}. For one file: npx mocha <file>\n`,
+  );
+  process.exit(1);
+}
+
+// The workers, and the commands that they start, then compile each source only once.
+process.env.NODE_COMPILE_CACHE = resolve('node_modules/.cache/node');
+
+const groups = names.map((name) => ({ name, jobs: GROUPS[name].jobs, files: listFiles(GROUPS[name]) }));
+for (const { name, jobs, files } of groups) {
+  print(`[${formatElapsed()}] ${name}: ${files.length} files`);
+  await runFiles(files, jobs);
+}
+process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;
+printSummary();
