@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type CliResult, ROOT } from './cli.ts';
 
-const RUNNER = join(ROOT, 'test/support/command-lines.ts');
+const RUNNER = join(ROOT, 'test/support/e2e/command-lines-main.ts');
 
 /** The results, in the order of the command lines. */
 export async function runCommandLines(lines: readonly (readonly string[])[]): Promise<readonly CliResult[]> {
