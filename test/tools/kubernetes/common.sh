@@ -13,6 +13,14 @@ fail() {
   exit 1
 }
 
+wait_until() {
+  local deadline=$((SECONDS + 180))
+  until "$@" &> /dev/null; do
+    ((SECONDS < deadline)) || fail "timed out: $*; see $STATE/log"
+    sleep 0.25
+  done
+}
+
 # Prints the PID of the cluster's first process. Fails if the cluster is down, even if its PID was reused.
 find_init() {
   [ -f "$KUBE_DIR/pid" ] && pgrep --parent "$(< "$KUBE_DIR/pid")" --full '/init\.sh$'

@@ -1,16 +1,12 @@
 #!/bin/bash
-# Kills the cluster's first process, and with it all others. Then removes the cgroups that up.sh created.
+# Kills up.sh, and with it the whole cluster. Removes its cgroups as soon as their last process has exited.
 source "$(dirname "$0")/common.sh"
 
-if init=$(find_init); then
-  kill -KILL "$init"
-  # up.sh exits last. A zombie has an empty command line.
-  while grep -qs init.sh "/proc/$(< "$KUBE_DIR/pid")/cmdline"; do sleep 0.2; done
-fi
+if find_init > /dev/null; then kill -KILL "$(< "$KUBE_DIR/pid")"; fi
 
 if [ -f "$KUBE_DIR/cgroups" ]; then
   while read -r cgroup; do
-    if [ -d "$cgroup" ]; then find "$cgroup" -depth -type d -exec rmdir {} +; fi
+    if [ -d "$cgroup" ]; then wait_until find "$cgroup" -depth -type d -exec rmdir {} +; fi
   done < "$KUBE_DIR/cgroups"
 fi
 rm -f "$KUBE_DIR"/{pid,cgroups} "$STATE/ready"

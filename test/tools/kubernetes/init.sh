@@ -6,14 +6,6 @@ source "$(dirname "$0")/common.sh"
 
 NODE_IP=10.88.0.1
 
-wait_until() {
-  local deadline=$((SECONDS + 180))
-  until "$@" &> /dev/null; do
-    ((SECONDS < deadline)) || fail "timed out: $*; see $STATE/log"
-    sleep 0.25
-  done
-}
-
 start() { "$@" &> "log/$1" & }
 
 # Covers the file $1 with one that contains $2.
