@@ -61,6 +61,8 @@ if (names.length === 0 || !names.every((name) => Object.hasOwn(GROUPS, name))) {
 
 // The workers, and the commands that they start, then compile each source only once.
 process.env.NODE_COMPILE_CACHE = resolve('node_modules/.cache/node');
+// Workers inherit this flag. The coverage tool, which has unit tests, uses an experimental API.
+process.execArgv.push('--disable-warning=ExperimentalWarning');
 
 const groups = names.map((name) => ({ name, jobs: GROUPS[name].jobs, files: listFiles(GROUPS[name]) }));
 for (const { name, jobs, files } of groups) {
