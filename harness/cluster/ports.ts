@@ -14,7 +14,7 @@ const BOUND = 32_000;
 /** `reservePort` uses the ports from here up to LOWEST, which `choosePort` never returns. */
 const RESERVED_LOWEST = 12_000;
 const ATTEMPTS_MAX = 100;
-const LOOPBACK = '127.0.0.1';
+export const LOOPBACK = '127.0.0.1';
 
 /** The range of ports, for messages. */
 export const PORT_RANGE = `${LOWEST} to ${BOUND - 1}`;
@@ -54,9 +54,15 @@ export async function reservePort(): Promise<ReservedPort> {
 }
 
 export async function isPortFree(port: number): Promise<boolean> {
-  const server = await occupy(port);
-  server?.close();
-  return server !== undefined;
+  return (await tryListen(port, LOOPBACK)) === undefined;
+}
+
+/** Listens for a moment. Returns the error if that fails. */
+export function tryListen(port: number, host: string): Promise<NodeJS.ErrnoException | undefined> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy()).once('error', resolve);
+    server.listen({ port, host, exclusive: true }, () => server.close(resolve));
+  });
 }
 
 /** Listens on a free port unless one is given; returns the port. */

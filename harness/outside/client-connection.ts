@@ -9,9 +9,10 @@
  */
 import { connect, type Socket } from 'node:net';
 import type { ClientTrouble } from '../cluster/access.ts';
-import type { Gate } from '../cluster/links/gate.ts';
+import { Gate } from '../cluster/links/gate.ts';
 import { Relay } from '../cluster/links/relay.ts';
 import { Bell, sleep } from '../base/time.ts';
+import type { Address } from '../node/config.ts';
 
 /** The pause between a part of an answer and the reset. If both arrive together, a client may see an orderly end. */
 const RESET_MS = 20;
@@ -21,16 +22,13 @@ const TLS_HANDSHAKE = Buffer.from([0x16, 0x03]);
 /** Some drivers take any end of the connection for the end of such an answer, and would accept a part of it. */
 const OPEN_ENDED_HTTP = /^HTTP\/1(?![^]*\n(content-length|transfer-encoding):)/i;
 
-interface Surroundings {
+interface ConnectionOptions {
   /** Shared by the connections to one node. */
   readonly gate: Gate;
-  /** Holds back the answers of this connection alone. */
-  readonly ownGate: Gate;
   /** Called when the client dials or sends while `gate` is cut. */
-  readonly stalled: () => void;
+  readonly stalled: (connection: ClientConnection) => void;
   /** Called with the first bytes of each request. */
-  readonly asked: (request: Buffer) => void;
-  readonly closed: () => void;
+  readonly asked: (connection: ClientConnection, request: Buffer) => void;
 }
 
 interface Strike {
@@ -45,34 +43,32 @@ interface Strike {
   readonly struck: () => void;
 }
 
-export class ClientConnection {
-  readonly relay: Relay;
-  readonly #inbound: Socket;
-  readonly #node: { readonly host: string; readonly port: number };
-  readonly #around: Surroundings;
+export class ClientConnection extends Relay {
+  readonly #node: Address;
+  /** Holds back the answers of this connection alone. */
+  readonly #ownGate: Gate;
+  readonly #options: ConnectionOptions;
   #isAsking = false;
   #onAnswer: ((answer: Buffer) => void) | undefined;
   /** Gets the further bytes of the request. */
   #copy: Socket | undefined;
   isStruck = false;
 
-  constructor(inbound: Socket, node: { readonly host: string; readonly port: number }, around: Surroundings) {
-    this.#inbound = inbound;
+  constructor(inbound: Socket, node: Address, options: ConnectionOptions) {
+    const { gate } = options;
+    const ownGate = new Gate(gate.random);
+    super(inbound, { forth: [gate], back: [gate, ownGate] });
+    this.#ownGate = ownGate;
     this.#node = node;
-    this.#around = around;
-    const { gate, ownGate, closed } = around;
-    this.relay = new Relay(inbound, { forth: [gate], back: [gate, ownGate] }, closed);
-  }
-
-  open(): void {
-    const outbound = this.relay.open(this.#node.port, this.#node.host);
-    if (outbound === undefined) {
-      this.#around.stalled();
+    this.#options = options;
+    this.open(node.port, node.host);
+    if (this.outbound === undefined) {
+      options.stalled(this);
       return;
     }
-    this.#inbound.on('data', (bytes: Buffer) => this.#sent(bytes));
+    inbound.on('data', (bytes: Buffer) => this.#sent(bytes));
     // Ahead of the relay's own listener, so that a strike can close the gate on these bytes.
-    outbound.prependListener('data', (bytes: Buffer) => {
+    this.outbound.prependListener('data', (bytes: Buffer) => {
       this.#isAsking = false;
       this.#onAnswer?.(bytes);
     });
@@ -84,16 +80,16 @@ export class ClientConnection {
     if (kind === 'twice') await this.#twice(strike);
     else await this.#withhold(kind, strike);
     this.isStruck = false;
-    this.#around.ownGate.isCut = false;
-    this.relay.proceed();
+    this.#ownGate.isCut = false;
+    this.proceed();
   }
 
   #sent(bytes: Buffer): void {
-    if (this.#around.gate.isCut) this.#around.stalled();
+    if (this.#options.gate.isCut) this.#options.stalled(this);
     this.#copy?.write(bytes);
     if (this.#isAsking || bytes.subarray(0, 2).equals(TLS_HANDSHAKE)) return;
     this.#isAsking = true;
-    this.#around.asked(bytes);
+    this.#options.asked(this, bytes);
   }
 
   async #withhold(kind: 'drop' | 'delay' | 'cut', { delayMs, isEarly, over, struck }: Strike): Promise<void> {
@@ -104,16 +100,16 @@ export class ClientConnection {
     // A silent connection is reset in the end, as a router would do. A driver without a timeout would hang for ever.
     if (kind === 'drop') await sleep(Infinity, over);
     else if (!isEarly && this.#sendPart(answer)) await sleep(RESET_MS);
-    this.relay.reset();
+    this.reset();
   }
 
   /** Sends the first half of these bytes, if that is safe. */
   #sendPart(answer: Buffer): boolean {
     const part = answer.subarray(0, answer.length >> 1);
     // In these two cases the relay may hold earlier bytes, which the part would overtake.
-    if (this.#around.gate.isCut || this.#inbound.writableNeedDrain) return false;
+    if (this.#options.gate.isCut || this.inbound.writableNeedDrain) return false;
     if (OPEN_ENDED_HTTP.test(answer.toString('latin1'))) return false;
-    this.#inbound.write(part);
+    this.inbound.write(part);
     return true;
   }
 
@@ -150,15 +146,15 @@ export class ClientConnection {
     let answer: Buffer | undefined;
     this.#onAnswer = (bytes) => {
       answer ??= bytes;
-      this.#around.ownGate.isCut = true;
+      this.#ownGate.isCut = true;
       waited.ring();
     };
     const giveUp = (): void => waited.ring();
-    this.#inbound.once('close', giveUp);
+    this.inbound.once('close', giveUp);
     over.addEventListener('abort', giveUp);
     await sleep(Infinity, waited);
     over.removeEventListener('abort', giveUp);
-    this.#inbound.off('close', giveUp);
+    this.inbound.off('close', giveUp);
     this.#onAnswer = undefined;
     return answer;
   }

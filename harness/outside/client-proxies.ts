@@ -3,7 +3,7 @@
  * each address that a deployment gives, so they work alike for containers, processes and running clusters. This file
  * decides which requests are struck, and client-connection.ts strikes them.
  */
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import {
   type Addresses,
   type ClientTrouble,
@@ -13,10 +13,9 @@ import {
 } from '../cluster/access.ts';
 import { type Runtime, emulated } from '../cluster/cluster.ts';
 import { Gate } from '../cluster/links/gate.ts';
-import { LOOPBACK } from '../cluster/links/link-proxy.ts';
-import { listenOnLoopback } from '../cluster/ports.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { Bell } from '../base/time.ts';
+import { TcpProxy } from '../cluster/links/tcp-proxy.ts';
 import type { NodeId } from '../node/program.ts';
 import { ClientConnection } from './client-connection.ts';
 import type { AllAddresses } from './deployment.ts';
@@ -36,10 +35,10 @@ export function withClientProxies(runtime: Runtime): Runtime {
 /** The proxies of one node. */
 interface Front {
   readonly own: AllAddresses;
-  readonly reach: Record<string, string>;
+  reach?: Addresses;
   /** Cut while clients are cut off. */
   readonly gate: Gate;
-  readonly connections: Set<ClientConnection>;
+  readonly proxy: TcpProxy<ClientConnection>;
 }
 
 /** The course of one trouble. */
@@ -58,7 +57,6 @@ export class ClientProxies implements ClientTroubles {
   readonly #watch: ClientWatch;
   readonly #random: Random;
   readonly #fronts = new Map<NodeId, Front>();
-  readonly #servers: Server[] = [];
   readonly #inForce = new Map<ClientTrouble, Course>();
   #wasAsked = false;
   #isClosed = false;
@@ -69,16 +67,17 @@ export class ClientProxies implements ClientTroubles {
   }
 
   async open(node: NodeId, own: AllAddresses): Promise<void> {
-    const front: Front = { own, reach: {}, gate: new Gate(this.#random), connections: new Set() };
+    // The cluster may be stopped while it starts.
+    if (this.#isClosed) return;
+    const front: Front = { own, gate: new Gate(this.#random), proxy: new TcpProxy() };
     this.#fronts.set(node, front);
-    for (const [name, address] of Object.entries(own.reach)) {
-      const options = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true };
-      const server = createServer(options, (inbound) => this.#accept(node, front, inbound, address));
-      front.reach[name] = `${LOOPBACK}:${await listenOnLoopback(server)}`;
-      this.#servers.push(server);
-      // The cluster may be stopped while it starts.
-      if (this.#isClosed) this.close();
-    }
+    const accept = (inbound: Socket, address: string): ClientConnection =>
+      new ClientConnection(inbound, hostAndPort(address), {
+        gate: front.gate,
+        stalled: (connection) => this.#countStall(node, connection),
+        asked: (connection, request) => this.#asked(node, connection, request),
+      });
+    front.reach = await front.proxy.listenAll(own.reach, accept);
   }
 
   /** The addresses of the node's proxies, once they are open. */
@@ -102,25 +101,9 @@ export class ClientProxies implements ClientTroubles {
 
   close(): void {
     this.#isClosed = true;
-    for (const server of this.#servers.splice(0)) server.close();
     for (const { over } of this.#inForce.values()) over.ring();
     this.#inForce.clear();
-    for (const { connections } of this.#fronts.values()) for (const each of connections) each.relay.reset();
-  }
-
-  #accept(node: NodeId, { gate, connections }: Front, inbound: Socket, address: string): void {
-    const connection: ClientConnection = new ClientConnection(inbound, hostAndPort(address), {
-      gate,
-      ownGate: new Gate(this.#random),
-      stalled: () => this.#countStall(node, connection),
-      asked: (request) => {
-        // A handshake is spared, or the request behind it would seldom arrive.
-        if (!this.#watch.isConnecting(inbound.remotePort)) this.#asked(node, connection, request);
-      },
-      closed: () => connections.delete(connection),
-    });
-    connections.add(connection);
-    connection.open();
+    for (const { proxy } of this.#fronts.values()) proxy.close();
   }
 
   #countStall(node: NodeId, connection: ClientConnection): void {
@@ -133,6 +116,8 @@ export class ClientProxies implements ClientTroubles {
   }
 
   #asked(node: NodeId, connection: ClientConnection, request: Buffer): void {
+    // A handshake is spared, or the request behind it would seldom arrive.
+    if (this.#watch.isConnecting(connection.inbound.remotePort)) return;
     this.#wasAsked = true;
     for (const [{ kind, nodes, share, delayMs }, course] of this.#inForce) {
       if (kind === 'cut-off' || !nodes.includes(node) || connection.isStruck) continue;
@@ -158,11 +143,11 @@ export class ClientProxies implements ClientTroubles {
 
   #setGates(): void {
     const cutOff = [...this.#inForce.keys()].flatMap(({ kind, nodes }) => (kind === 'cut-off' ? nodes : []));
-    for (const [node, { gate, connections }] of this.#fronts) {
+    for (const [node, { gate, proxy }] of this.#fronts) {
       const wasCut = gate.isCut;
       gate.isCut = cutOff.includes(node);
       // A relay notices a new cut at its next bytes. Told now, it would stop reading, and nothing could be counted.
-      if (wasCut && !gate.isCut) for (const { relay } of connections) relay.proceed();
+      if (wasCut && !gate.isCut) for (const relay of proxy.connections) relay.proceed();
     }
   }
 

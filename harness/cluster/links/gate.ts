@@ -1,17 +1,16 @@
 /** A gate holds the active faults of one directed link. All connections of the link share it, and so share its rate. */
 import type { Random } from '../../base/random.ts';
 import type { LinkShape } from '../cluster.ts';
-import { drawDelayMs } from './message-shaper.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 export class Gate {
   isCut = false;
-  readonly #random: Random;
+  readonly random: Random;
   #shape: LinkShape = {};
   #bucket: TokenBucket | undefined;
 
   constructor(random: Random) {
-    this.#random = random;
+    this.random = random;
   }
 
   get shape(): LinkShape {
@@ -33,6 +32,7 @@ export class Gate {
   }
 
   drawDelayMs(): number {
-    return drawDelayMs(this.#shape, this.#random);
+    const { delayMs = 0, jitterMs = 0 } = this.#shape;
+    return jitterMs === 0 ? delayMs : delayMs + jitterMs * this.random.next();
   }
 }

@@ -8,132 +8,119 @@
  * would retransmit. Connections that were dialled during the cut would never have been established on a real network.
  * They are reset, so that the sender dials again at once.
  */
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Address } from '../../node/config.ts';
 import type { Random } from '../../base/random.ts';
 import { timerMs } from '../../base/time.ts';
 import type { LinkShape } from '../cluster.ts';
-import { listenOnLoopback } from '../ports.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { BytePump, type LinkCondition } from './byte-pump.ts';
 import { Gate } from './gate.ts';
 import { MessageShaper } from './message-shaper.ts';
-
-export const LOOPBACK = '127.0.0.1';
+import { ProxyConnection, TcpProxy, resetSocket } from './tcp-proxy.ts';
 
 /** Timeout for the receiver to accept a connection. A node that dials directly uses the same. */
 const DIAL_MS_MAX = 500;
 
-/** The two sockets of a connection through the proxy. */
-interface Connection {
-  readonly inbound: Socket;
-  readonly outbound: Socket;
-  pumps: readonly BytePump[];
-  /** Whether the receiver has accepted the connection. */
-  reached: boolean;
-  /** One side broke while the link was cut. The other side learns of it when the link heals. */
-  broken: boolean;
-  /** The receiver has forgotten the connection, and the sender must not learn of that. */
-  forgotten: boolean;
-  /** A delayed close (`closeMs`): one side has closed, and the other is not told yet. */
-  untold: { readonly tell: () => void; readonly timer: NodeJS.Timeout } | undefined;
-}
-
 export class LinkProxy {
-  readonly #server: Server;
+  readonly #proxy = new TcpProxy<LinkConnection>({ allowHalfOpen: false });
   readonly #receiver: () => Address;
-  readonly #random: Random;
-  readonly #connections = new Set<Connection>();
-  /** Connections that were dialled during a cut: the system accepted them, and the proxy does not answer. */
-  readonly #unanswered = new Set<Socket>();
   readonly #gate: Gate;
 
   /**
    * @param receiver where the receiver listens now
-   * @param random draws which messages are lost, duplicated, reordered and damaged
+   * @param random picks the messages that are lost, duplicated, reordered and damaged
    */
   constructor(receiver: () => Address, random: Random) {
     this.#receiver = receiver;
-    this.#random = random;
     this.#gate = new Gate(random);
-    this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket));
   }
 
   /** Starts to listen, on a free port unless one is given; returns the port. */
   listen(port = 0): Promise<number> {
-    return listenOnLoopback(this.#server, port);
+    return this.#proxy.listen((inbound) => new LinkConnection(inbound, this.#gate, this.#receiver()), port);
   }
 
   cut(): void {
-    this.#gate.isCut = true;
-    this.#proceed();
+    this.#change({ isCut: true });
   }
 
   heal(): void {
-    if (!this.#gate.isCut) return;
-    this.#gate.isCut = false;
-    for (const socket of this.#unanswered) breakOff(socket);
-    for (const connection of this.#connections) if (connection.broken) this.#break(connection);
-    this.#proceed();
+    this.#change({ isCut: false });
   }
 
-  /** Breaks all open connections on both sides. */
+  /** Applies all fields but `unresolved`, which a proxy cannot cause. Bytes in transit keep their delay. */
+  shape(shape: LinkShape): void {
+    this.#change({ shape });
+  }
+
   reset(): void {
-    for (const socket of this.#unanswered) breakOff(socket);
-    for (const connection of this.#connections) this.#break(connection);
+    this.#proxy.reset();
   }
 
   /** Breaks all open connections on the receiver's side. Bytes that the sender still sends on them are dropped. */
   forget(): void {
-    for (const connection of this.#connections) {
-      connection.forgotten = true;
-      breakOff(connection.outbound);
-    }
+    for (const connection of this.#proxy.connections) connection.forget();
   }
 
-  /**
-   * Applies a `LinkShape`, except for `unresolved`, which the proxy cannot cause. Bytes in transit keep their delay.
-   */
-  shape(shape: LinkShape): void {
-    this.#gate.shape = shape;
-    if (shape.closeMs === undefined) for (const { untold } of this.#connections) untold?.tell();
-    this.#proceed();
+  close(): void {
+    this.#proxy.close();
   }
 
-  async close(): Promise<void> {
-    this.reset();
-    if (this.#server.listening) await new Promise((resolve) => this.#server.close(resolve));
+  #change(change: Partial<Pick<Gate, 'isCut' | 'shape'>>): void {
+    Object.assign(this.#gate, change);
+    for (const connection of this.#proxy.connections) connection.proceed();
+  }
+}
+
+class LinkConnection extends ProxyConnection {
+  readonly #gate: Gate;
+  #pumps: readonly BytePump[] = [];
+  /** Whether the receiver has accepted the connection. */
+  #isEstablished = false;
+  /** It was dialled during a cut, or one side broke during a cut. It is reset when the link heals. */
+  #isBroken = false;
+  /** The receiver has forgotten the connection, and the sender must not learn of that. */
+  #isForgotten = false;
+  /** One side has closed, and the other learns of it after `closeMs`. */
+  #delayedClose: { readonly deliver: () => void; readonly timer: NodeJS.Timeout } | undefined;
+
+  constructor(inbound: Socket, gate: Gate, receiver: Address) {
+    super(inbound);
+    this.#gate = gate;
+    if (gate.isCut) this.#isBroken = true;
+    else this.#open(receiver);
   }
 
-  #accept(inbound: Socket): void {
-    // Every error of a socket ends in its 'close' event.
-    inbound.on('error', () => undefined);
-    if (this.#gate.isCut) {
-      this.#unanswered.add(inbound);
-      inbound.on('close', () => this.#unanswered.delete(inbound));
-      return;
-    }
-    const outbound = connect({ ...this.#receiver(), noDelay: true });
-    outbound.on('error', () => undefined);
-    const common = { reached: false, broken: false, forgotten: false, untold: undefined };
-    const connection: Connection = { inbound, outbound, pumps: [], ...common };
-    connection.pumps = this.#pumps(connection);
-    this.#connections.add(connection);
-    outbound.setTimeout(DIAL_MS_MAX, () => this.#break(connection));
+  /** Acts on a change of the gate. */
+  proceed(): void {
+    if (this.#gate.shape.closeMs === undefined) this.#delayedClose?.deliver();
+    if (this.#isBroken && !this.#gate.isCut) this.reset();
+    for (const pump of this.#pumps) pump.proceed();
+  }
+
+  forget(): void {
+    this.#isForgotten = true;
+    if (this.outbound !== undefined) resetSocket(this.outbound);
+  }
+
+  #open(receiver: Address): void {
+    const outbound = this.connect(receiver);
+    this.#pumps = this.#createPumps(outbound);
+    outbound.setTimeout(DIAL_MS_MAX, () => this.reset());
     outbound.on('connect', () => {
       outbound.setTimeout(0);
-      connection.reached = true;
+      this.#isEstablished = true;
     });
-    for (const socket of [inbound, outbound]) {
-      socket.on('close', (failed) => this.#onClose(connection, failed));
-    }
-    inbound.resume();
+    for (const socket of [this.inbound, outbound])
+      socket.on('close', (failed) => this.#onClose(outbound, failed));
+    this.inbound.resume();
   }
 
-  #pumps(connection: Connection): BytePump[] {
-    const { inbound, outbound } = connection;
+  #createPumps(outbound: Socket): BytePump[] {
+    const { inbound } = this;
     const isCut = (): boolean => this.#gate.isCut;
-    const shaper = new MessageShaper(() => this.#gate.shape, this.#random);
+    const shaper = new MessageShaper(this.#gate);
     const acknowledgements = new Acknowledgements();
     const asIs = (bytes: Buffer): ReturnType<LinkCondition['shape']> =>
       bytes.length === 0 ? [] : [{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }];
@@ -147,7 +134,7 @@ export class LinkProxy {
         const owed = bytes === 0 ? acknowledgements.owed() : undefined;
         if (owed !== undefined) backward.add(owed);
       },
-      ended: () => this.#later(connection, () => outbound.end()),
+      ended: () => this.#forwardClose(() => outbound.end()),
     };
     // The returning bytes are acknowledgements, not messages. A cut stops them, but the shape does not affect them.
     const back: LinkCondition = {
@@ -156,54 +143,34 @@ export class LinkProxy {
       shape: (bytes) => asIs(acknowledgements.pass(bytes)),
       rest: () => asIs(acknowledgements.takeRest()),
       left: () => undefined,
-      ended: () => this.#later(connection, () => inbound.end()),
+      ended: () => this.#forwardClose(() => inbound.end()),
     };
     const backward = new BytePump(outbound, inbound, back);
     return [new BytePump(inbound, outbound, forth), backward];
   }
 
-  /** Handles a closed socket. A graceful close follows the data (byte-pump.ts). A failure resets the other side. */
-  #onClose(connection: Connection, failed: boolean): void {
-    const { inbound, outbound, reached, forgotten, untold } = connection;
-    if (inbound.destroyed && outbound.destroyed) {
-      clearTimeout(untold?.timer);
-      this.#connections.delete(connection);
-    } else if (failed && outbound.destroyed && !reached && !this.#gate.isCut) {
+  /** A graceful close follows the data (byte-pump.ts). A failure resets the other side. */
+  #onClose(outbound: Socket, failed: boolean): void {
+    if (this.inbound.destroyed && outbound.destroyed) {
+      clearTimeout(this.#delayedClose?.timer);
+    } else if (failed && outbound.destroyed && !this.#isEstablished && !this.#gate.isCut) {
       // The receiver refused the connection: it was never open, so there is no slow close.
-      this.#break(connection);
-    } else if (failed && !forgotten) {
-      this.#later(connection, () => this.#break(connection));
+      this.reset();
+    } else if (failed && !this.#isForgotten) {
+      this.#forwardClose(() => this.reset());
     }
   }
 
   /** Passes the close of one side on to the other, after the link's `closeMs`. */
-  #later(connection: Connection, act: () => void): void {
-    const tell = (): void => {
-      clearTimeout(connection.untold?.timer);
-      connection.untold = undefined;
-      if (this.#gate.isCut) connection.broken = true;
-      else act();
+  #forwardClose(close: () => void): void {
+    const deliver = (): void => {
+      clearTimeout(this.#delayedClose?.timer);
+      this.#delayedClose = undefined;
+      if (this.#gate.isCut) this.#isBroken = true;
+      else close();
     };
     const { closeMs } = this.#gate.shape;
-    if (closeMs === undefined) tell();
-    else connection.untold ??= { tell, timer: setTimeout(tell, timerMs(closeMs)) };
+    if (closeMs === undefined) deliver();
+    else this.#delayedClose ??= { deliver, timer: setTimeout(deliver, timerMs(closeMs)) };
   }
-
-  #break({ inbound, outbound }: Connection): void {
-    breakOff(inbound);
-    breakOff(outbound);
-  }
-
-  #proceed(): void {
-    for (const { pumps } of this.#connections) for (const pump of pumps) pump.proceed();
-  }
-}
-
-/**
- * Ends a connection by RST. A connection whose orderly end is under way cannot be reset: libuv refuses, and Node 24
- * then leaks the descriptor, never emits 'close', and spins for ever when the process exits.
- */
-export function breakOff(socket: Socket): void {
-  if (socket.writableEnded) socket.destroy();
-  else socket.resetAndDestroy();
 }

@@ -7,8 +7,8 @@
  * It affects whole messages and not packets, because TCP would repair a lost packet before the program could notice.
  */
 import { damaged, FRAME, framesIn, FrameSplitter, kindOf } from '../../node/network/frames.ts';
-import type { Random } from '../../base/random.ts';
 import type { LinkShape } from '../cluster.ts';
+import type { Gate } from './gate.ts';
 
 /** Bytes in transit. */
 export interface Parcel {
@@ -25,14 +25,11 @@ const NOTHING = Buffer.alloc(0);
 
 export class MessageShaper {
   readonly #splitter = new FrameSplitter();
-  readonly #random: Random;
-  readonly #shape: () => LinkShape;
+  readonly #gate: Gate;
   #opaque = false;
 
-  /** @param shape the current state of the link; it may change at any time */
-  constructor(shape: () => LinkShape, random: Random) {
-    this.#shape = shape;
-    this.#random = random;
+  constructor(gate: Gate) {
+    this.#gate = gate;
   }
 
   /** Splits bytes into parcels. Incomplete frames are buffered. */
@@ -45,7 +42,7 @@ export class MessageShaper {
       this.#opaque = true;
       return this.#late(this.#splitter.takeRest());
     }
-    const shape = this.#shape();
+    const { shape } = this.#gate;
     if (!shapesMessages(shape)) return this.#late(frames);
     return framesIn(frames).flatMap((frame) => this.#shapeFrame(frame, shape));
   }
@@ -60,8 +57,8 @@ export class MessageShaper {
     if (kind !== FRAME.message && kind !== FRAME.probe) return this.#late(frame);
     const { loss = 0, duplicate = 0, corrupt = 0 } = shape;
     if (this.#happens(loss))
-      return [{ bytes: NOTHING, sent: frame.length, delayMs: this.#delayMs(), heldBackMs: 0 }];
-    const bytes = this.#happens(corrupt) ? damaged(frame, this.#random.next()) : frame;
+      return [{ bytes: NOTHING, sent: frame.length, delayMs: this.#gate.drawDelayMs(), heldBackMs: 0 }];
+    const bytes = this.#happens(corrupt) ? damaged(frame, this.#gate.random.next()) : frame;
     const parcels = [this.#parcel(bytes, frame.length, shape)];
     if (this.#happens(duplicate)) parcels.push(this.#parcel(bytes, 0, shape));
     return parcels;
@@ -69,26 +66,18 @@ export class MessageShaper {
 
   #parcel(bytes: Buffer, sent: number, { reorder }: LinkShape): Parcel {
     const heldBackMs = reorder !== undefined && this.#happens(reorder.share) ? reorder.byMs : 0;
-    return { bytes, sent, delayMs: this.#delayMs(), heldBackMs };
+    return { bytes, sent, delayMs: this.#gate.drawDelayMs(), heldBackMs };
   }
 
   /** Passes bytes in order, with the link's delay. */
   #late(bytes: Buffer): Parcel[] {
     if (bytes.length === 0) return [];
-    return [{ bytes, sent: bytes.length, delayMs: this.#delayMs(), heldBackMs: 0 }];
-  }
-
-  #delayMs(): number {
-    return drawDelayMs(this.#shape(), this.#random);
+    return [{ bytes, sent: bytes.length, delayMs: this.#gate.drawDelayMs(), heldBackMs: 0 }];
   }
 
   #happens(probability: number): boolean {
-    return probability > 0 && this.#random.chance(probability);
+    return probability > 0 && this.#gate.random.chance(probability);
   }
-}
-
-export function drawDelayMs({ delayMs = 0, jitterMs = 0 }: LinkShape, random: Random): number {
-  return jitterMs === 0 ? delayMs : delayMs + jitterMs * random.next();
 }
 
 /** Whether the shape needs the stream to be split into messages. */

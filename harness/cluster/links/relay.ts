@@ -7,11 +7,12 @@
  * - A handshake needs both directions. The kernel accepts a connection that is dialled during a cut, but the receiver
  *   never learns of it, and it is reset when the cut heals.
  */
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { LOOPBACK } from '../ports.ts';
 import { BytePump } from './byte-pump.ts';
 import type { Gate } from './gate.ts';
-import { breakOff, LOOPBACK } from './link-proxy.ts';
 import type { Parcel } from './message-shaper.ts';
+import { ProxyConnection, resetSocket } from './tcp-proxy.ts';
 
 /** Bytes after which a sender waits for an acknowledgement. */
 const WINDOW_BYTES = 64 * 1024;
@@ -24,65 +25,44 @@ export interface Route {
 
 const isAnyCut = (gates: readonly Gate[]): boolean => gates.some(({ isCut }) => isCut);
 
-export class Relay {
+export class Relay extends ProxyConnection {
   route: Route;
-  readonly #sockets: Socket[] = [];
-  readonly #closed: () => void;
   #pumps: readonly BytePump[] = [];
   #isUnanswered = false;
 
   /** @param inbound paused, and allowed to be half open */
-  constructor(inbound: Socket, route: Route, closed: () => void) {
+  constructor(inbound: Socket, route: Route) {
+    super(inbound);
     this.route = route;
-    this.#closed = closed;
-    this.#adopt(inbound);
   }
 
   get gates(): Gate[] {
     return [...this.route.forth, ...this.route.back];
   }
 
-  /** Connects to the receiver, and returns that connection if there is one. `port` is undefined if it is down. */
-  open(port: number | undefined, host = LOOPBACK): Socket | undefined {
-    const [inbound] = this.#sockets;
-    if (inbound.destroyed) return undefined;
+  /** Connects to the receiver, unless the route is cut. `port` is undefined if the receiver is down. */
+  open(port: number | undefined, host = LOOPBACK): void {
+    const { inbound } = this;
+    if (inbound.destroyed) return;
     if (isAnyCut(this.gates)) {
       this.#isUnanswered = true;
       inbound.resume();
     } else if (port === undefined) {
       this.reset();
     } else {
-      const outbound = this.#adopt(connect({ host, port, noDelay: true, allowHalfOpen: true }));
+      const outbound = this.connect({ host, port });
       this.#pumps = [
         this.#pump(inbound, outbound, 'forth', 'back'),
         this.#pump(outbound, inbound, 'back', 'forth'),
       ];
       this.proceed();
     }
-    return this.#sockets.at(1);
   }
 
   /** Acts on a change of the route or its gates. */
   proceed(): void {
     if (this.#isUnanswered && !isAnyCut(this.gates)) this.reset();
     for (const pump of this.#pumps) pump.proceed();
-  }
-
-  reset(): void {
-    for (const socket of this.#sockets) {
-      // A reset would wait for the handshake, which another machine may never answer.
-      if (socket.connecting) socket.destroy();
-      else breakOff(socket);
-    }
-  }
-
-  #adopt(socket: Socket): Socket {
-    this.#sockets.push(socket);
-    // Every error of a socket ends in its 'close' event.
-    socket.on('error', () => undefined);
-    return socket.once('close', () => {
-      if (this.#sockets.every(({ destroyed }) => destroyed)) this.#closed();
-    });
   }
 
   #pump(source: Socket, sink: Socket, way: keyof Route, reverse: keyof Route): BytePump {
@@ -105,7 +85,7 @@ export class Relay {
       },
       ended: () => {
         if (source.errored === null) sink.end();
-        else breakOff(sink);
+        else resetSocket(sink);
       },
     });
     source.once('error', () => pump.finish());

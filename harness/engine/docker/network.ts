@@ -4,9 +4,10 @@
  * pools, which are good for about 30 networks.
  */
 import { randomInt } from 'node:crypto';
-import { BlockList, createServer } from 'node:net';
+import { BlockList } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { HarnessError, UsageError } from '../../base/errors.ts';
+import { tryListen } from '../../cluster/ports.ts';
 import { isRefusal, type DockerEngine } from './engine.ts';
 
 const ATTEMPTS = 40;
@@ -94,12 +95,8 @@ export function contains(cidr: string, address: string): boolean {
 }
 
 /** Whether this address belongs to the machine, or to the container, in which the harness runs. */
-export function isOwnAddress(host: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ port: 0, host, exclusive: true }, () => server.close(() => resolve(true)));
-  });
+export async function isOwnAddress(host: string): Promise<boolean> {
+  return (await tryListen(0, host)) === undefined;
 }
 
 export function nodeAddress(network: RunNetwork, position: number): string {

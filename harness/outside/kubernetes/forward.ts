@@ -3,14 +3,13 @@
  * when its pod does, and also when a single connection is refused or reset. So splitbrain owns the listeners, and
  * starts a new kubectl behind them when a client needs one.
  */
-import { once } from 'node:events';
-import { type AddressInfo, type Server, type Socket, connect, createServer } from 'node:net';
 import { HarnessError } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import type { Addresses } from '../../cluster/access.ts';
+import { ProxyConnection, TcpProxy } from '../../cluster/links/tcp-proxy.ts';
+import { LOOPBACK } from '../../cluster/ports.ts';
 import type { Kubectl } from '../../engine/kubectl.ts';
 
-const HOST = '127.0.0.1';
 /** The least time between two starts of kubectl for one node. */
 const RETRY_MS = 500;
 /** How long every kubectl may fail to reach a running pod. */
@@ -27,8 +26,7 @@ export class Forward {
   failure: string | undefined;
   readonly #kubectl: Kubectl;
   readonly #ports: Readonly<Record<string, number>>;
-  readonly #servers: Server[] = [];
-  readonly #sockets = new Set<Socket>();
+  readonly #proxy = new TcpProxy({ pauseOnConnect: false });
   #pod: string | undefined;
   #tunnel: Tunnel | undefined;
   /** Present while one kubectl after another ends before it listens. */
@@ -41,18 +39,12 @@ export class Forward {
     this.#ports = ports;
   }
 
-  async listen(): Promise<Addresses> {
-    const addresses: Record<string, string> = {};
-    for (const [name, port] of Object.entries(this.#ports)) {
-      const server = createServer(
-        { allowHalfOpen: true, noDelay: true },
-        (client) => void this.#serve(client, port),
-      );
-      this.#servers.push(server);
-      await once(server.listen(0, HOST), 'listening');
-      addresses[name] = `${HOST}:${(server.address() as AddressInfo).port}`;
-    }
-    return addresses;
+  listen(): Promise<Addresses> {
+    return this.#proxy.listenAll(this.#ports, (inbound, port) => {
+      const connection = new ProxyConnection(inbound);
+      void this.#serve(connection, port);
+      return connection;
+    });
   }
 
   /** Leads new connections to the pod of this name, or nowhere. A change breaks the open connections. */
@@ -62,12 +54,15 @@ export class Forward {
     this.#outage = undefined;
     this.#tunnel?.end.abort();
     this.#tunnel = undefined;
-    for (const socket of this.#sockets) socket.destroy();
+    for (const { inbound, outbound } of this.#proxy.connections) {
+      inbound.destroy();
+      outbound?.destroy();
+    }
   }
 
   /** Starts kubectl if none runs. Resolves to its ports. */
   open(): Tunnel['opened'] {
-    if (this.#pod !== undefined) this.#tunnel ??= this.#dig(this.#pod);
+    if (this.#pod !== undefined) this.#tunnel ??= this.#startTunnel(this.#pod);
     return this.#tunnel?.opened ?? Promise.resolve(undefined);
   }
 
@@ -79,10 +74,10 @@ export class Forward {
 
   close(): void {
     this.leadTo(undefined);
-    for (const server of this.#servers) server.close();
+    this.#proxy.close();
   }
 
-  #dig(pod: string): Tunnel {
+  #startTunnel(pod: string): Tunnel {
     const end = new AbortController();
     const wanted = new Set(Object.values(this.#ports));
     const ports = new Map<number, number>();
@@ -96,7 +91,7 @@ export class Forward {
     const args = [
       'port-forward',
       `pod/${pod}`,
-      `--address=${HOST}`,
+      `--address=${LOOPBACK}`,
       ...[...wanted].map((port) => `:${port}`),
     ];
     void this.#rested
@@ -118,19 +113,14 @@ export class Forward {
     return { opened, end };
   }
 
-  async #serve(client: Socket, port: number): Promise<void> {
-    this.#track(client);
+  async #serve(connection: ProxyConnection, port: number): Promise<void> {
+    const client = connection.inbound;
     const local = (await this.open())?.get(port);
     if (local === undefined || client.destroyed) return void client.destroy();
-    const pod = this.#track(connect({ host: HOST, port: local, noDelay: true }));
+    const pod = connection.connect({ host: LOOPBACK, port: local }, false);
     client.pipe(pod).pipe(client);
     pod.on('close', () => client.destroySoon());
     // A reset would end kubectl, and with it the connections of all other clients.
     client.on('close', () => pod.unpipe(client).resume().end());
-  }
-
-  #track(socket: Socket): Socket {
-    this.#sockets.add(socket);
-    return socket.on('error', () => undefined).on('close', () => this.#sockets.delete(socket));
   }
 }

@@ -4,10 +4,11 @@
  * process's drivers. Inside the pods, all these ports lead to the pods of the test.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { type Socket, createServer } from 'node:net';
+import type { Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { tryListen } from '../../cluster/ports.ts';
 import type { BuildWatch } from '../../engine/image/build.ts';
 import { takeLock } from '../../engine/image/lock.ts';
 import type { HostPort } from './spec.ts';
@@ -66,12 +67,7 @@ export async function takenAmong(ports: readonly HostPort[]): Promise<HostPort[]
 /** Tries each address, because some systems let a program listen on one address while another listens on all. */
 async function isTaken({ outer: port, loopback }: HostPort): Promise<boolean> {
   for (const host of loopback === undefined ? ['0.0.0.0', ...ownAddresses()] : [loopback]) {
-    const code = await new Promise((resolve) => {
-      const server = createServer((socket) => socket.destroy());
-      server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code));
-      server.listen({ port, host, exclusive: true }, () => server.close(resolve));
-    });
-    if (code === 'EADDRINUSE') return true;
+    if ((await tryListen(port, host))?.code === 'EADDRINUSE') return true;
   }
   return false;
 }

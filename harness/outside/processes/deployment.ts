@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { ClusterPlan, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
-import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
+import { LOOPBACK } from '../../cluster/ports.ts';
 import { diskFaults } from '../../engine/process/disk-faults.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { settleAll } from '../../base/settle.ts';

@@ -5,12 +5,11 @@
  * A connection passes the gates of all nodes that may have opened it, until a census (census.ts) finds the one that
  * did. A census takes milliseconds, so it is taken only around faults. Without a fault, all gates are alike.
  */
-import { createServer, type Server, type Socket } from 'node:net';
 import { allLinks, linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
 import { Gate } from '../../cluster/links/gate.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
-import { listenOnLoopback } from '../../cluster/ports.ts';
 import { HarnessError } from '../../base/errors.ts';
+import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
@@ -18,8 +17,7 @@ import { connectionName, type Census } from './census.ts';
 export class ProxyNetwork {
   readonly #takeCensus: (everywhere: boolean) => Promise<Census>;
   readonly #gates: ReadonlyMap<string, Gate>;
-  readonly #servers: Server[] = [];
-  readonly #relays = new Set<Relay>();
+  readonly #proxy = new TcpProxy<Relay>();
   /** Connections whose dialler is unknown. The whole machine is searched for each only once. */
   readonly #unknown = new Map<Relay, { readonly name: string; readonly to: NodeId; wasSought: boolean }>();
   /** For each link, a connection that was seen to bypass the proxies. */
@@ -57,17 +55,26 @@ export class ProxyNetwork {
    * @param port where the node listens; undefined while it is down
    */
   proxy(diallers: readonly NodeId[], to: NodeId, port: () => number | undefined): Promise<number> {
-    return this.#listen(this.#route(diallers, to), (relay, { remotePort, localPort }) => {
+    const route = this.#route(diallers, to);
+    return this.#proxy.listen((inbound) => {
+      const relay = new Relay(inbound, route);
+      const name = connectionName(inbound.remotePort, inbound.localPort);
       this.#wasDialled = true;
-      this.#unknown.set(relay, { name: connectionName(remotePort, localPort), to, wasSought: false });
+      this.#unknown.set(relay, { name, to, wasSought: false });
+      void relay.closed.then(() => this.#unknown.delete(relay));
       if (relay.gates.some(({ hasFault }) => hasFault)) void this.#identify().then(() => relay.open(port()));
       else relay.open(port());
+      return relay;
     });
   }
 
   /** Opens a proxy through the gate of one link alone, so that a ping tells the two directions apart. */
   pingProxy(link: Link, port: number): Promise<number> {
-    return this.#listen({ forth: [this.#gate(link)], back: [] }, (relay) => relay.open(port));
+    return this.#proxy.listen((inbound) => {
+      const relay = new Relay(inbound, { forth: [this.#gate(link)], back: [] });
+      relay.open(port);
+      return relay;
+    });
   }
 
   isBypassed(link: Link): boolean {
@@ -88,15 +95,14 @@ export class ProxyNetwork {
 
   async reset(links: readonly Link[]): Promise<void> {
     const gates = new Set(links.map((link) => this.#gate(link)));
-    const open = [...this.#relays];
+    const open = [...this.#proxy.connections];
     this.#wasStruck ||= links.length > 0;
     await this.#identify();
     for (const relay of open) if (relay.gates.some((gate) => gates.has(gate))) relay.reset();
   }
 
   async close(): Promise<void> {
-    for (const server of this.#servers.splice(0)) server.close();
-    for (const relay of this.#relays) relay.reset();
+    this.#proxy.close();
     await this.#lastLookup;
   }
 
@@ -105,7 +111,7 @@ export class ProxyNetwork {
     await this.#identify();
     for (const gate of gates) Object.assign(gate, change);
     this.#wasStruck ||= gates.some(({ hasFault }) => hasFault);
-    for (const relay of this.#relays) relay.proceed();
+    for (const relay of this.#proxy.connections) relay.proceed();
     // Connections may have arrived during the census.
     if (this.#unknown.size > 0) await this.#identify();
   }
@@ -136,19 +142,6 @@ export class ProxyNetwork {
     }
     for (const direct of census?.direct ?? [])
       for (const link of allLinks([direct.from, direct.to])) this.#bypasses.set(linkName(link), direct);
-  }
-
-  #listen(route: Route, accept: (relay: Relay, inbound: Socket) => void): Promise<number> {
-    const server = createServer({ noDelay: true, pauseOnConnect: true, allowHalfOpen: true }, (inbound) => {
-      const relay: Relay = new Relay(inbound, route, () => {
-        this.#relays.delete(relay);
-        this.#unknown.delete(relay);
-      });
-      this.#relays.add(relay);
-      accept(relay, inbound);
-    });
-    this.#servers.push(server);
-    return listenOnLoopback(server);
   }
 
   #route(diallers: readonly NodeId[], node: NodeId): Route {

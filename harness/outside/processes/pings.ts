@@ -6,8 +6,7 @@
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { allLinks, linkName, type Link } from '../../cluster/cluster.ts';
-import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
-import { listenOnLoopback } from '../../cluster/ports.ts';
+import { listenOnLoopback, LOOPBACK } from '../../cluster/ports.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { PeerConnections } from '../../node/network/connections.ts';
 import { HeardProbes } from '../../node/network/heard-probes.ts';

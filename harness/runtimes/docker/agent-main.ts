@@ -29,7 +29,7 @@ async function obey({ seed, links }: AgentOrder): Promise<null> {
   for (const [port, proxy] of proxies) {
     if (links.some(({ listen }) => listen === port)) continue;
     proxies.delete(port);
-    await proxy.close();
+    proxy.close();
   }
   for (const { listen, receiver, shape } of links) {
     const proxy =

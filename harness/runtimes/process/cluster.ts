@@ -162,7 +162,7 @@ export class ProcessCluster extends RealCluster implements Cluster {
     await settleAll(members.map((member) => member.stop()));
     // A start in progress fails soon, because its nodes are gone. Whatever it opened is closed here.
     await this.#starting?.catch(() => undefined);
-    await this.links.close();
+    this.links.close();
     this.agent.destroy();
     this.#marks.remove();
     for (const script of [join(this.plan.directory, SCRIPT), ...this.#scripts.values()])

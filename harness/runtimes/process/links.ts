@@ -5,11 +5,12 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
+import { LOOPBACK } from '../../cluster/ports.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { allLinks, linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
-import { LinkProxy, LOOPBACK } from '../../cluster/links/link-proxy.ts';
+import { LinkProxy } from '../../cluster/links/link-proxy.ts';
 
 export interface ProcessLinksOptions {
   /** All nodes, including spares. */
@@ -74,8 +75,8 @@ export class ProcessLinks {
     for (const sender of new Set(links.map(({ from }) => from))) this.#writeHosts(sender);
   }
 
-  async close(): Promise<void> {
-    await Promise.all([...this.#proxies.values()].map((proxy) => proxy.close()));
+  close(): void {
+    for (const proxy of this.#proxies.values()) proxy.close();
   }
 
   #writeHosts(node: NodeId): void {

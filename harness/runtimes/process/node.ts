@@ -24,11 +24,10 @@ import type { ClusterPlan, NodeState } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { limitDescriptors } from './descriptors.ts';
-import { LOOPBACK } from '../../cluster/links/link-proxy.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeDirectory } from '../../engine/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
-import { reservePort, type ReservedPort } from '../../cluster/ports.ts';
+import { reservePort, type ReservedPort, LOOPBACK } from '../../cluster/ports.ts';
 
 /** Timeout for a node to answer after its start. */
 const START_MS_MAX = 10_000;

@@ -50,7 +50,7 @@ async function measureLink(name: string, proxied: boolean): Promise<Measurement[
     ];
   } finally {
     await Promise.all([a.close(), b.close()]);
-    await proxy.close();
+    proxy.close();
   }
 }
 

@@ -70,7 +70,7 @@ describe('link proxy', () => {
 
   afterEach(async () => {
     for (const socket of dialled.splice(0)) socket.destroy();
-    await proxy.close();
+    proxy.close();
     receiver.close();
   });
 

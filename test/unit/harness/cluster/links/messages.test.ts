@@ -34,7 +34,7 @@ describe('messages through a link proxy', () => {
 
   afterEach(async () => {
     await Promise.all([a.close(), b.close()]);
-    await proxy.close();
+    proxy.close();
   });
 
   async function until(isSo: () => boolean): Promise<void> {

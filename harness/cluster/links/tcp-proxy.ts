@@ -1,0 +1,112 @@
+/**
+ * The life cycle of every TCP proxy: listen, accept, track, connect upstream, reset and close. It moves no bytes. Each
+ * proxy extends `ProxyConnection` with that: link-proxy.ts for the frames of node programs, and relay.ts for any
+ * stream. A proxy that knows a protocol extends the relay, as outside/client-connection.ts does.
+ */
+import { type Server, type ServerOpts, type Socket, connect, createServer } from 'node:net';
+import type { Address } from '../../node/config.ts';
+import type { Addresses } from '../access.ts';
+import { LOOPBACK, listenOnLoopback } from '../ports.ts';
+
+/** An accepted socket and its upstream socket. Errors are ignored, because each ends in a 'close' event. */
+export class ProxyConnection {
+  readonly inbound: Socket;
+  readonly #closed = Promise.withResolvers<undefined>();
+  /** Resolves when both sockets have closed. */
+  readonly closed = this.#closed.promise;
+  #outbound: Socket | undefined;
+
+  constructor(inbound: Socket) {
+    this.inbound = this.#track(inbound);
+  }
+
+  /** Undefined before `connect`. */
+  get outbound(): Socket | undefined {
+    return this.#outbound;
+  }
+
+  /** Connects upstream. Call it at most once, and only while the inbound socket is open. */
+  connect(upstream: Address, allowHalfOpen = this.inbound.allowHalfOpen): Socket {
+    this.#outbound = this.#track(connect({ ...upstream, noDelay: true, allowHalfOpen }));
+    return this.#outbound;
+  }
+
+  /** Sends RST to both ends. */
+  reset(): void {
+    resetSocket(this.inbound);
+    if (this.#outbound !== undefined) resetSocket(this.#outbound);
+  }
+
+  #track(socket: Socket): Socket {
+    socket.on('error', () => undefined);
+    return socket.once('close', () => {
+      if (this.inbound.destroyed && (this.#outbound?.destroyed ?? true)) this.#closed.resolve(undefined);
+    });
+  }
+}
+
+/** Listeners on loopback, and the open connections of all of them. */
+export class TcpProxy<Connection extends ProxyConnection> {
+  readonly connections = new Set<Connection>();
+  readonly #options: ServerOpts;
+  readonly #servers: Server[] = [];
+  #isClosed = false;
+
+  /** By default, an accepted socket is paused and may be half open. */
+  constructor(options: ServerOpts = {}) {
+    this.#options = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true, ...options };
+  }
+
+  /** Adds a listener, on a free port unless one is given. Returns the port. */
+  async listen(accept: (inbound: Socket) => Connection, port = 0): Promise<number> {
+    const server = createServer(this.#options, (inbound) => {
+      const connection = accept(inbound);
+      this.connections.add(connection);
+      void connection.closed.then(() => this.connections.delete(connection));
+    });
+    const boundPort = await listenOnLoopback(server, port);
+    // A cluster may be stopped while it starts.
+    if (this.#isClosed) server.close();
+    else this.#servers.push(server);
+    return boundPort;
+  }
+
+  /** Adds a listener for each named upstream. Returns their addresses by the same names. */
+  async listenAll<Upstream>(
+    upstreams: Readonly<Record<string, Upstream>>,
+    accept: (inbound: Socket, upstream: Upstream) => Connection,
+  ): Promise<Addresses> {
+    const addresses: Record<string, string> = {};
+    for (const [name, upstream] of Object.entries(upstreams))
+      addresses[name] = `${LOOPBACK}:${await this.listen((inbound) => accept(inbound, upstream))}`;
+    return addresses;
+  }
+
+  /** Resets the open connections, and keeps listening. */
+  reset(): void {
+    for (const connection of this.connections) connection.reset();
+  }
+
+  /** Frees the ports at once, and resets the open connections. Safe to repeat. */
+  close(): void {
+    this.#isClosed = true;
+    for (const server of this.#servers.splice(0)) server.close();
+    this.reset();
+  }
+}
+
+/** Ends a connection by RST where that is possible. */
+export function resetSocket(socket: Socket): void {
+  if (socket.writableEnded) {
+    // libuv cannot reset during an orderly end. Node 24 would leak the descriptor, never emit 'close', and spin for
+    // ever when the process exits.
+    socket.destroy();
+  } else if (socket.connecting) {
+    // The kernel may have finished the handshake, which the next round of the event loop shows. Node's own reset would
+    // wait for a peer that may never respond.
+    socket.prependOnceListener('connect', () => resetSocket(socket));
+    setImmediate(() => setImmediate(() => socket.destroy()));
+  } else {
+    socket.resetAndDestroy();
+  }
+}
