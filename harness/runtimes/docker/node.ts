@@ -14,7 +14,7 @@ import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { demultiplex, tarOf, unpackLive } from '../../engine/docker/archive.ts';
 import { lastLines } from '../../engine/docker/command.ts';
 import { Container } from '../../engine/docker/container.ts';
-import { DESCRIPTORS } from './descriptors.ts';
+import { DESCRIPTORS } from '../../engine/descriptors.ts';
 import type { DockerEngine } from '../../engine/docker/engine.ts';
 import { execIn } from '../../engine/docker/exec.ts';
 import { diedOfMemory, endWords, stateAfterFailure } from '../../engine/docker/container-state.ts';

@@ -6,7 +6,7 @@
  * A lower limit would also take the descriptor that libuv keeps in reserve to refuse connections. Without it, the node
  * would spin on incoming connections.
  */
-import { PID_PATH } from '../../engine/docker/layout.ts';
+import { PID_PATH } from './docker/layout.ts';
 
 /** The limit is final after this many checks find no newly freed descriptor. */
 const QUIET_LOOKS = 10;
