@@ -11,6 +11,7 @@ import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 import { startTimer } from '../base/time.ts';
 import type { HttpResponse } from './access.ts';
 import type { Reply } from './cluster.ts';
+import { unreachable } from './node-group.ts';
 
 // `getBuiltinModule` keeps the start of each command fast: importing node:http also loads `fetch`.
 const http = process.getBuiltinModule('node:http');
@@ -42,7 +43,7 @@ export async function callNode(
   const outcome = await exchange(outgoing, text, timeoutMs);
   if ('response' in outcome) return replyOf(outcome.response.status, outcome.response.text);
   const { isSent, error } = outcome;
-  return isSent ? { kind: 'lost', error } : { kind: 'refused', error, details: {}, unreachable: true };
+  return isSent ? { kind: 'lost', error } : unreachable(error);
 }
 
 export type Exchange =

@@ -1,14 +1,26 @@
 /**
- * Common base of clusters whose nodes are operating system processes, in containers or not. Subclasses start, stop and
- * pause nodes, and provide their links and disks.
+ * Common base of clusters whose nodes are operating system processes, in containers or not. Subclasses make and
+ * start the nodes, and provide their links and disks.
  */
+import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, type ClusterTime } from '../base/time.ts';
-import { createCallAgent } from './call.ts';
-import type { Cluster, ClusterPlan, NodeState } from './cluster.ts';
+import { createCallAgent, callNode } from './call.ts';
+import type { ClusterPlan, Reply } from './cluster.ts';
 import { NodeFaultInjector } from './node-faults.ts';
+import { type GroupMember, NodeGroup, unreachable } from './node-group.ts';
 
-export abstract class RealCluster {
+interface RealNode extends GroupMember {
+  readonly endpoint: string;
+  /** Why the node must not be dialled, if so. */
+  readonly unreachableReason: string | undefined;
+  throttle(share: number): Promise<void>;
+  /** Writes the file from which the node reads its fault state (harness/node/fault-state.ts). */
+  writeFaultFile(text: string): void | Promise<void>;
+  log(): string | Promise<string>;
+}
+
+export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Member> {
   readonly nodes: readonly NodeId[];
   readonly spares: readonly NodeId[];
   readonly versions: readonly string[];
@@ -20,23 +32,37 @@ export abstract class RealCluster {
     call: (...request) => this.call(...request),
     state: (node) => this.state(node),
     kill: (node) => this.kill(node),
-    writeFaultFile: (node, text) => this.writeFaultFile(node, text),
-    readLog: (node) => this.readLog(node),
+    writeFaultFile: async (node, text) => this.member(node).writeFaultFile(text),
+    readLog: async (node) => this.member(node).log(),
   });
   readonly power = this.injector.power;
   readonly crashes = this.injector.crashes;
+  readonly processors = {
+    ...this.injector.processors,
+    throttle: async (node: NodeId, share: number) => this.member(node).throttle(share),
+  };
 
   constructor(plan: ClusterPlan) {
+    super();
     this.plan = plan;
     this.nodes = plan.nodes;
     this.spares = plan.spares ?? [];
     this.versions = Object.keys(plan.versions ?? {});
   }
 
-  abstract call(...request: Parameters<Cluster['call']>): ReturnType<Cluster['call']>;
-  abstract state(node: NodeId): Promise<NodeState>;
-  abstract kill(node: NodeId): Promise<void>;
-  /** Writes the file from which the node reads its fault state (harness/node/fault-state.ts). */
-  protected abstract writeFaultFile(node: NodeId, text: string): Promise<void>;
-  protected abstract readLog(node: NodeId): Promise<string>;
+  endpoint(node: NodeId): string {
+    return this.member(node).endpoint;
+  }
+
+  async call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    const reason = this.members.has(node) ? this.member(node).unreachableReason : `${node} is down`;
+    if (reason !== undefined) return unreachable(reason);
+    return callNode(this.endpoint(node), path, body, timeoutMs, this.agent);
+  }
+
+  override async resume(node: NodeId): Promise<void> {
+    await super.resume(node);
+    // While it was paused, the node missed changes of its fault state.
+    await this.injector.tell(node);
+  }
 }

@@ -6,14 +6,13 @@
  * A lower limit would also take the descriptor that libuv keeps in reserve to refuse connections. Without it, the node
  * would spin on incoming connections.
  */
-import { PID_PATH } from './docker/layout.ts';
 
 /** The limit is final after this many checks find no newly freed descriptor. */
 const QUIET_LOOKS = 10;
 
-/** Commands that limit a node's descriptors and remove the limit. They run beside the node in its container. */
-export const DESCRIPTORS = {
-  take: shell(`
+/** Scripts for `sh -e` that limit the descriptors of the process `$pid`, and remove the limit. They need Linux. */
+export const DESCRIPTOR_SCRIPTS = {
+  limit: `
 limit=
 quiet=0
 while [ "$quiet" -lt ${QUIET_LOOKS} ]; do
@@ -26,13 +25,8 @@ while [ "$quiet" -lt ${QUIET_LOOKS} ]; do
     quiet=0
   fi
   sleep 0.005
-done`),
+done`,
   // Node.js raises its limit to the hard one when it starts, so that was the limit before.
-  giveBack: shell(
+  restore:
     'prlimit --pid "$pid" --nofile="$(prlimit --pid "$pid" --nofile --output HARD --noheadings --raw):"',
-  ),
 } as const;
-
-function shell(script: string): string[] {
-  return ['sh', '-e', '-c', `read -r pid < ${PID_PATH}\n${script}`];
-}

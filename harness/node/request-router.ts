@@ -7,6 +7,7 @@ import type { Json, JsonObject } from '../base/json.ts';
 import { messageOf } from '../base/errors.ts';
 import { atFunction, givenWords, isSlip, thrownWords } from '../base/mistake.ts';
 import { placeName, userPlaceIn } from '../base/stack.ts';
+import { numberNonces, tallyProbes } from './network/heard-probes.ts';
 import type { PeerNetwork } from './network/network.ts';
 import {
   Refusal,
@@ -212,12 +213,7 @@ export class RequestRouter implements NodeClients {
   }
 
   #heard(nonces: readonly string[]): Json {
-    const found = nonces.map((nonce) => this.#options.network.heard(nonce));
-    const heard = found.filter((probe) => probe !== undefined);
-    const first = heard.at(0);
-    if (first === undefined) return { heard: false };
-    const copies = heard.reduce((sum, { times }) => sum + times, 0);
-    return { heard: true, from: first.from, probes: heard.length, copies };
+    return tallyProbes(nonces.map((nonce) => this.#options.network.heard(nonce)));
   }
 
   #hangUp(to: Json | undefined): Json {
@@ -270,5 +266,5 @@ function noncesOf(nonce: Json | undefined, times: Json | undefined): string[] {
   if (times === undefined) return [nonce];
   if (typeof times !== 'number' || !(times >= 1 && times <= PINGS_MAX))
     throw new Refused(400, `expected times from 1 to ${PINGS_MAX}`);
-  return Array.from({ length: times }, (_, number) => `${nonce}#${number}`);
+  return numberNonces(nonce, times);
 }

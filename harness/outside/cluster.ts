@@ -18,6 +18,7 @@ import { settledWithin, within } from '../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import { isSlip, thrownWords } from '../base/mistake.ts';
+import { unreachable } from '../cluster/node-group.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
@@ -154,12 +155,12 @@ export class OutsideCluster implements Cluster {
     try {
       if (path === '_/health') return { kind: 'answer', body: await this.#health(node, timeoutMs) };
       if (path === '_/status') return { kind: 'answer', body: await this.#status(node, timeoutMs) };
-      if (path.startsWith('_/')) return await this.#deployment.probe(node, path.slice(2), body, timeoutMs);
+      if (path.startsWith('_/'))
+        return { kind: 'answer', body: await this.#deployment.probe(node, path.slice(2), body, timeoutMs) };
       const { post, reach } = this.system.access(node, timeoutMs);
       return { kind: 'answer', body: await post<Json>(Object.keys(reach)[0], `/${encodeURI(path)}`, body) };
     } catch (error) {
-      if (error instanceof NeverSent)
-        return { kind: 'refused', error: error.message, details: {}, unreachable: true };
+      if (error instanceof NeverSent) return unreachable(error.message);
       return { kind: 'lost', error: messageOf(error) };
     }
   }

@@ -3,8 +3,8 @@
  * there. Pods, local processes and running clusters implement it. A deployment knows nothing of the system's protocol.
  * `OutsideCluster` (cluster.ts) adds that, and the two together are a cluster like any other.
  */
-import type { Cluster, Parts, Reply } from '../cluster/cluster.ts';
-import type { JsonObject } from '../base/json.ts';
+import type { Cluster, Parts } from '../cluster/cluster.ts';
+import type { JsonObject, Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, NodeAddresses } from '../cluster/access.ts';
 import type { OutputLog } from './output-log.ts';
@@ -51,7 +51,7 @@ export interface Deployment
   ending(node: NodeId): Promise<string>;
   /**
    * Answers a probe of cluster/probe.ts in the node's place: `ping`, `heard`, `connections`, `disk` and so on. The
-   * cluster itself answers `health` and `status`. Never rejects.
+   * cluster itself answers `health` and `status`. Throws or rejects if the node would not respond.
    */
-  probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
+  probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Json | Promise<Json>;
 }

@@ -6,6 +6,7 @@ import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { oneAtATime, settleAll } from '../base/settle.ts';
 import { emulated, type DiskTrouble, type Parts, type Runtime } from '../cluster/cluster.ts';
+import type { DiskFaults } from '../engine/process/disk-faults.ts';
 import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle, whyUnmade } from '../engine/process/loop-disk.ts';
 import type { RunMarks } from '../engine/process/marks.ts';
 import type { NodeId } from '../node/program.ts';
@@ -15,7 +16,7 @@ import type { Site } from './deployment.ts';
 const DISK_MIB = 4096;
 const WAY = emulated('the data lies on a loop device, and goes back to what has reached that device');
 
-type Disks = Required<Omit<Parts['disks'], 'break'>> & Pick<Parts['disks'], 'break'>;
+type Disks = DiskFaults & Pick<Parts['disks'], 'break'>;
 
 /** Gives a runtime the ability `power`, or else the reason why it lacks it. */
 export function withPower(runtime: Runtime, obstacle = loopDiskObstacle()): Runtime {

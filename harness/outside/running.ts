@@ -10,15 +10,14 @@ import {
   type Link,
   type NodeState,
   type Parts,
-  type Reply,
   type Runtime,
   allLinks,
   linkName,
   native,
 } from '../cluster/cluster.ts';
 import { settleAll, within } from '../base/settle.ts';
-import { HarnessError, messageOf } from '../base/errors.ts';
-import type { JsonObject } from '../base/json.ts';
+import { HarnessError } from '../base/errors.ts';
+import type { JsonObject, Json } from '../base/json.ts';
 import { thrownWords } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import { type NodeAddresses, hostAndPort } from '../cluster/access.ts';
@@ -126,15 +125,11 @@ export class RunningNodes implements Deployment {
     return Promise.resolve('by faults.kill, which was not undone');
   }
 
-  async probe(from: NodeId, name: string, { to, nonce }: JsonObject): Promise<Reply> {
-    if (name === 'heard') return { kind: 'answer', body: { heard: this.#heard.delete(nonce) } };
-    if (name !== 'ping') return { kind: 'refused', error: `no probe ${name}`, details: {} };
-    try {
-      if (await this.#carries({ from, to: to as NodeId })) this.#heard.add(nonce);
-      return { kind: 'answer', body: { sent: true } };
-    } catch (error) {
-      return { kind: 'lost', error: messageOf(error) };
-    }
+  async probe(from: NodeId, name: string, { to, nonce }: JsonObject): Promise<Json> {
+    if (name === 'heard') return { heard: this.#heard.delete(nonce) };
+    if (name !== 'ping') throw new Error(`no probe ${name}`);
+    if (await this.#carries({ from, to: to as NodeId })) this.#heard.add(nonce);
+    return { sent: true };
   }
 
   async collect(): Promise<void> {

@@ -9,7 +9,7 @@ import { closeSync, constants, mkdirSync, openSync, statfsSync, writeSync } from
 import { messageOf } from '../../base/errors.ts';
 import { Directory } from '../../cluster/directory.ts';
 import type { DiskProbe } from '../../cluster/probe.ts';
-import { serve } from './remote.ts';
+import { serve } from './agent.ts';
 
 /** Linux's O_TMPFILE, for which Node has no constant. */
 const NAMELESS = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY;

@@ -6,11 +6,10 @@
 import type Docker from 'dockerode';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { bundleScript } from '../bundle.ts';
-import { Agent } from './agent.ts';
-import { tarOf } from '../docker/archive.ts';
+import { Container } from '../docker/container.ts';
+import { Agent, type Remote } from './agent.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { labelsFor } from '../docker/labels.ts';
-import type { Remote } from './remote.ts';
 
 const SCRIPT_PATH = '/splitbrain/keeper.mjs';
 
@@ -24,17 +23,17 @@ export interface HelperSite {
 interface HelperJob {
   /** What it mounts, for names and messages: `disks`. */
   readonly name: string;
-  /** URL of a module that serves an object (remote.ts). */
+  /** URL of a module that serves an object (agent.ts). */
   readonly script: string;
   readonly mounts: Docker.MountSettings[];
 }
 
 export class HelperContainer<Served> {
-  /** Returns the id of the running container. */
+  /** Returns the running container. */
   readonly start = untilDone(() => this.#start());
   readonly #site: HelperSite;
   readonly #job: HelperJob;
-  readonly #agents = new Map<string, () => Promise<Agent<unknown[]>>>();
+  readonly #agents = new Map<string, () => Promise<Agent<Served>>>();
 
   constructor(site: HelperSite, job: HelperJob) {
     this.#site = site;
@@ -46,35 +45,33 @@ export class HelperContainer<Served> {
     const command = ['node', SCRIPT_PATH, directory, ...settings];
     const ensureAgent =
       this.#agents.get(directory) ??
-      untilDone(async () => Agent.start<unknown[]>(this.#site.engine, await this.start(), { command }));
+      untilDone(async () => new Agent<Served>(await (await this.start()).spawn(command)));
     this.#agents.set(directory, ensureAgent);
-    return async (method, ...args) => {
-      const agent = await ensureAgent();
-      return (await agent.order([method, ...args]).catch((error: unknown) => {
-        throw new HarnessError(`${messageOf(error)} (${method} in ${directory})`, { cause: error });
-      })) as never;
-    };
+    return (method, ...args) =>
+      ensureAgent().then((agent) =>
+        agent.call(method, ...args).catch((error: unknown) => {
+          throw new HarnessError(`${messageOf(error)} (${method} in ${directory})`, { cause: error });
+        }),
+      );
   }
 
-  async #start(): Promise<string> {
+  async #start(): Promise<Container> {
     const { engine, runId } = this.#site;
     const { name, script, mounts } = this.#job;
     const image = this.#site.image();
     if (image === undefined) throw new HarnessError(`The nodes have no ${name}: they were not started.`);
-    const files = tarOf(new Map([[SCRIPT_PATH, await bundleScript(script)]]));
-    return engine.ask(`make a container that keeps the ${name}`, async (docker) => {
-      const container = await docker.createContainer({
-        Image: image,
-        // Containers of nodes have a hyphen in place of the dot, so a node called `disks` does not clash.
-        name: `splitbrain-${runId}.${name}`,
-        Cmd: ['sleep', 'infinity'],
-        Labels: labelsFor(runId),
-        HostConfig: { NetworkMode: 'none', Mounts: mounts },
-      });
-      await container.putArchive(files, { path: '/' });
-      await container.start();
-      return container.id;
+    const files = new Map([[SCRIPT_PATH, await bundleScript(script)]]);
+    const container = await Container.make(engine, `a container that keeps the ${name}`, {
+      Image: image,
+      // Containers of nodes have a hyphen in place of the dot, so a node called `disks` does not clash.
+      name: `splitbrain-${runId}.${name}`,
+      Cmd: ['sleep', 'infinity'],
+      Labels: labelsFor(runId),
+      HostConfig: { NetworkMode: 'none', Mounts: mounts },
     });
+    await container.putFiles(files);
+    await container.start();
+    return container;
   }
 }
 

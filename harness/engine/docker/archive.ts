@@ -1,9 +1,11 @@
 /** The engine's two transfer formats: multiplexed output streams, and tar archives. */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { Header } from 'tar/header';
 import { Pax } from 'tar/pax';
-import { HarnessError } from '../../base/errors.ts';
+import { HarnessError, messageOf } from '../../base/errors.ts';
 
 const FRAME_HEADER_BYTES = 8;
 const BLOCK_BYTES = 512;
@@ -15,15 +17,22 @@ const COPY_TRIES = 4;
  * was cut short is included as far as it goes.
  */
 export function demultiplex(output: Buffer): string {
+  const { payload, rest } = splitFrames(output);
+  return Buffer.concat([payload, rest.subarray(FRAME_HEADER_BYTES)]).toString();
+}
+
+/** The joined payload of the complete frames, and the bytes after them. */
+export function splitFrames(output: Buffer): { payload: Buffer; rest: Buffer } {
   const payloads: Buffer[] = [];
   let at = 0;
   while (at + FRAME_HEADER_BYTES <= output.length) {
     const start = at + FRAME_HEADER_BYTES;
     const end = start + output.readUInt32BE(at + 4);
+    if (end > output.length) break;
     payloads.push(output.subarray(start, end));
     at = end;
   }
-  return Buffer.concat(payloads).toString('utf8');
+  return { payload: Buffer.concat(payloads), rest: output.subarray(at) };
 }
 
 /** A file, or without `content` a directory. Its default owner is root. */
@@ -62,19 +71,17 @@ export async function unpack(archive: NodeJS.ReadableStream, directory: string):
   const tar = spawn('tar', ['-x', '--no-same-owner', '-f', '-', '-C', directory], {
     stdio: ['pipe', 'ignore', 'pipe'],
   });
-  let complaints = '';
-  tar.stderr.on('data', (chunk: Buffer) => (complaints += chunk.toString()));
-  const ended = new Promise<void>((resolve, reject) => {
-    tar.once('error', (error) => {
-      reject(new HarnessError(`Cannot run tar to unpack a node's files into ${directory}: ${error.message}`));
-    });
-    tar.once('close', (code) => {
-      if (code === 0) resolve();
-      else reject(new HarnessError(`Cannot unpack a node's files into ${directory}: ${complaints.trim()}`));
-    });
-  });
   // The exit status of tar tells more than the broken pipe that follows from it.
-  await Promise.all([ended, pipeline(archive, tar.stdin).catch(() => undefined)]);
+  const fed = pipeline(archive, tar.stdin).catch(() => undefined);
+  const [complaints] = await Promise.all([text(tar.stderr), once(tar, 'close'), fed]).catch(
+    (error: unknown) => {
+      throw new HarnessError(
+        `Cannot run tar to unpack a node's files into ${directory}: ${messageOf(error)}`,
+      );
+    },
+  );
+  if (tar.exitCode !== 0)
+    throw new HarnessError(`Cannot unpack a node's files into ${directory}: ${complaints.trim()}`);
 }
 
 /** Like `unpack`, for the files of a running node. Docker's archive breaks off if the node deletes one meanwhile. */

@@ -1,6 +1,8 @@
 /** A container that the engine has made: its state, and the requests that change it. */
+import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
+import { demultiplex, tarOf } from './archive.ts';
 import { EngineError, type DockerEngine } from './engine.ts';
 
 /** Most attempts to pause, resume or kill a container. */
@@ -52,6 +54,36 @@ export class Container {
   async state(): Promise<NodeState> {
     const { Status, Paused, Running } = await this.inspect();
     return Paused || Status === 'paused' ? 'paused' : Running ? 'running' : 'down';
+  }
+
+  async start(): Promise<void> {
+    await this.askPatiently('start', (container) => container.start());
+  }
+
+  /** Writes texts by absolute path. Works in any state, but not atomically. */
+  async putFiles(files: ReadonlyMap<string, string>): Promise<void> {
+    await this.ask('write files of', (container) => container.putArchive(tarOf(files), { path: '/' }));
+  }
+
+  /** Starts a command for a `Conversation`. Rejects with an EngineError when the container is down or paused. */
+  spawn(command: string[], user?: string): Promise<Duplex> {
+    return this.ask(`run ${command[0]} in`, async (container) => {
+      const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
+      const exec = await container.exec({ Cmd: command, User: user, ...streams });
+      return exec.start({ hijack: true, stdin: true });
+    });
+  }
+
+  /** Standard output and standard error of all incarnations. */
+  async log(): Promise<string> {
+    const streams = { stdout: true, stderr: true };
+    return demultiplex(await this.askPatiently('read the log of', (container) => container.logs(streams)));
+  }
+
+  /** Waits for the container to exit, and returns its exit code. */
+  async wait(): Promise<number> {
+    const end: unknown = await this.ask('await the end of', (container) => container.wait());
+    return (end as { StatusCode: number }).StatusCode;
   }
 
   /** Sends SIGKILL, also to a paused container. */

@@ -5,15 +5,8 @@
  */
 import type { Duplex } from 'node:stream';
 import { HarnessError } from '../../base/errors.ts';
-import type { DockerEngine } from './engine.ts';
-
-const HEADER_BYTES = 8;
-
-export interface Command {
-  readonly command: readonly string[];
-  /** `name` or `uid:gid`; default: root. */
-  readonly user?: string;
-}
+import { startTimer } from '../../base/time.ts';
+import { splitFrames } from './archive.ts';
 
 /**
  * Removes the request timeout, because a stream from a container may be silent for longer. An idle stream does not keep
@@ -27,32 +20,15 @@ export function letIdle(stream: NodeJS.ReadableStream): void {
 
 export class Conversation {
   readonly #stream: Duplex;
-  readonly #waiting: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void }[] =
-    [];
+  readonly #waiting: PromiseWithResolvers<string>[] = [];
   readonly #lines: string[] = [];
-  #bytes = Buffer.alloc(0);
+  /** The beginning of a frame. */
+  #bytes: Buffer = Buffer.alloc(0);
   #text = '';
   #ended = false;
 
-  /** Starts the command. Rejects with an EngineError when the container is down or paused. */
-  static async open(
-    engine: DockerEngine,
-    container: string,
-    { command, user }: Command,
-  ): Promise<Conversation> {
-    return engine.ask(`run ${command[0] ?? ''} in container ${container}`, async (docker) => {
-      const exec = await docker.getContainer(container).exec({
-        Cmd: [...command],
-        AttachStdin: true,
-        AttachStdout: true,
-        AttachStderr: true,
-        ...(user === undefined ? {} : { User: user }),
-      });
-      return new Conversation(await exec.start({ hijack: true, stdin: true }));
-    });
-  }
-
-  private constructor(stream: Duplex) {
+  /** @param stream from `Container.spawn` */
+  constructor(stream: Duplex) {
     this.#stream = stream;
     letIdle(stream);
     stream.on('data', (chunk: Buffer) => this.#read(chunk));
@@ -79,19 +55,13 @@ export class Conversation {
     const line = this.#lines.shift();
     if (line !== undefined) return Promise.resolve(line);
     if (this.#ended) return Promise.reject(this.#over());
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        reject(new HarnessError('A command in a container did not answer in time'));
-        this.close();
-      }, deadline - performance.now());
-      const settle =
-        <T>(act: (value: T) => void) =>
-        (value: T): void => {
-          clearTimeout(timer);
-          act(value);
-        };
-      this.#waiting.push({ resolve: settle(resolve), reject: settle(reject) });
+    const waiter = Promise.withResolvers<string>();
+    this.#waiting.push(waiter);
+    const cancel = startTimer(deadline - performance.now(), () => {
+      waiter.reject(new HarnessError('A command in a container did not answer in time'));
+      this.close();
     });
+    return waiter.promise.finally(cancel);
   }
 
   /** Ends the command's input, and with it the command. */
@@ -100,15 +70,10 @@ export class Conversation {
     this.#stream.destroy();
   }
 
-  /** Separates the engine's frames: see `demultiplex` (archive.ts). */
   #read(chunk: Buffer): void {
-    this.#bytes = Buffer.concat([this.#bytes, chunk]);
-    while (this.#bytes.length >= HEADER_BYTES) {
-      const end = HEADER_BYTES + this.#bytes.readUInt32BE(4);
-      if (this.#bytes.length < end) break;
-      this.#text += this.#bytes.toString('utf8', HEADER_BYTES, end);
-      this.#bytes = this.#bytes.subarray(end);
-    }
+    const { payload, rest } = splitFrames(Buffer.concat([this.#bytes, chunk]));
+    this.#bytes = rest;
+    this.#text += payload.toString();
     const lines = this.#text.split('\n');
     this.#text = lines.pop() ?? '';
     for (const line of lines) {

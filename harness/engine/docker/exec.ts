@@ -4,8 +4,10 @@
  */
 import { PassThrough, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
+import { buffer } from 'node:stream/consumers';
 import { poll } from '../../base/polling.ts';
 import { demultiplex } from './archive.ts';
+import { Container } from './container.ts';
 import type { DockerEngine } from './engine.ts';
 import { CAPABILITIES } from './layout.ts';
 
@@ -32,7 +34,7 @@ export async function execIn(
       AttachStdout: true,
       AttachStderr: true,
     });
-    const output = await readAll(await exec.start({}));
+    const output = await buffer(await exec.start({}));
     return { exitCode: await exitCodeOf(exec), output: demultiplex(output) };
   });
 }
@@ -68,21 +70,18 @@ export interface OneShot {
 
 /** Runs a command in a container of its own, with the capabilities of nodes, and removes the container. */
 export async function runOnce(engine: DockerEngine, shot: OneShot): Promise<ExecResult> {
-  const container = await engine.ask(`make a container of ${shot.image}`, (docker) =>
-    docker.createContainer({
-      Image: shot.image,
-      Cmd: [...shot.command],
-      Env: assignments(shot.environment ?? {}),
-      Labels: { ...shot.labels },
-      HostConfig: { NetworkMode: shot.network, CapAdd: CAPABILITIES },
-    }),
-  );
+  const container = await Container.make(engine, `a container of ${shot.image}`, {
+    Image: shot.image,
+    Cmd: [...shot.command],
+    Env: assignments(shot.environment ?? {}),
+    Labels: { ...shot.labels },
+    HostConfig: { NetworkMode: shot.network, CapAdd: CAPABILITIES },
+  });
   try {
-    return await engine.ask(`run ${shot.command[0] ?? ''} in a container of ${shot.image}`, () =>
-      toItsEnd(container),
-    );
+    await container.start();
+    return { exitCode: await container.wait(), output: await container.log() };
   } finally {
-    await engine.ask('remove a container', () => container.remove({ force: true, v: true }));
+    await container.remove();
   }
 }
 
@@ -93,19 +92,6 @@ async function exitCodeOf(exec: Docker.Exec): Promise<number> {
   return (await poll(() => exec.inspect(), hasEnded, polling)).ExitCode ?? -1;
 }
 
-async function toItsEnd(container: Docker.Container): Promise<ExecResult> {
-  await container.start();
-  const { StatusCode } = (await container.wait()) as { StatusCode: number };
-  const output = await container.logs({ stdout: true, stderr: true });
-  return { exitCode: StatusCode, output: demultiplex(output) };
-}
-
 export function assignments(environment: Readonly<Record<string, string>>): string[] {
   return Object.entries(environment).map(([name, value]) => `${name}=${value}`);
-}
-
-async function readAll(stream: NodeJS.ReadableStream): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stream) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks);
 }

@@ -5,10 +5,10 @@
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import type Docker from 'dockerode';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import { choosePort, drawPort, PORT_RANGE } from '../../cluster/ports.ts';
+import { Container } from './container.ts';
 import { EngineError, type DockerEngine } from './engine.ts';
 import { CLIENT_PORT } from './layout.ts';
 import { isOwnAddress, type RunNetwork } from './network.ts';
@@ -161,33 +161,27 @@ export async function obstacleTo(
   const word = randomUUID();
   const port = await ports.pickPort();
   const program = `require('http').createServer((_, answer) => answer.end('${word}')).listen(${CLIENT_PORT})`;
-  let container: Docker.Container | undefined;
+  let container: Container | undefined;
   try {
-    container = await engine.ask('make a container that answers', (docker) =>
-      docker.createContainer({
-        Image: image,
-        Cmd: ['node', '-e', program],
-        Labels: { ...labels },
-        ExposedPorts: { [`${CLIENT_PORT}/tcp`]: {} },
-        HostConfig: {
-          Init: true,
-          NetworkMode: network.name,
-          PortBindings: { [`${CLIENT_PORT}/tcp`]: [{ HostIp: ports.boundTo, HostPort: String(port) }] },
-        },
-      }),
-    );
-    const { id } = container;
-    await engine.ask('start a container that answers', (docker) => docker.getContainer(id).start());
+    container = await Container.make(engine, 'a container that answers', {
+      Image: image,
+      Cmd: ['node', '-e', program],
+      Labels: { ...labels },
+      ExposedPorts: { [`${CLIENT_PORT}/tcp`]: {} },
+      HostConfig: {
+        Init: true,
+        NetworkMode: network.name,
+        PortBindings: { [`${CLIENT_PORT}/tcp`]: [{ HostIp: ports.boundTo, HostPort: String(port) }] },
+      },
+    });
+    await container.start();
     return await obstacleBefore(`http://${ports.reachedAt}:${port}`, word, signal);
   } catch (error) {
     if (attempts > 1 && isPortConflict(error)) return await obstacleTo(ports, network, options, attempts - 1);
     const isForeign = /cannot assign requested address/.test(messageOf(error));
     return isForeign ? `${ports.boundTo} is no address of the engine's machine` : messageOf(error);
   } finally {
-    await engine.ask(
-      'remove a container',
-      () => container?.remove({ force: true, v: true }) ?? Promise.resolve(),
-    );
+    await container?.remove();
   }
 }
 

@@ -4,48 +4,28 @@
  */
 import { randomUUID } from 'node:crypto';
 import { Conversation } from './conversation.ts';
-import type { DockerEngine } from './engine.ts';
 import type { ExecResult } from './exec.ts';
 
 /** Time for one script. The slowest scripts wait for a lock of the packet filter. */
 const SCRIPT_MS_MAX = 15_000;
 
 /** A root shell in a container. It ends when the container stops. */
-export class Shell {
-  readonly #conversation: Conversation;
-
-  private constructor(conversation: Conversation) {
-    this.#conversation = conversation;
-  }
-
-  /** Rejects with an EngineError when the container is down or paused. */
-  static async open(engine: DockerEngine, container: string): Promise<Shell> {
-    return new Shell(await Conversation.open(engine, container, { command: ['sh'] }));
-  }
-
-  get ended(): boolean {
-    return this.#conversation.ended;
-  }
-
+export class Shell extends Conversation {
   /**
    * Runs a script of sh to its end or to its first failing command. Rejects with a HarnessError when the shell ends or
    * stays silent.
    */
   async run(script: string): Promise<ExecResult> {
     const mark = randomUUID();
-    this.#conversation.write(`( set -e\n${script}\n) </dev/null 2>&1; printf '\\n%s %d\\n' ${mark} $?\n`);
+    this.write(`( set -e\n${script}\n) </dev/null 2>&1; printf '\\n%s %d\\n' ${mark} $?\n`);
     const deadline = performance.now() + SCRIPT_MS_MAX;
     const lines: string[] = [];
     for (;;) {
-      const line = await this.#conversation.next(deadline);
+      const line = await this.next(deadline);
       if (line.startsWith(`${mark} `)) {
         return { exitCode: Number(line.slice(mark.length + 1)), output: lines.join('\n').trim() };
       }
       lines.push(line);
     }
-  }
-
-  close(): void {
-    this.#conversation.close();
   }
 }

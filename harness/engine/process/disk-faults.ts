@@ -1,6 +1,8 @@
-/** Disk faults that need no help from a node's program: the harness changes the files itself (node-disk.ts). */
+/** Disk faults that need no help from a node's program: the harness changes the files itself. */
 import type { NodeId } from '../../node/program.ts';
 import { native, type Ability, type NodeState, type Parts, type Way } from '../../cluster/cluster.ts';
+import { type Remote, invoke } from '../agents/agent.ts';
+import type { LocalNode } from './local-node.ts';
 import type { NodeDirectory } from './node-disk.ts';
 import { requireDown } from './node-process.ts';
 
@@ -11,33 +13,44 @@ export const DISK_ABILITIES: readonly (readonly [Ability, Way])[] = [
   ['rollback', native('the files are copied, and copied back')],
 ];
 
-interface DiskOwner {
-  state(): NodeState;
-  /** Works on the node's files while its processes are stopped. */
-  withDisk<T>(act: (disk: NodeDirectory) => T): Promise<T>;
-  /** Directory for the saved copy of the disk with this number. */
-  savedDirectory(number: number): string;
-}
+export type DiskFaults = Required<Omit<Parts['disks'], 'break'>>;
 
-export function diskFaults(ownerOf: (node: NodeId) => DiskOwner): Required<Omit<Parts['disks'], 'break'>> {
+/** A directory of this machine (node-disk.ts), or a volume in a helper container (../agents/disk-main.ts). */
+type NodeFiles = Remote<Pick<NodeDirectory, keyof DiskFaults>>;
+
+export function createDiskFaults(
+  files: (node: NodeId) => NodeFiles,
+  state: (node: NodeId) => NodeState | Promise<NodeState>,
+): DiskFaults {
   let saved = 0;
-  const on = async <T>(node: NodeId, act: (disk: NodeDirectory) => T): Promise<T> =>
-    ownerOf(node).withDisk(act);
-  const atRest = async (node: NodeId, act: (disk: NodeDirectory) => void): Promise<void> => {
-    requireDown(node, ownerOf(node).state(), 'has its disk exchanged');
-    await on(node, act);
-  };
   return {
-    flip: (node, places) => on(node, (disk) => disk.flip(places)),
-    unflip: (node, bits) => on(node, (disk) => disk.unflip(bits)),
-    truncate: (node, places) => on(node, (disk) => disk.truncate(places)),
-    swap: (node, pairs) => on(node, (disk) => disk.swap(pairs)),
+    flip: (node, places) => files(node)('flip', places),
+    unflip: (node, bits) => files(node)('unflip', bits),
+    truncate: (node, places) => files(node)('truncate', places),
+    swap: (node, pairs) => files(node)('swap', pairs),
     async save(node) {
       const id = ++saved;
-      await on(node, (disk) => disk.copyTo(ownerOf(node).savedDirectory(id)));
+      await files(node)('save', id);
       return { node, id };
     },
-    load: ({ node, id }) => atRest(node, (disk) => disk.replaceBy(ownerOf(node).savedDirectory(id))),
-    wipe: (node) => atRest(node, (disk) => disk.wipe()),
+    async load({ node, id }) {
+      requireDown(node, await state(node), 'has its disk exchanged');
+      await files(node)('load', id);
+    },
+    async wipe(node) {
+      requireDown(node, await state(node), 'has its disk exchanged');
+      await files(node)('wipe');
+    },
   };
+}
+
+/** Changes the files of a local node while its processes are stopped. */
+export function createLocalDiskFaults(
+  find: (node: NodeId) => LocalNode & { disk: NodeDirectory },
+): DiskFaults {
+  function files(node: NodeId): NodeFiles {
+    return async (method, ...args) =>
+      find(node).whileStill(() => invoke(find(node).disk, [method, ...args]) as never);
+  }
+  return createDiskFaults(files, (node) => find(node).state());
 }

@@ -23,14 +23,27 @@ import { Directory } from '../../cluster/directory.ts';
 const ZEROS = Buffer.alloc(65_536);
 
 export class NodeDirectory extends Directory {
+  readonly #copies: string;
+
+  /** @param copies the directory for saved copies */
+  constructor(path: string, copies: string) {
+    super(path);
+    this.#copies = copies;
+  }
+
   /** Copies all files to this directory, which is created, except those with the given absolute paths. */
   copyTo(directory: string, except: readonly string[] = []): void {
     rmSync(directory, { recursive: true, force: true });
     copy(this.path, directory, except);
   }
 
-  replaceBy(directory: string): void {
-    new NodeDirectory(directory).copyTo(this.path);
+  save(id: number): void {
+    this.copyTo(join(this.#copies, String(id)));
+  }
+
+  load(id: number): void {
+    rmSync(this.path, { recursive: true, force: true });
+    copy(join(this.#copies, String(id)), this.path, []);
   }
 
   wipe(): void {

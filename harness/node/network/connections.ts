@@ -27,3 +27,11 @@ export type PeerConnections = {
    */
   readonly in: { readonly opened: number; readonly open: number; readonly damaged: number };
 };
+
+export function createDialCounts(): {
+  dialled: number;
+  opened: number;
+  ended: Record<ConnectionEnd, number>;
+} {
+  return { dialled: 0, opened: 0, ended: { unresolved: 0, unreachable: 0, silent: 0, broken: 0, closed: 0 } };
+}

@@ -2,6 +2,7 @@
  * Remembers the probes that reached a node. The harness sends a probe over a link and then asks the receiver whether
  * it arrived (harness/cluster/probe.ts). The program does not see probes.
  */
+import type { JsonObject } from '../../base/json.ts';
 import type { NodeId } from '../program.ts';
 
 /** Number of probes to remember. The harness asks for each within seconds. */
@@ -27,4 +28,16 @@ export class HeardProbes {
   find(nonce: string): HeardProbe | undefined {
     return this.#heard.get(nonce);
   }
+}
+
+export function numberNonces(nonce: string, times: number): string[] {
+  return Array.from({ length: times }, (_, number) => `${nonce}#${number}`);
+}
+
+/** The response to `_/heard`. */
+export function tallyProbes(found: readonly (HeardProbe | undefined)[]): JsonObject {
+  const heard = found.filter((probe) => probe !== undefined);
+  if (heard.length === 0) return { heard: false };
+  const copies = heard.reduce((sum, { times }) => sum + times, 0);
+  return { heard: true, from: heard[0].from, probes: heard.length, copies };
 }

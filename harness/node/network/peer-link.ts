@@ -4,7 +4,7 @@
  * the queued ones wait for the next connection. A full queue drops its oldest messages, because protocols repeat
  * themselves and the newest message is the most useful.
  */
-import type { ConnectionEnd, PeerConnections } from './connections.ts';
+import { type ConnectionEnd, type PeerConnections, createDialCounts } from './connections.ts';
 import { encodeFrame, FRAME } from './frames.ts';
 import { PATIENCE_MS, PeerConnection, type Destination } from './peer-connection.ts';
 import type { NodeId, NodeLog } from '../program.ts';
@@ -38,15 +38,7 @@ export class PeerLink {
   #redial: NodeJS.Timeout | undefined;
   #flushing = false;
   #closed = false;
-  #dialled = 0;
-  #opened = 0;
-  readonly #ended: Record<ConnectionEnd, number> = {
-    unresolved: 0,
-    unreachable: 0,
-    silent: 0,
-    broken: 0,
-    closed: 0,
-  };
+  readonly #counts = createDialCounts();
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
@@ -68,8 +60,7 @@ export class PeerLink {
   }
 
   connections(): PeerConnections['out'] {
-    const open = this.#connection?.open === true;
-    return { dialled: this.#dialled, opened: this.#opened, open, ended: { ...this.#ended } };
+    return { ...structuredClone(this.#counts), open: this.#connection?.open === true };
   }
 
   /** Closes the connection gracefully. Returns false if none is open. */
@@ -87,7 +78,7 @@ export class PeerLink {
   }
 
   #dial(): void {
-    this.#dialled++;
+    this.#counts.dialled++;
     this.#connection = new PeerConnection(this.#options.destination, this.#hello, this.#patienceMs, {
       opened: () => this.#onOpened(),
       writable: () => this.#flush(),
@@ -96,13 +87,13 @@ export class PeerLink {
   }
 
   #onOpened(): void {
-    this.#opened++;
+    this.#counts.opened++;
     this.#backoffMs = BACKOFF_MS.min;
     this.#flush();
   }
 
   #onEnded(end: ConnectionEnd): void {
-    this.#ended[end]++;
+    this.#counts.ended[end]++;
     if (this.#closed) return;
     if (this.#connection?.established === true) {
       this.#patienceMs = PATIENCE_MS.min;

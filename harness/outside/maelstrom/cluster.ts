@@ -3,7 +3,8 @@
  * prints to a node, a service or a client. The programs do not understand probes, and many exit on a message of an
  * unknown type. So pings cross the network but never reach a node's standard input, and this class answers probes.
  */
-import type { Cluster, ClusterPlan, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
+import type { Cluster, ClusterPlan, Parts, Reply } from '../../cluster/cluster.ts';
+import { NodeGroup, unreachable } from '../../cluster/node-group.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { settleAll } from '../../base/settle.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
@@ -34,7 +35,7 @@ function print(text: string): void {
   process.stderr.write(`${process.stderr.isTTY ? '\r\u001b[2K' : ''}${printable(text)}\n`);
 }
 
-export class MaelstromCluster implements Cluster {
+export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluster {
   readonly runtime = 'process';
   readonly nodes: readonly NodeId[];
   readonly spares = [];
@@ -46,8 +47,7 @@ export class MaelstromCluster implements Cluster {
   readonly #network: Network;
   readonly #services: ReadonlyMap<string, Service>;
   readonly #latencies: Random;
-  readonly #clients = new Clients((message) => this.#write(this.#node(message.dest), this.#sent(message)));
-  readonly #members = new Map<NodeId, MaelstromNode>();
+  readonly #clients = new Clients((message) => this.#write(this.member(message.dest), this.#sent(message)));
   /** The last `topology` request to each node, which a restarted node needs again. */
   readonly #topologies = new Map<NodeId, JsonObject>();
   readonly #counts = { lines: 0, operations: 0, messages: 0 };
@@ -56,6 +56,7 @@ export class MaelstromCluster implements Cluster {
   #isStopped = false;
 
   constructor(plan: ClusterPlan, settings: Settings) {
+    super();
     const random = createRandom(plan.seed);
     this.nodes = plan.nodes;
     this.#plan = plan;
@@ -75,14 +76,14 @@ export class MaelstromCluster implements Cluster {
         onLog: settings.print.includes('stderr') ? (line) => print(`${id}: ${line}`) : undefined,
         onFailure: (why) => this.#clients.abandon(id, why),
       });
-      this.#members.set(id, node);
+      this.members.set(id, node);
     }
   }
 
   get notes(): readonly string[] {
     const { operations, messages } = this.#counts;
     if (operations === 0) return [];
-    const dropped = [this.#network, ...this.#members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
+    const dropped = [this.#network, ...this.members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
     const lost = dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`;
     const caveat = this.#hasPolls ? " (not comparable with Maelstrom's)" : '';
     return [
@@ -95,10 +96,10 @@ export class MaelstromCluster implements Cluster {
   async start(): Promise<void> {
     const cancel = startTimer(PROGRESS_MS, () => {
       this.#plan.progress(
-        `waiting for init_ok from ${this.nodes.filter((id) => !this.#node(id).isUp).join(' ')}`,
+        `waiting for init_ok from ${this.nodes.filter((id) => !this.member(id).isUp).join(' ')}`,
       );
     });
-    await Promise.all(this.nodes.map((id) => this.#launch(this.#node(id), UsageError))).finally(cancel);
+    await Promise.all(this.nodes.map((id) => this.#launch(this.member(id), UsageError))).finally(cancel);
   }
 
   endpoint(node: NodeId): string {
@@ -107,9 +108,8 @@ export class MaelstromCluster implements Cluster {
 
   /** The path is the type of the message, or `type/session` for requests that come from the same client. */
   async call(id: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    const node = this.#members.get(id);
-    if (node?.isUp !== true)
-      return { kind: 'refused', error: `${id} is down`, details: {}, unreachable: true };
+    const node = this.members.get(id);
+    if (node?.isUp !== true) return unreachable(`${id} is down`);
     const [type, name] = path.split('/');
     if (type === '_') return this.#probe(node, name, body);
     const request = { type, ...body };
@@ -119,37 +119,15 @@ export class MaelstromCluster implements Cluster {
     return this.#clients.request(id, request, timeoutMs, name);
   }
 
-  /** A node counts as down until it has answered `init`, so that the nemesis cannot pause it while it starts. */
-  state(id: NodeId): Promise<NodeState> {
-    const node = this.#node(id);
-    return Promise.resolve(node.isUp ? node.incarnation.state() : 'down');
-  }
-
-  kill(id: NodeId): Promise<void> {
-    return this.#node(id).kill();
-  }
-
   async restart(id: NodeId): Promise<void> {
     // An incarnation that has just exited may still have output to read.
     await this.kill(id);
-    await this.#launch(this.#node(id), HarnessError);
-  }
-
-  async pause(id: NodeId): Promise<void> {
-    const node = this.#node(id);
-    await node.incarnation.pause();
-    if (node.isUp) node.phase = 'paused';
-  }
-
-  async resume(id: NodeId): Promise<void> {
-    const node = this.#node(id);
-    await node.incarnation.resume();
-    if (node.isUp) node.phase = 'serving';
+    await this.#launch(this.member(id), HarnessError);
   }
 
   /** Logs and working directories are in the run's directory from the start. */
   collect(): Promise<void> {
-    for (const { log } of this.#members.values()) log.requireWhole();
+    for (const { log } of this.members.values()) log.requireWhole();
     return Promise.resolve();
   }
 
@@ -193,7 +171,7 @@ export class MaelstromCluster implements Cluster {
     const message = parseMessage(line);
     if (typeof message === 'string') return message;
     const unknown = (['src', 'dest'] as const).find((field) =>
-      [this.#members, this.#services, this.#clients].every((names) => !names.has(message[field])),
+      [this.members, this.#services, this.#clients].every((names) => !names.has(message[field])),
     );
     if (unknown !== undefined) {
       const known = [...this.nodes, ...this.#services.keys()].join(', ');
@@ -222,7 +200,7 @@ export class MaelstromCluster implements Cluster {
   #deliver(sender: string, { src, dest, body }: Message, line: string): void {
     const service = this.#services.get(dest);
     if (service === undefined) {
-      const node = this.#node(dest);
+      const node = this.member(dest);
       // A restarting node gets no gossip until it has its topology, but does get answers to its own requests.
       if (node.phase !== 'restarting' || sender === dest || 'in_reply_to' in body) this.#write(node, line);
     } else if (!this.#services.has(sender)) {
@@ -259,11 +237,5 @@ export class MaelstromCluster implements Cluster {
       return { kind: 'refused', error: `no probe ${name}`, details: {} };
     this.#network.ping({ from: node.id, to }, nonce, Number(times));
     return { kind: 'answer', body: {} };
-  }
-
-  #node(id: NodeId): MaelstromNode {
-    const node = this.#members.get(id);
-    if (node === undefined) throw new HarnessError(`there is no node ${id}, only ${this.nodes.join(' ')}`);
-    return node;
   }
 }

@@ -6,9 +6,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import type { NodeState } from '../../cluster/cluster.ts';
+import { LocalNode } from '../../engine/process/local-node.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeProcess, type NodeProcessPlan } from '../../engine/process/node-process.ts';
-import { HarnessError, messageOf } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { OutputLog } from '../output-log.ts';
 import { excerpt } from './message.ts';
@@ -35,27 +37,20 @@ interface NodePlan {
   readonly onFailure: (why: string) => void;
 }
 
-export class MaelstromNode {
-  readonly id: NodeId;
+export class MaelstromNode extends LocalNode {
   readonly log: OutputLog;
   /** The phase as the harness has recorded it, without checking the processes. */
   phase: 'down' | 'starting' | 'restarting' | 'serving' | 'paused' = 'down';
   /** Messages that were lost to a full queue. */
   dropped = 0;
   readonly #plan: NodePlan;
-  #incarnation: NodeProcess | undefined;
   #unfinished = '';
   #mistakes = 0;
 
   constructor(plan: NodePlan) {
-    this.id = plan.id;
+    super(plan.id);
     this.log = new OutputLog(plan.directory, plan.id);
     this.#plan = plan;
-  }
-
-  get incarnation(): NodeProcess {
-    if (this.#incarnation === undefined) throw new HarnessError(`${this.id} has not been started`);
-    return this.#incarnation;
   }
 
   /** Whether the node has answered `init` since it last started. */
@@ -81,8 +76,8 @@ export class MaelstromNode {
       stdio: ['pipe', 'pipe', 'pipe'],
       marks,
     });
-    this.phase = this.#incarnation === undefined ? 'starting' : 'restarting';
-    this.#incarnation = incarnation;
+    this.phase = this.process === undefined ? 'starting' : 'restarting';
+    this.process = incarnation;
     this.#unfinished = '';
     this.log.started();
     const { stderr } = incarnation.pipes;
@@ -96,12 +91,23 @@ export class MaelstromNode {
     });
   }
 
-  async kill(): Promise<void> {
-    await this.#incarnation?.kill();
+  /** A node counts as down until it has answered `init`, so that the nemesis cannot pause it while it starts. */
+  override state(): NodeState {
+    return this.isUp ? super.state() : 'down';
+  }
+
+  override async pause(): Promise<void> {
+    await super.pause();
+    if (this.isUp) this.phase = 'paused';
+  }
+
+  override async resume(): Promise<void> {
+    await super.resume();
+    if (this.isUp) this.phase = 'serving';
   }
 
   write(line: string): void {
-    const input = this.#incarnation?.pipes.stdin;
+    const input = this.process?.pipes.stdin;
     if (input?.writable !== true) return;
     if (input.writableLength > QUEUE_BYTES_MAX) this.dropped++;
     else input.write(`${line}\n`);

@@ -3,6 +3,7 @@
  * Faults on links select packets by the addresses of two nodes, so they never touch clients or bystanders.
  */
 import { join } from 'node:path';
+import { forEachEnd, requireNode } from '../../cluster/node-group.ts';
 import { bundleScript } from '../../engine/bundle.ts';
 import {
   linkName,
@@ -11,20 +12,19 @@ import {
   type Link,
   type NodeState,
   type Parts,
-  type Reply,
 } from '../../cluster/cluster.ts';
 import { EngineRun, type EngineOptions, type Infrastructure } from '../../engine/engine-run.ts';
 import { nodeAddress } from '../../engine/docker/network.ts';
 import { createVolumeAt } from '../../engine/docker/volumes.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { allOrAbort, oneAtATime, settleAll, within } from '../../base/settle.ts';
-import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
-import type { JsonObject } from '../../base/json.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import type { JsonObject, Json } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { AllAddresses, Deployment, Site } from '../deployment.ts';
 import { Power } from '../power.ts';
-import type { AgentConfig, AgentOrder } from './agent-main.ts';
+import type { AgentConfig } from './agent-main.ts';
 import { Holder, namesOf } from './holder.ts';
 import { awaitTurn } from './host-ports.ts';
 import { ensureUserImage } from './image.ts';
@@ -37,7 +37,6 @@ import type { PodsSpec } from './spec.ts';
 
 /** The abilities that need the detour (detour.ts). */
 export const SHAPES: readonly Ability[] = ['delay', 'rate', 'loss', 'duplicate', 'reorder'];
-const LINK_PROBES = new Set(['ping', 'heard', 'connections']);
 /** The agents' port, unless a pod declares it. It lies above the ports that Linux gives to outgoing connections. */
 const AGENT_PORT = 64_777;
 const LAUNCH_MS = 60_000;
@@ -80,7 +79,7 @@ export class Pods implements Deployment {
     },
     shape: (links, shape) => {
       this.#noteLinks('disturbed', links, Object.keys(shape).length > 0);
-      return this.#atEach('from', links, (holder, peers) => holder.shape(peers, shape));
+      return this.#atEach('from', links, (holder, peers) => holder.agent.call('shape', peers, shape));
     },
     reset: (links) => {
       for (const isInForce of [true, false]) this.#noteLinks('reset', links, isInForce);
@@ -95,7 +94,7 @@ export class Pods implements Deployment {
   readonly memory: Parts['memory'] = {
     exhaust: (node) => {
       this.#outages.note('down', [node], true);
-      return of(this.#pods, node).program.dieOf(() => this.#resources.memory.exhaust(node));
+      return requireNode(this.#pods, node).program.dieOf(() => this.#resources.exhaustMemory(node));
     },
   };
 
@@ -119,10 +118,11 @@ export class Pods implements Deployment {
       runId,
       needs: plan.abilities,
       pods: new Map(nodes.map((pod) => [pod.id, { volume: dataVolumeOf(pod, runId), diskMiB: pod.diskMiB }])),
-      container: (node) => of(this.#pods, node).program.container,
+      container: (node) => requireNode(this.#pods, node).program.container,
       state: (node) => this.state(node),
     });
-    this.power = new Power(this.#resources.disks, site);
+    const breakDisk = this.#resources.breakDisk.bind(this.#resources);
+    this.power = new Power({ ...this.#resources.disks.faults, break: breakDisk }, site);
     this.disks = this.power.disks;
     this.clocks = this.#resources.clocks;
     this.processors = this.#resources.processors;
@@ -141,7 +141,7 @@ export class Pods implements Deployment {
     if (this.#plan.abilities?.has('power') === true) await this.#startOnLoopDisks(infra);
     else await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
-    await launchInOrder([...images.keys()], (id) => of(this.#pods, id), this.#launchOptions);
+    await launchInOrder([...images.keys()], (id) => requireNode(this.#pods, id), this.#launchOptions);
   }
 
   async settle(): Promise<void> {
@@ -150,54 +150,50 @@ export class Pods implements Deployment {
   }
 
   addresses(node: NodeId): AllAddresses {
-    return of(this.#holders, node).addresses;
+    return requireNode(this.#holders, node).addresses;
   }
 
   state(node: NodeId): Promise<NodeState> {
-    return of(this.#pods, node).program.state();
+    return requireNode(this.#pods, node).program.state();
   }
 
   kill(node: NodeId): Promise<void> {
     this.#outages.note('down', [node], true);
-    return of(this.#pods, node).program.kill();
+    return requireNode(this.#pods, node).program.kill();
   }
 
   restart(node: NodeId): Promise<void> {
     this.#outages.note('down', [node], false);
-    return this.power.inTurn(node, () => of(this.#pods, node).program.start());
+    return this.power.inTurn(node, () => requireNode(this.#pods, node).program.start());
   }
 
   pause(node: NodeId): Promise<void> {
     this.#outages.note('paused', [node], true);
-    return of(this.#pods, node).program.pause();
+    return requireNode(this.#pods, node).program.pause();
   }
 
   resume(node: NodeId): Promise<void> {
     this.#outages.note('paused', [node], false);
-    return of(this.#pods, node).program.resume();
+    return requireNode(this.#pods, node).program.resume();
   }
 
   ending(node: NodeId): Promise<string> {
-    return of(this.#pods, node).program.ending();
+    return requireNode(this.#pods, node).program.ending();
   }
 
   isListening(node: NodeId): Promise<boolean> {
-    return of(this.#pods, node).isListening();
+    return requireNode(this.#pods, node).isListening();
   }
 
   hint(node: NodeId): Promise<string | undefined> {
-    return of(this.#pods, node).hint();
+    return requireNode(this.#pods, node).hint();
   }
 
-  async probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    if (name === 'power') return { kind: 'answer', body: this.power.probe(node) };
-    if (!LINK_PROBES.has(name)) return this.#resources.probe(node, name, body, timeoutMs);
-    try {
-      const answer = of(this.#holders, node).order({ ...body, name } as AgentOrder);
-      return { kind: 'answer', body: await within(timeoutMs, answer) };
-    } catch (error) {
-      return { kind: 'lost', error: messageOf(error) };
-    }
+  probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Json | Promise<Json> {
+    if (name === 'power') return this.power.probe(node);
+    if (name === 'ping' || name === 'heard' || name === 'connections')
+      return within(timeoutMs, requireNode(this.#holders, node).agent.call(name, body as never));
+    return within(timeoutMs, this.#resources.probe(node, name, body));
   }
 
   async collect({ disks }: { readonly disks: boolean }): Promise<void> {
@@ -250,7 +246,9 @@ export class Pods implements Deployment {
     const { nodes, abilities } = this.#plan;
     const { stopped, log } = this.#site;
     const ips = new Map(this.#specs.map(({ id }, position) => [id, nodeAddress(infra.network, position)]));
-    const hosts = this.#specs.flatMap((spec) => namesOf(spec).map((name) => `${name}:${of(ips, spec.id)}`));
+    const hosts = this.#specs.flatMap((spec) =>
+      namesOf(spec).map((name) => `${name}:${requireNode(ips, spec.id)}`),
+    );
     const isShaped = SHAPES.some((ability) => abilities?.has(ability) ?? true);
     const script = await bundleScript(moduleBeside(import.meta.url, './agent-main'));
     // Two containers that fill the same volume at once would conflict.
@@ -263,7 +261,7 @@ export class Pods implements Deployment {
       const holder = await Holder.start({
         infra,
         pod: spec,
-        ip: of(ips, id),
+        ip: requireNode(ips, id),
         hosts,
         hasDetour: isNode && isShaped,
       });
@@ -274,7 +272,7 @@ export class Pods implements Deployment {
         inside,
         holder,
         stopped,
-        image: of(images, id),
+        image: requireNode(images, id),
         log: log(id),
         additions: this.#resources.additions(id),
         mayComplete: !isNode && (spec.isJob === true || spec.ports.size === 0),
@@ -296,7 +294,7 @@ export class Pods implements Deployment {
     let port = AGENT_PORT;
     while (taken.has(port)) port--;
     const peers = Object.fromEntries([...ips].filter(([peer]) => peer !== id && nodes.includes(peer)));
-    return { ip: of(ips, id), peers, port, seed: `${seed}/${id}` };
+    return { ip: requireNode(ips, id), peers, port, seed: `${seed}/${id}` };
   }
 
   /** Runs work on the holder at one end of each link, and passes it the addresses of the other ends. */
@@ -305,14 +303,7 @@ export class Pods implements Deployment {
     links: readonly Link[],
     work: (holder: Holder, others: readonly string[]) => Promise<void>,
   ): Promise<void> {
-    const otherEnd = ({ from, to }: Link): string => of(this.#holders, end === 'to' ? from : to).ip;
-    const groups = [...Map.groupBy(links, (link) => link[end])];
-    return settleAll(groups.map(async ([node, own]) => work(of(this.#holders, node), own.map(otherEnd))));
+    const toIp = (node: NodeId): string => requireNode(this.#holders, node).ip;
+    return forEachEnd(end, links, (node, peers) => work(requireNode(this.#holders, node), peers.map(toIp)));
   }
-}
-
-function of<T>(byPod: ReadonlyMap<NodeId, T>, id: NodeId): T {
-  const found = byPod.get(id);
-  if (found === undefined) throw new HarnessError(`This cluster has not started a pod "${id}".`);
-  return found;
 }

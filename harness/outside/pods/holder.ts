@@ -4,9 +4,7 @@
  * user's container, which needs no tool and no capability of its own.
  */
 import type Docker from 'dockerode';
-import type { LinkShape } from '../../cluster/cluster.ts';
 import { Agent } from '../../engine/agents/agent.ts';
-import { tarOf } from '../../engine/docker/archive.ts';
 import { connectionsIn, endConnections } from '../../engine/docker/connections.ts';
 import { Container } from '../../engine/docker/container.ts';
 import type { Infrastructure } from '../../engine/engine-run.ts';
@@ -18,10 +16,9 @@ import { Shell } from '../../engine/docker/shell.ts';
 import { volumeMount } from '../../engine/docker/volumes.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
-import type { Json } from '../../base/json.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
 import type { AllAddresses } from '../deployment.ts';
-import type { AgentConfig, AgentOrder } from './agent-main.ts';
+import type { AgentConfig, PodAgent } from './agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH } from './detour.ts';
 import { closeToDrivers, portIsTaken, redirections, takenAmong } from './host-ports.ts';
 import { dataVolumeOf } from './mounts.ts';
@@ -71,7 +68,7 @@ export class Holder {
   readonly #unheard = new Set<string>();
   #hasChain = false;
   #shell: Shell | undefined;
-  #agent: Agent<AgentOrder> | undefined;
+  #agent: Agent<PodAgent> | undefined;
   #reopenPorts: (() => void) | undefined;
 
   static async start(plan: HolderPlan): Promise<Holder> {
@@ -99,7 +96,7 @@ export class Holder {
       const options = optionsOf(plan, bindings, fixed);
       const container = await Container.make(infra.engine, `the pod of ${pod.id}`, options);
       try {
-        await container.askPatiently('start', (made) => made.start());
+        await container.start();
       } catch (error) {
         await container.remove();
         const named = fixed.find(({ outer }) => new RegExp(`:${outer}\\b`).test(messageOf(error)));
@@ -138,17 +135,15 @@ export class Holder {
 
   /** @param script agent-main.ts, bundled */
   async startAgent(script: string, config: AgentConfig): Promise<void> {
-    const archive = tarOf(new Map([[AGENT_PATH, script]]));
-    await this.container.ask('write files of', (container) => container.putArchive(archive, { path: '/' }));
-    const command = ['node', AGENT_PATH, JSON.stringify(config)];
-    this.#agent = await Agent.start(this.#plan.infra.engine, this.container.id, { command });
+    await this.container.putFiles(new Map([[AGENT_PATH, script]]));
+    this.#agent = new Agent(await this.container.spawn(['node', AGENT_PATH, JSON.stringify(config)]));
     // The shell is opened now, so that the first fault need not wait for it.
-    await Promise.all([this.order({ name: 'open' }), this.#run(':')]);
+    await Promise.all([this.agent.call('open', config.port), this.#run(':')]);
   }
 
-  async order(order: AgentOrder): Promise<Json> {
+  get agent(): Agent<PodAgent> {
     if (this.#agent === undefined) throw new HarnessError(`${this.#plan.pod.id} is no node of this cluster.`);
-    return this.#agent.order(order);
+    return this.#agent;
   }
 
   /** Drops all packets from these addresses. The receiver drops them, because a rule at the sender fails `send`. */
@@ -160,10 +155,6 @@ export class Holder {
   heal(senders: readonly string[]): Promise<void> {
     for (const ip of senders) this.#unheard.delete(ip);
     return this.#filter();
-  }
-
-  async shape(receivers: readonly string[], shape: LinkShape): Promise<void> {
-    await this.order({ name: 'shape', receivers, shape });
   }
 
   /** Breaks all connections with these peers, whichever end opened them, since each carries both directions. */
@@ -194,9 +185,9 @@ export class Holder {
 
   /** Runs a script in the holder, and returns its lines of output. */
   #run(script: string): Promise<string[]> {
-    const { infra, pod } = this.#plan;
+    const { pod } = this.#plan;
     return this.#serially(async () => {
-      if (this.#shell?.ended !== false) this.#shell = await Shell.open(infra.engine, this.container.id);
+      if (this.#shell?.ended !== false) this.#shell = new Shell(await this.container.spawn(['sh']));
       const { exitCode, output } = await this.#shell.run(script);
       if (exitCode !== 0) throw new HarnessError(`A command on the network of ${pod.id} failed: ${output}`);
       return output.split('\n').filter((line) => line !== '');

@@ -9,8 +9,8 @@ import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { JsonObject } from '../../base/json.ts';
-import type { PeerConnections } from '../../node/network/connections.ts';
-import { HeardProbes } from '../../node/network/heard-probes.ts';
+import { type PeerConnections, createDialCounts } from '../../node/network/connections.ts';
+import { HeardProbes, numberNonces, tallyProbes } from '../../node/network/heard-probes.ts';
 import type { NodeId } from '../../node/program.ts';
 
 const REDIAL_MS = 50;
@@ -19,17 +19,17 @@ const DIAL_MS = 1000;
 
 const ignore = (): void => undefined;
 
+interface Pings {
+  readonly nonce: string;
+  readonly times?: number;
+}
+
 class Peer {
   readonly ip: string;
   /** Each peer has its own socket, because a shared receive buffer would overflow when all peers ping at once. */
   readonly pings: Socket = createSocket({ type: 'udp4', reuseAddr: true }).on('error', ignore);
   readonly in = { opened: 0, open: 0, damaged: 0 };
-  readonly out = {
-    dialled: 0,
-    opened: 0,
-    open: false,
-    ended: { unresolved: 0, unreachable: 0, silent: 0, broken: 0, closed: 0 },
-  };
+  readonly out = { ...createDialCounts(), open: false };
 
   constructor(ip: string) {
     this.ip = ip;
@@ -85,16 +85,15 @@ export class ProbeListener {
     }
   }
 
-  ping(to: NodeId, nonces: readonly string[]): void {
+  ping({ to, nonce, times = 1 }: Pings & { readonly to: NodeId }): JsonObject {
     const peer = this.#peers.get(to);
     if (peer === undefined) throw new RangeError(`there is no peer "${to}"`);
-    for (const nonce of nonces) peer.pings.send(nonce);
+    for (const each of numberNonces(nonce, times)) peer.pings.send(each);
+    return {};
   }
 
-  heard(nonces: readonly string[]): JsonObject {
-    const found = nonces.flatMap((nonce) => this.#heard.find(nonce) ?? []);
-    const copies = found.reduce((sum, { times }) => sum + times, 0);
-    return { heard: copies > 0, probes: found.length, copies };
+  heard({ nonce, times = 1 }: Pings): JsonObject {
+    return tallyProbes(numberNonces(nonce, times).map((each) => this.#heard.find(each)));
   }
 
   connections(): Record<NodeId, PeerConnections> {

@@ -139,7 +139,7 @@ export class Program {
     this.#isDue = false;
     const { drained } = await this.container.ask('follow', (container) => follow(container, log, tty));
     log.started();
-    await this.container.askPatiently('start', (container) => container.start());
+    await this.container.start();
     this.#incarnation = this.#inBackground(drained.then(() => this.#ended()));
     onStart();
   }
@@ -148,8 +148,7 @@ export class Program {
     const { log, mayComplete, causeOfExit, causeOfRestart, stopped } = this.#options;
     const suffered = causeOfExit();
     if (this.#isKilled || stopped.aborted) return;
-    const end = this.container.ask('await the end of', (container) => container.wait());
-    const { StatusCode: exitCode } = (await end) as { StatusCode: number };
+    const exitCode = await this.container.wait();
     const ending = await this.ending();
     const comesBack = this.#comesBack(exitCode);
     const cause = suffered ?? (comesBack ? causeOfRestart() : undefined);

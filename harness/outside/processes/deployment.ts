@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path';
 import { z } from 'zod';
-import type { ClusterPlan, NodeState, Parts, Reply } from '../../cluster/cluster.ts';
+import type { ClusterPlan, Parts } from '../../cluster/cluster.ts';
+import { NodeGroup, requireNode } from '../../cluster/node-group.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
-import { diskFaults } from '../../engine/process/disk-faults.ts';
+import { createLocalDiskFaults } from '../../engine/process/disk-faults.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { settleAll } from '../../base/settle.ts';
-import { HarnessError, messageOf } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
@@ -25,7 +25,7 @@ import { Pings } from './pings.ts';
 const PING = z.object({ to: z.string(), nonce: z.string(), times: z.int().positive().default(1) });
 const BYTE = z.object({ file: z.string(), offset: z.int().nonnegative() });
 
-export class ProcessDeployment implements Deployment {
+export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deployment {
   readonly runtime = 'process';
   readonly links: ProxyNetwork;
   readonly disks: Parts['disks'];
@@ -36,17 +36,17 @@ export class ProcessDeployment implements Deployment {
   readonly #site: Site;
   readonly #marks: RunMarks;
   readonly #pings: Pings;
-  readonly #nodes = new Map<NodeId, ServiceNode>();
   readonly #addresses = new Map<NodeId, NodeAddresses>();
 
   constructor(service: Service, program: Program, plan: ClusterPlan, site: Site) {
+    super();
     this.#service = service;
     this.#program = program;
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
     this.power = new Power(
-      diskFaults((node) => this.#node(node)),
+      createLocalDiskFaults((node) => this.member(node)),
       site,
     );
     this.disks = this.power.disks;
@@ -66,7 +66,7 @@ export class ProcessDeployment implements Deployment {
           ? this.power.mount(id, this.#marks, this.#service.diskMiB)
           : this.#marks.privateDirectory(id, 'data');
       const node = new ServiceNode(id, this.#program, this.#marks, this.#site, data);
-      this.#nodes.set(id, node);
+      this.members.set(id, node);
       await node.reservePorts(portNames(this.#service));
       const reach = Object.fromEntries(
         [...node.ports].map(([name, { port }]) => [name, `${LOOPBACK}:${port}`]),
@@ -83,47 +83,23 @@ export class ProcessDeployment implements Deployment {
   }
 
   addresses(node: NodeId): NodeAddresses {
-    return this.#addresses.get(node) ?? this.#noSuch(node);
-  }
-
-  async state(node: NodeId): Promise<NodeState> {
-    return Promise.resolve(this.#node(node).state());
+    return requireNode(this.#addresses, node);
   }
 
   async isListening(node: NodeId): Promise<boolean> {
-    return this.#node(node).isListening();
+    return this.member(node).isListening();
   }
 
   async hint(node: NodeId): Promise<string | undefined> {
-    return this.#node(node).hint();
+    return this.member(node).hint();
   }
 
   async ending(node: NodeId): Promise<string> {
-    return this.#node(node).ending();
-  }
-
-  async kill(node: NodeId): Promise<void> {
-    await this.#node(node).incarnation.kill();
+    return this.member(node).ending();
   }
 
   async restart(node: NodeId): Promise<void> {
-    await this.power.inTurn(node, () => this.#node(node).start());
-  }
-
-  async pause(node: NodeId): Promise<void> {
-    await this.#node(node).incarnation.pause();
-  }
-
-  async resume(node: NodeId): Promise<void> {
-    await this.#node(node).incarnation.resume();
-  }
-
-  probe(node: NodeId, name: string, body: JsonObject): Promise<Reply> {
-    try {
-      return Promise.resolve({ kind: 'answer', body: this.#answer(this.#node(node), name, body) });
-    } catch (error) {
-      return Promise.resolve({ kind: 'refused', error: messageOf(error), details: {} });
-    }
+    await this.power.inTurn(node, () => this.member(node).start());
   }
 
   async collect({ disks }: { readonly disks: boolean }): Promise<void> {
@@ -142,7 +118,8 @@ export class ProcessDeployment implements Deployment {
     }
   }
 
-  #answer(node: ServiceNode, name: string, body: JsonObject): JsonObject {
+  probe(id: NodeId, name: string, body: JsonObject): JsonObject {
+    const node = this.member(id);
     if (name === 'power') return this.power.probe(node.id);
     if (node.isDown) throw new Error(`${node.id} is down`);
     switch (name) {
@@ -186,14 +163,6 @@ export class ProcessDeployment implements Deployment {
   }
 
   get #all(): ServiceNode[] {
-    return [...this.#nodes.values()];
-  }
-
-  #node(node: NodeId): ServiceNode {
-    return this.#nodes.get(node) ?? this.#noSuch(node);
-  }
-
-  #noSuch(node: NodeId): never {
-    throw new HarnessError(`No node ${node} in this cluster; there are ${this.#plan.nodes.join(', ')}`);
+    return [...this.members.values()];
   }
 }

@@ -4,9 +4,9 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { NodeState } from '../../cluster/cluster.ts';
 import { isPortFree, reservePort, type ReservedPort } from '../../cluster/ports.ts';
 import type { ProcessEntry } from '../../engine/process-table.ts';
+import { LocalNode } from '../../engine/process/local-node.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeDirectory } from '../../engine/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
@@ -29,8 +29,7 @@ export interface Program {
   readonly cwd: string;
 }
 
-export class ServiceNode {
-  readonly id: NodeId;
+export class ServiceNode extends LocalNode {
   readonly config: string;
   readonly disk: NodeDirectory;
   /** By name, with the port for clients first. */
@@ -39,33 +38,18 @@ export class ServiceNode {
   readonly #marks: RunMarks;
   readonly #site: Site;
   #launch: Launch | undefined;
-  #process: NodeProcess | undefined;
 
   constructor(id: NodeId, program: Program, marks: RunMarks, site: Site, data: string) {
-    this.id = id;
+    super(id);
     this.config = marks.privateDirectory(id, 'config');
-    this.disk = new NodeDirectory(data);
+    this.disk = new NodeDirectory(data, marks.privateDirectory(id, 'saved'));
     this.#program = program;
     this.#marks = marks;
     this.#site = site;
   }
 
-  get isDown(): boolean {
-    return this.#process?.isDown ?? true;
-  }
-
-  /** The latest incarnation, which may have exited. */
-  get incarnation(): NodeProcess {
-    if (this.#process === undefined) throw new HarnessError(`${this.id} has not been started`);
-    return this.#process;
-  }
-
-  state(): NodeState {
-    return this.#process?.state() ?? 'down';
-  }
-
   pids(table?: ProcessEntry[]): number[] {
-    return this.#process?.members(table).map(({ pid }) => pid) ?? [];
+    return this.process?.members(table).map(({ pid }) => pid) ?? [];
   }
 
   async reservePorts(names: readonly string[]): Promise<void> {
@@ -91,7 +75,7 @@ export class ServiceNode {
 
   async start(): Promise<void> {
     requireDown(this.id, this.state(), 'restarts');
-    await this.#process?.ended;
+    await this.process?.ended;
     await this.#awaitPorts();
     requireDown(this.id, this.state(), 'restarts');
     if (this.#site.stopped.aborted)
@@ -108,12 +92,12 @@ export class ServiceNode {
       stdio: ['ignore', 'pipe', 'pipe'],
       marks: this.#marks,
     });
-    this.#process = incarnation;
+    this.process = incarnation;
     log.started();
     for (const pipe of [incarnation.pipes.stdout, incarnation.pipes.stderr])
       if (pipe !== null) log.follow(pipe);
     void incarnation.ended.then(() => {
-      if (!incarnation.wasKilled) log.ended('error', endingOf(incarnation));
+      if (!incarnation.wasKilled) log.ended('error', describeExit(incarnation));
     });
   }
 
@@ -133,25 +117,17 @@ export class ServiceNode {
   async ending(): Promise<string> {
     const { incarnation } = this;
     await incarnation.ended;
-    return endingOf(incarnation);
-  }
-
-  async withDisk<T>(act: (disk: NodeDirectory) => T): Promise<T> {
-    return this.#process === undefined ? act(this.disk) : this.#process.whileStill(() => act(this.disk));
+    return describeExit(incarnation);
   }
 
   /** Leaves out the target's own `files`, which may hold secrets. */
   storeData(directory: string): Promise<void> {
     const files = Object.keys(this.#launch?.files ?? {}).map((path) => resolve(this.config, path));
-    return this.withDisk((disk) => disk.copyTo(directory, files));
-  }
-
-  savedDirectory(number: number): string {
-    return this.#marks.privateDirectory(this.id, 'saved', String(number));
+    return this.whileStill(() => this.disk.copyTo(directory, files));
   }
 
   async stop(): Promise<void> {
-    await this.#process?.kill();
+    await this.kill();
     for (const port of this.ports.values()) port.release();
   }
 
@@ -173,7 +149,7 @@ export class ServiceNode {
   }
 }
 
-function endingOf({ end, exitCode, leftOthers }: NodeProcess): string {
+function describeExit({ end, exitCode, leftOthers }: NodeProcess): string {
   if (exitCode !== 0 || !leftOthers) return end;
   return (
     `${end}; it went into the background, and its processes were killed. ` +

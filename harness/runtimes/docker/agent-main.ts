@@ -3,11 +3,11 @@
  * as a link proxy (harness/cluster/links) for each disturbed link of the node. Packet filter rules redirect the node's
  * connections to it (engine/docker/rules.ts).
  */
+import { serve } from '../../engine/agents/agent.ts';
 import type { Address } from '../../node/config.ts';
 import { createRandom } from '../../base/random.ts';
 import type { LinkShape } from '../../cluster/cluster.ts';
 import { LinkProxy } from '../../cluster/links/link-proxy.ts';
-import { takeOrders } from '../../engine/agents/agent.ts';
 
 export interface AgentLink {
   /** The port to which packet filter rules redirect the node's connections. */
@@ -16,16 +16,10 @@ export interface AgentLink {
   readonly shape: LinkShape;
 }
 
-/** The complete desired state of the agent. */
-export interface AgentOrder {
-  readonly seed: string;
-  readonly links: readonly AgentLink[];
-}
-
 const proxies = new Map<number, LinkProxy>();
 
 /** Disturbs exactly these links from now on. Connections of other links end. */
-async function obey({ seed, links }: AgentOrder): Promise<null> {
+async function disturb(links: readonly AgentLink[], seed: string): Promise<void> {
   for (const [port, proxy] of proxies) {
     if (links.some(({ listen }) => listen === port)) continue;
     proxies.delete(port);
@@ -39,7 +33,8 @@ async function obey({ seed, links }: AgentOrder): Promise<null> {
     proxies.set(listen, proxy);
     await proxy.listen(listen);
   }
-  return null;
 }
 
-await takeOrders(obey);
+export type LinkAgent = { disturb: typeof disturb };
+
+await serve({ disturb });

@@ -7,19 +7,16 @@
  */
 import { join } from 'node:path';
 import { HarnessError, UsageError } from '../../base/errors.ts';
-import type { JsonObject } from '../../base/json.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { bundleNode } from '../../engine/bundle.ts';
-import { callNode } from '../../cluster/call.ts';
-import type { Cluster, ClusterPlan, NodeState, Reply } from '../../cluster/cluster.ts';
+import type { Cluster, ClusterPlan, Parts } from '../../cluster/cluster.ts';
 import { probeHealth } from '../../cluster/probe.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { allOrAbort, settleAll, settledWithin } from '../../base/settle.ts';
 import { Clocks } from './clocks.ts';
 import { Disks } from '../../engine/agents/disks.ts';
 import { EngineRun, type EngineOptions } from '../../engine/engine-run.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
 import {
   CLIENT_PORT,
   CLOCK_PATH,
@@ -32,21 +29,18 @@ import {
 } from '../../engine/docker/layout.ts';
 import { DockerLinks } from './links.ts';
 import { nodeAddress } from '../../engine/docker/network.ts';
-import { NodeNetwork } from './node-network.ts';
 import { DockerNode } from './node.ts';
 import { memoryMiBOf } from './settings.ts';
 import { startScript } from './start.ts';
-import { volumeOf } from '../../engine/docker/volumes.ts';
 
 /** Milliseconds that `stop` waits for a start that is still under way. */
 const START_SETTLE_MS = 10_000;
 
-export class DockerCluster extends RealCluster implements Cluster {
+export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   readonly runtime = 'docker';
   readonly #run: EngineRun;
   readonly #memoryMiB = memoryMiBOf(this.plan.settings);
   readonly #stopping = new AbortController();
-  readonly #members = new Map<NodeId, DockerNode>();
   #image: string | undefined;
   /** The bundled program in each version that has run. The key of the first version is undefined. */
   readonly #programs = new Map<string | undefined, string>();
@@ -54,24 +48,19 @@ export class DockerCluster extends RealCluster implements Cluster {
   readonly #versions = new Map<NodeId, string>();
   #starting: Promise<void> | undefined;
 
-  readonly links = new DockerLinks((node, work) => this.#member(node).onNetwork(work));
+  readonly links = new DockerLinks((node, work) => this.member(node).onNetwork(work));
 
-  readonly disks: Disks;
+  readonly disks: Parts['disks'];
 
   readonly clocks = new Clocks({
-    writeClock: (node, text) => this.#member(node).writeFile(CLOCK_PATH, text),
+    writeClock: (node, text) => this.member(node).writeFile(CLOCK_PATH, text),
     injector: this.injector,
     prepared: this.#fakesClocks,
   });
 
-  readonly processors = {
-    ...this.injector.processors,
-    throttle: async (node: NodeId, share: number) => this.#member(node).throttle(share),
-  };
-
   readonly descriptors = {
     limit: async (node: NodeId, limited: boolean) => {
-      await this.#member(node).limitDescriptors(limited);
+      await this.member(node).limitDescriptors(limited);
       await this.clocks.canOpen(node, !limited);
     },
   };
@@ -80,7 +69,7 @@ export class DockerCluster extends RealCluster implements Cluster {
     exhaust: async (node: NodeId) => {
       // Far above the container's limit, so that the kernel always kills the node first.
       await this.injector.memory.exhaust(node, 2 * this.#memoryMiB);
-      if (await this.#member(node).diedOfMemory()) return;
+      if (await this.member(node).diedOfMemory()) return;
       throw new HarnessError(`Node ${node} died, but not because it had used up its memory: see its log.`);
     },
   };
@@ -88,14 +77,14 @@ export class DockerCluster extends RealCluster implements Cluster {
   constructor(plan: ClusterPlan, options: EngineOptions = {}) {
     super(plan);
     this.#run = new EngineRun(plan, options);
-    this.disks = new Disks({
+    const { faults } = new Disks({
       engine: this.#run.engine,
       image: () => this.#image,
       runId: this.#run.id,
       nodes: [...this.nodes, ...this.spares],
       state: (node) => this.state(node),
-      injector: this.injector,
     });
+    this.disks = { ...this.injector.disks, ...faults };
   }
 
   start(): Promise<void> {
@@ -103,47 +92,17 @@ export class DockerCluster extends RealCluster implements Cluster {
     return this.#starting;
   }
 
-  endpoint(node: NodeId): string {
-    return this.#member(node).endpoint;
-  }
-
-  call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    const member = this.#member(node);
-    if (!member.isMade) {
-      const error = `${node} was not started yet`;
-      return Promise.resolve({ kind: 'refused', error, details: {}, unreachable: true });
-    }
-    return callNode(member.endpoint, path, body, timeoutMs, this.agent);
-  }
-
-  state(node: NodeId): Promise<NodeState> {
-    return this.#member(node).state();
-  }
-
-  kill(node: NodeId): Promise<void> {
-    return this.#member(node).kill();
-  }
-
   async restart(node: NodeId, version?: string): Promise<void> {
     if (version !== undefined) {
       await this.#prepare(version);
       this.#versions.set(node, version);
     }
-    await this.#member(node).restart(this.#stopping.signal, version);
-  }
-
-  pause(node: NodeId): Promise<void> {
-    return this.#member(node).pause();
-  }
-
-  async resume(node: NodeId): Promise<void> {
-    await this.#member(node).resume();
-    await this.injector.tell(node);
+    await this.member(node).restart(this.#stopping.signal, version);
   }
 
   async collect(options: { readonly disks: boolean }): Promise<void> {
     await settleAll(
-      [...this.#members].map(async ([id, node]) => {
+      [...this.members].map(async ([id, node]) => {
         const directory = join(this.plan.directory, 'nodes', id);
         await node.collectLog(directory);
         if (options.disks) await node.collectDisk(directory);
@@ -155,16 +114,8 @@ export class DockerCluster extends RealCluster implements Cluster {
     this.#stopping.abort();
     if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
     this.agent.destroy();
-    for (const member of this.#members.values()) member.close();
+    for (const member of this.members.values()) member.close();
     await this.#run.remove();
-  }
-
-  protected override writeFaultFile(node: NodeId, text: string): Promise<void> {
-    return this.#member(node).writeFile(FAULT_STATE_PATH, text);
-  }
-
-  protected override readLog(node: NodeId): Promise<string> {
-    return this.#member(node).log();
   }
 
   async #start(): Promise<void> {
@@ -173,39 +124,28 @@ export class DockerCluster extends RealCluster implements Cluster {
     // Ask first whether the engine answers, before an image is built in vain.
     await this.#run.engine.version();
     this.#programs.set(undefined, await bundleNode(nodeModule));
-    const { engine, runId, image, network, published } = await this.#run.prepare(signal);
+    const infra = await this.#run.prepare(signal);
+    const { image, network } = infra;
     const all = [...this.nodes, ...this.spares];
     const ips = new Map(all.map((id, position) => [id, nodeAddress(network, position)]));
     this.#image = image;
     for (const [id, ip] of ips) {
       const node = new DockerNode({
         id,
-        engine,
-        runId,
-        image,
-        networkName: network.name,
+        infra,
         ip,
-        labels: labelsFor(runId, id),
-        volume: volumeOf(runId, id),
         memoryMiB: this.#memoryMiB,
-        files: (incarnation) => this.#filesOf(id, incarnation, ips),
-        network: new NodeNetwork({
-          id,
-          engine,
-          image,
-          labels: labelsFor(runId, id),
-          addresses: { ips, peerPort: PEER_PORT },
-          seed: `${this.plan.seed}/${id}`,
-          state: () => this.links.stateOf(id),
-        }),
+        files: (incarnation) => this.#createFiles(id, incarnation, ips),
+        addresses: { ips, peerPort: PEER_PORT },
+        seed: `${this.plan.seed}/${id}`,
+        networkState: () => this.links.stateOf(id),
         isReady: (timeoutMs) => probeHealth(this, id, timeoutMs),
-        published,
       });
-      this.#members.set(id, node);
+      this.members.set(id, node);
     }
     progress(`a container for each node on network ${network.cidr}`);
     try {
-      await allOrAbort(this.nodes, signal, (node, over) => this.#member(node).launch(over));
+      await allOrAbort(this.nodes, signal, (node, over) => this.member(node).launch(over));
     } catch (error) {
       await this.collect({ disks: false }).catch(() => undefined);
       throw error;
@@ -223,17 +163,17 @@ export class DockerCluster extends RealCluster implements Cluster {
   }
 
   /** The files that a node finds when it starts. */
-  #filesOf(id: NodeId, incarnation: number, ips: ReadonlyMap<NodeId, string>): Map<string, string> {
+  #createFiles(id: NodeId, incarnation: number, ips: ReadonlyMap<NodeId, string>): Map<string, string> {
     return new Map([
       [START_PATH, startScript(this.#fakesClocks)],
-      [CONFIG_PATH, JSON.stringify(this.#configOf(id, incarnation, ips))],
+      [CONFIG_PATH, JSON.stringify(this.#createConfig(id, incarnation, ips))],
       [PROGRAM_PATH, this.#programs.get(this.#versions.get(id)) ?? ''],
       [FAULT_STATE_PATH, this.injector.textFor(id)],
       [CLOCK_PATH, this.clocks.textFor(id)],
     ]);
   }
 
-  #configOf(id: NodeId, incarnation: number, ips: ReadonlyMap<NodeId, string>): NodeConfig {
+  #createConfig(id: NodeId, incarnation: number, ips: ReadonlyMap<NodeId, string>): NodeConfig {
     const peers = [...ips.keys()].filter((peer) => peer !== id).map((peer) => [peer, `${peer}:${PEER_PORT}`]);
     return {
       id,
@@ -256,11 +196,5 @@ export class DockerCluster extends RealCluster implements Cluster {
   /** Whether nodes start with libfaketime. It slows them down, so tests known to have no clock faults go without. */
   get #fakesClocks(): boolean {
     return this.plan.abilities?.has('clock') ?? true;
-  }
-
-  #member(id: NodeId): DockerNode {
-    const node = this.#members.get(id);
-    if (node === undefined) throw new HarnessError(`No node "${id}" in this cluster: it was not started.`);
-    return node;
   }
 }

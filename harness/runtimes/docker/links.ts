@@ -2,10 +2,11 @@
  * The state of all links of a docker cluster. Each node's network is derived from this one state whenever it changes
  * (node-network.ts), so overlapping faults need not know of each other.
  */
+import { forEachEnd } from '../../cluster/node-group.ts';
 import type { NodeId } from '../../node/program.ts';
 import { linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
 import { settleAll } from '../../base/settle.ts';
-import type { NetworkState, NodeNetwork, Place } from './node-network.ts';
+import type { NetworkState, NodeNetwork } from './node-network.ts';
 import { noteNetem, queuedPart } from './netem.ts';
 import type { HalfOpen } from '../../engine/docker/rules.ts';
 
@@ -15,7 +16,7 @@ import type { HalfOpen } from '../../engine/docker/rules.ts';
  */
 const HALF_OPEN_MS = 60_000;
 
-export type NetworkWork<T> = (network: NodeNetwork, place: Place) => Promise<T>;
+export type NetworkWork<T> = (network: NodeNetwork) => Promise<T>;
 
 /** Works on this node's network, after all earlier actions on the node. */
 export type OnNetwork = <T>(node: NodeId, work: NetworkWork<T>) => Promise<T>;
@@ -64,33 +65,21 @@ export class DockerLinks {
     await this.#apply(senders);
   }
 
-  async reset(links: readonly Link[]): Promise<void> {
-    const bySender = Map.groupBy(links, ({ from }) => from);
-    await settleAll(
-      [...bySender].map(([sender, own]) =>
-        this.#onNetwork(sender, (network, place) =>
-          network.reset(
-            place,
-            own.map(({ to }) => to),
-          ),
-        ),
-      ),
+  reset(links: readonly Link[]): Promise<void> {
+    return forEachEnd('from', links, (sender, receivers) =>
+      this.#onNetwork(sender, (network) => network.reset(receivers)),
     );
   }
 
-  async forget(links: readonly Link[]): Promise<void> {
-    const byReceiver = Map.groupBy(links, ({ to }) => to);
-    await settleAll(
-      [...byReceiver].map(([receiver, own]) =>
-        this.#onNetwork(receiver, async (network, place) => {
-          const senders = own.map(({ from }) => from);
-          const open = await network.portsFrom(place, senders);
-          const until = performance.now() + HALF_OPEN_MS;
-          this.#halfOpen.push(...open.map((connection) => ({ ...connection, until })));
-          await network.apply(place);
-          await network.forget(place, senders);
-        }),
-      ),
+  forget(links: readonly Link[]): Promise<void> {
+    return forEachEnd('to', links, (receiver, senders) =>
+      this.#onNetwork(receiver, async (network) => {
+        const open = await network.portsFrom(senders);
+        const until = performance.now() + HALF_OPEN_MS;
+        this.#halfOpen.push(...open.map((connection) => ({ ...connection, until })));
+        await network.apply();
+        await network.forget(senders);
+      }),
     );
   }
 
@@ -98,13 +87,13 @@ export class DockerLinks {
   async #findNetem(nodes: readonly NodeId[]): Promise<void> {
     for (const node of nodes) {
       if (this.#netem !== undefined) return;
-      this.#netem = await this.#onNetwork(node, (network, place) => network.hasNetem(place));
+      this.#netem = await this.#onNetwork(node, (network) => network.hasNetem());
     }
     if (this.#netem !== undefined) noteNetem(this.#netem);
   }
 
   async #apply(nodes: readonly NodeId[]): Promise<void> {
-    await settleAll(nodes.map((node) => this.#onNetwork(node, (network, place) => network.apply(place))));
+    await settleAll(nodes.map((node) => this.#onNetwork(node, (network) => network.apply())));
   }
 }
 

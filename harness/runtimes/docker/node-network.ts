@@ -9,13 +9,16 @@
 import { randomUUID } from 'node:crypto';
 import { HarnessError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
+import { requireNode } from '../../cluster/node-group.ts';
+import type { Container } from '../../engine/docker/container.ts';
+import { labelsFor } from '../../engine/docker/labels.ts';
+import type { Infrastructure } from '../../engine/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 import { bundleScript } from '../../engine/bundle.ts';
 import type { Link, LinkShape, NodeState } from '../../cluster/cluster.ts';
-import type { AgentLink, AgentOrder } from './agent-main.ts';
+import type { AgentLink, LinkAgent } from './agent-main.ts';
 import { Agent } from '../../engine/agents/agent.ts';
 import { connectionsIn, endConnections, listOf, type Side } from '../../engine/docker/connections.ts';
-import type { DockerEngine } from '../../engine/docker/engine.ts';
 import { runOnce, type ExecResult } from '../../engine/docker/exec.ts';
 import { stateAfterFailure } from '../../engine/docker/container-state.ts';
 import { AGENT_PATH, AGENT_PORT, AGENT_USER } from '../../engine/docker/layout.ts';
@@ -35,26 +38,26 @@ export interface NetworkState {
 
 export interface NodeNetworkOptions {
   readonly id: NodeId;
-  readonly engine: DockerEngine;
-  readonly image: string;
-  readonly labels: Record<string, string>;
+  readonly infra: Infrastructure;
   readonly addresses: Addresses;
   readonly seed: string;
-  readonly state: () => NetworkState;
+  readonly networkState: () => NetworkState;
 }
 
-export interface Place {
+/** The node that owns the network. */
+interface NetworkOwner {
   /** Undefined while there is none. */
-  readonly container: string | undefined;
+  readonly container: Container | undefined;
   readonly isPaused: boolean;
   /** The state as the engine reports it. */
-  readonly state: () => Promise<NodeState>;
+  state(): Promise<NodeState>;
 }
 
 export class NodeNetwork {
   readonly #options: NodeNetworkOptions;
+  readonly #node: NetworkOwner;
   #shell: Shell | undefined;
-  #agent: Agent<AgentOrder> | undefined;
+  #agent: Agent<LinkAgent> | undefined;
   #agentLinks: readonly AgentLink[] = [];
   #incarnations = 0;
   /** What is set up in the container since its last start. Features that were never needed are left alone. */
@@ -62,7 +65,8 @@ export class NodeNetwork {
   /** Whether changes made during a pause are still to be applied when the node resumes. */
   #pending = false;
 
-  constructor(options: NodeNetworkOptions) {
+  constructor(node: NetworkOwner, options: NodeNetworkOptions) {
+    this.#node = node;
     this.#options = options;
   }
 
@@ -76,36 +80,32 @@ export class NodeNetwork {
   }
 
   /** Starts the shell, and the agent if links are disturbed, after the node's program has started. */
-  async started(place: Place): Promise<void> {
+  async started(): Promise<void> {
     // The shell is opened now, so that the first fault need not wait for it.
-    await this.#require(place, ':');
-    if (this.#wantedOfAgent().length > 0) await this.apply(place);
+    await this.#require(':');
+    if (this.#wantedOfAgent().length > 0) await this.apply();
   }
 
   /** Applies the state, as far as the node can be reached. A node that is down gets it when it starts. */
-  async apply(place: Place): Promise<void> {
+  async apply(): Promise<void> {
     const wanted = this.#wantedOfAgent();
     const before = this.#agentLinks;
     const leaving = before.filter(({ listen }) => !wanted.some((link) => link.listen === listen));
     const coming = wanted.filter(({ listen }) => !before.some((link) => link.listen === listen));
-    this.#pending = place.isPaused;
-    if (!place.isPaused && (wanted.length > 0 || leaving.length > 0)) {
+    this.#pending = this.#node.isPaused;
+    if (!this.#node.isPaused && (wanted.length > 0 || leaving.length > 0)) {
       // Connections are redirected to the agent until the new rules apply, so it keeps serving the links being removed.
-      await this.#orderAgent(place, [...wanted, ...leaving.map((link) => ({ ...link, shape: {} }))]);
+      await this.#orderAgent([...wanted, ...leaving.map((link) => ({ ...link, shape: {} }))]);
     }
-    await this.#applyScript(place);
-    if (coming.length > 0)
-      await this.reset(
-        place,
-        coming.map(({ to }) => to),
-      );
-    if (!place.isPaused && leaving.length > 0) await this.#orderAgent(place, wanted);
+    await this.#applyScript();
+    if (coming.length > 0) await this.reset(coming.map(({ to }) => to));
+    if (!this.#node.isPaused && leaving.length > 0) await this.#orderAgent(wanted);
   }
 
-  async #applyScript(place: Place): Promise<void> {
+  async #applyScript(): Promise<void> {
     const had = { ...this.#has };
     try {
-      await this.#require(place, this.#script(false, !place.isPaused));
+      await this.#require(this.#script(false, !this.#node.isPaused));
     } catch (error) {
       this.#has = had;
       throw error;
@@ -113,19 +113,19 @@ export class NodeNetwork {
   }
 
   /** Applies changes that had to wait for the node to resume. */
-  async resumed(place: Place): Promise<void> {
-    if (this.#pending) await this.apply(place);
+  async resumed(): Promise<void> {
+    if (this.#pending) await this.apply();
   }
 
   /** Breaks the connections that the node has dialled to these peers. */
-  async reset(place: Place, receivers: readonly NodeId[]): Promise<void> {
-    await this.#kill(place, receivers, 'dport');
+  async reset(receivers: readonly NodeId[]): Promise<void> {
+    await this.#kill(receivers, 'dport');
   }
 
   /** The ports of these peers' connections to this node. */
-  async portsFrom(place: Place, senders: readonly NodeId[]): Promise<HalfOpen[]> {
+  async portsFrom(senders: readonly NodeId[]): Promise<HalfOpen[]> {
     const ips = senders.map((node) => this.#ip(node));
-    const open = connectionsIn(await this.#require(place, listOf(ips, 'sport')));
+    const open = connectionsIn(await this.#require(listOf(ips, 'sport')));
     return open.flatMap(({ there }) => {
       const from = senders.find((node) => this.#ip(node) === there.ip);
       return from === undefined ? [] : [{ link: { from, to: this.#options.id }, port: there.port }];
@@ -136,14 +136,14 @@ export class NodeNetwork {
    * Ends the connections of these peers to this node. With the rules for half-open connections, the peers do not
    * notice.
    */
-  async forget(place: Place, senders: readonly NodeId[]): Promise<void> {
-    await this.#kill(place, senders, 'sport');
+  async forget(senders: readonly NodeId[]): Promise<void> {
+    await this.#kill(senders, 'sport');
   }
 
   /** Whether the kernel has netem; undefined when the node cannot be asked. */
-  async hasNetem(place: Place): Promise<boolean | undefined> {
+  async hasNetem(): Promise<boolean | undefined> {
     const works = 'netem works';
-    return (await this.#run(place, `if ${NETEM_TRIAL}; then echo ${works}; fi`))?.includes(works);
+    return (await this.#run(`if ${NETEM_TRIAL}; then echo ${works}; fi`))?.includes(works);
   }
 
   close(): void {
@@ -159,8 +159,8 @@ export class NodeNetwork {
    * `fresh`: the container has just started. `within`: the script runs in the container itself, where its files are.
    */
   #script(fresh: boolean, within: boolean): string {
-    const { id, addresses, state } = this.#options;
-    const { cuts, halfOpen, shapes, netem } = state();
+    const { id, addresses, networkState } = this.#options;
+    const { cuts, halfOpen, shapes, netem } = networkState();
     const redirects = this.#wantedOfAgent().map(({ listen, to }) => ({ to, listen }));
     const rules = [rulesOf(id, cuts, addresses, fresh, halfOpen)];
     if (redirects.length > 0 || this.#has.redirects) {
@@ -188,15 +188,15 @@ export class NodeNetwork {
 
   /** The content of the node's /etc/hosts. */
   #hosts(): string {
-    const { addresses, state } = this.#options;
-    const { shapes } = state();
+    const { addresses, networkState } = this.#options;
+    const { shapes } = networkState();
     const known = [...addresses.ips].filter(([node]) => shapes.get(node)?.unresolved !== true);
     return ['127.0.0.1 localhost', ...known.map(([node, ip]) => `${ip} ${node}`), ''].join('\n');
   }
 
   #wantedOfAgent(): (AgentLink & { readonly to: NodeId })[] {
-    const { addresses, state } = this.#options;
-    const { shapes, netem } = state();
+    const { addresses, networkState } = this.#options;
+    const { shapes, netem } = networkState();
     return [...shapes].flatMap(([to, whole]) => {
       const { unresolved: _, ...shape } = netem ? unqueuedPart(whole) : whole;
       if (Object.keys(shape).length === 0) return [];
@@ -205,72 +205,71 @@ export class NodeNetwork {
     });
   }
 
-  async #orderAgent(place: Place, links: readonly AgentLink[]): Promise<void> {
-    const { container, state } = place;
+  async #orderAgent(links: readonly AgentLink[]): Promise<void> {
+    const { container } = this.#node;
     if (container === undefined) return;
     try {
-      if (this.#agent === undefined || this.#agent.ended)
-        this.#agent = await this.#startAgent(place, container);
-      await this.#agent.order({ seed: `${this.#options.seed}/${this.#incarnations}`, links });
+      if (this.#agent === undefined || this.#agent.ended) this.#agent = await this.#startAgent(container);
+      await this.#agent.call('disturb', links, `${this.#options.seed}/${this.#incarnations}`);
       this.#agentLinks = links;
     } catch (error) {
       // The agent dies with its node.
-      if ((await stateAfterFailure(error, 'running', state)) === 'paused') this.#pending = true;
+      if ((await stateAfterFailure(error, 'running', () => this.#node.state())) === 'paused')
+        this.#pending = true;
     }
   }
 
-  async #startAgent(place: Place, container: string): Promise<Agent<AgentOrder>> {
-    const [script, end] = [await agentScript(), randomUUID()];
-    await this.#require(place, `cat > ${AGENT_PATH} <<'${end}'\n${script}\n${end}`);
-    return Agent.start(this.#options.engine, container, {
-      command: ['node', AGENT_PATH],
-      user: `${AGENT_USER}:${AGENT_USER}`,
-    });
+  async #startAgent(container: Container): Promise<Agent<LinkAgent>> {
+    const script = await agentScript();
+    const end = randomUUID();
+    await this.#require(`cat > ${AGENT_PATH} <<'${end}'\n${script}\n${end}`);
+    return new Agent(await container.spawn(['node', AGENT_PATH], `${AGENT_USER}:${AGENT_USER}`));
   }
 
-  async #kill(place: Place, peers: readonly NodeId[], side: Side): Promise<void> {
+  async #kill(peers: readonly NodeId[], side: Side): Promise<void> {
     const ips = peers.map((node) => this.#ip(node));
-    await endConnections(this.#options.id, ips, side, (script) => this.#require(place, script));
+    await endConnections(this.#options.id, ips, side, (script) => this.#require(script));
   }
 
   /**
    * The lines that the script writes; none when the node is down. Rejects with a HarnessError for any other failure.
    */
-  async #require(place: Place, script: string): Promise<string[]> {
-    return (await this.#run(place, script)) ?? [];
+  async #require(script: string): Promise<string[]> {
+    return (await this.#run(script)) ?? [];
   }
 
   /** Like `#require`, but returns undefined when the node is down. */
-  async #run(place: Place, script: string): Promise<string[] | undefined> {
-    const { container, isPaused, state } = place;
+  async #run(script: string, isPaused = this.#node.isPaused): Promise<string[] | undefined> {
+    const { container } = this.#node;
     if (container === undefined) return undefined;
     try {
       const run = isPaused ? this.#runBeside(container, script) : this.#runWithin(container, script);
       const { exitCode, output } = await run;
       if (exitCode === 0) return output.split('\n').filter((line) => line !== '');
-      throw this.#error(`its network could not be changed: ${output}`);
+      throw new HarnessError(`Node ${this.#options.id}: its network could not be changed: ${output}`);
     } catch (error) {
-      const found = await stateAfterFailure(error, isPaused ? 'paused' : 'running', state);
+      const found = await stateAfterFailure(error, isPaused ? 'paused' : 'running', () => this.#node.state());
       if (found === 'down') return undefined;
       if (found === 'paused') {
         // Files and the agent cannot be reached from another container; they follow when the node resumes.
         this.#pending = true;
         this.#has.hosts = '';
       }
-      return this.#run({ ...place, isPaused: found === 'paused' }, script);
+      return this.#run(script, found === 'paused');
     }
   }
 
   /** The engine executes nothing in a paused container, but another container can share its network. */
-  #runBeside(container: string, script: string): Promise<ExecResult> {
-    const { engine, image, labels } = this.#options;
+  #runBeside(container: Container, script: string): Promise<ExecResult> {
+    const { engine, image, runId } = this.#options.infra;
+    const labels = labelsFor(runId, this.#options.id);
     const command = ['sh', '-e', '-c', script];
-    return runOnce(engine, { image, command, labels, network: `container:${container}` });
+    return runOnce(engine, { image, command, labels, network: `container:${container.id}` });
   }
 
-  async #runWithin(container: string, script: string): Promise<ExecResult> {
+  async #runWithin(container: Container, script: string): Promise<ExecResult> {
     if (this.#shell === undefined || this.#shell.ended)
-      this.#shell = await Shell.open(this.#options.engine, container);
+      this.#shell = new Shell(await container.spawn(['sh']));
     return this.#shell.run(script);
   }
 
@@ -279,17 +278,11 @@ export class NodeNetwork {
   }
 
   #ip(node: NodeId): string {
-    const ip = this.#options.addresses.ips.get(node);
-    if (ip === undefined) throw this.#error(`has no peer "${node}"`);
-    return ip;
+    return requireNode(this.#options.addresses.ips, node);
   }
 
   #position(node: NodeId): number {
     return [...this.#options.addresses.ips.keys()].indexOf(node);
-  }
-
-  #error(what: string): HarnessError {
-    return new HarnessError(`Node ${this.#options.id}: ${what}`);
   }
 }
 

@@ -5,25 +5,30 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { HarnessError, messageOf } from '../../base/errors.ts';
-import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 import { mistakeInLog } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
-import { demultiplex, tarOf, unpackLive } from '../../engine/docker/archive.ts';
+import { unpackLive } from '../../engine/docker/archive.ts';
 import { lastLines } from '../../engine/docker/command.ts';
 import { Container } from '../../engine/docker/container.ts';
-import { DESCRIPTORS } from '../../engine/descriptors.ts';
-import type { DockerEngine } from '../../engine/docker/engine.ts';
+import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
 import { execIn } from '../../engine/docker/exec.ts';
 import { diedOfMemory, endWords, stateAfterFailure } from '../../engine/docker/container-state.ts';
-import { CLIENT_PORT, DATA_DIRECTORY, NETWORK_PATH } from '../../engine/docker/layout.ts';
+import { labelsFor } from '../../engine/docker/labels.ts';
+import {
+  CLIENT_PORT,
+  DATA_DIRECTORY,
+  NETWORK_PATH,
+  FAULT_STATE_PATH,
+  PID_PATH,
+} from '../../engine/docker/layout.ts';
+import { volumeOf } from '../../engine/docker/volumes.ts';
 import type { NetworkWork } from './links.ts';
-import type { NodeNetwork, Place } from './node-network.ts';
 import { quotaOf, setLimits } from '../../engine/docker/quota.ts';
-import { isPortConflict, LOCAL, onFreePorts, type PublishedPorts } from '../../engine/docker/reach.ts';
-import type { Volume } from '../../engine/docker/volumes.ts';
+import { isPortConflict, onFreePorts } from '../../engine/docker/reach.ts';
+import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { wholeLog } from './whole-log.ts';
 
 const READY_TIMEOUT_MS = 30_000;
@@ -36,50 +41,42 @@ const PORT_ATTEMPTS = 5;
 const PORT_RETRY_MS = 300;
 const LOG_LINES_SHOWN = 8;
 
-export interface DockerNodeOptions {
-  readonly id: NodeId;
-  readonly engine: DockerEngine;
-  readonly runId: string;
-  readonly image: string;
-  /** Name of the run's network, and the node's address in it. */
-  readonly networkName: string;
+export interface DockerNodeOptions extends NodeNetworkOptions {
+  /** The node's address in the run's network. */
   readonly ip: string;
-  readonly labels: Record<string, string>;
-  readonly volume: Volume;
   readonly memoryMiB: number;
   /** Other files for the node's nth incarnation, from 1: text by absolute path. */
   readonly files: (incarnation: number) => ReadonlyMap<string, string>;
-  readonly network: NodeNetwork;
   /** Whether the node answers on its client port. */
   readonly isReady: (timeoutMs: number) => Promise<boolean>;
-  /** Where the engine publishes client ports; default: 127.0.0.1 of this machine. */
-  readonly published?: PublishedPorts;
 }
 
 export class DockerNode {
   readonly #options: DockerNodeOptions;
-  #container: Container | undefined;
+  readonly #network: NodeNetwork;
+  container: Container | undefined;
   #hostPort: number | undefined;
   #incarnation = 0;
-  #isPaused = false;
+  isPaused = false;
   #wasKilled = false;
   /** Lines for the end of the log. Nothing can write to the log of a container that is down. */
   #silentExits = '';
   #restarts = 0;
   #processorShare = 1;
   /** The change to the limit of descriptors that is still to be applied. */
-  #descriptors: keyof typeof DESCRIPTORS | undefined;
+  #descriptors: keyof typeof DESCRIPTOR_SCRIPTS | undefined;
   /** The files as they are in the container, by path. */
   #written = new Map<string, string>();
   readonly #serially = oneAtATime();
 
   constructor(options: DockerNodeOptions) {
     this.#options = options;
+    this.#network = new NodeNetwork(this, options);
   }
 
   /** The address of the client port; known after `launch`. */
   get endpoint(): string {
-    return `http://${this.#published.reachedAt}:${this.#hostPort ?? 0}`;
+    return `http://${this.#options.infra.published.reachedAt}:${this.#hostPort ?? 0}`;
   }
 
   /**
@@ -90,13 +87,13 @@ export class DockerNode {
     return this.#serially(() => this.#launch(signal));
   }
 
-  /** Whether the container exists. A spare's container is made at its first start. */
-  get isMade(): boolean {
-    return this.#container !== undefined;
+  /** A spare's container is made at its first start. */
+  get unreachableReason(): string | undefined {
+    return this.container === undefined ? `${this.#options.id} was not started yet` : undefined;
   }
 
   async state(): Promise<NodeState> {
-    return (await this.#container?.state()) ?? 'down';
+    return (await this.container?.state()) ?? 'down';
   }
 
   /** Call it after a fault has used up the node's memory. */
@@ -109,7 +106,7 @@ export class DockerNode {
     return this.#serially(async () => {
       await this.#made.kill();
       this.#wasKilled = true;
-      this.#isPaused = false;
+      this.isPaused = false;
     });
   }
 
@@ -125,13 +122,13 @@ export class DockerNode {
     return this.#serially(async () => {
       const isShared = version === undefined && this.#restarts > restartsBefore;
       if (isShared && (await this.state()) !== 'down') return;
-      if (this.isMade) {
+      if (this.container !== undefined) {
         if (!this.#wasKilled) await this.#recordExit();
         await this.#putFiles(this.#filesOfNextStart());
         await this.#startAgain();
         this.#wasKilled = false;
-        this.#isPaused = false;
-        await Promise.all([this.#options.network.started(this.#place), this.#untilReady(signal)]);
+        this.isPaused = false;
+        await Promise.all([this.#network.started(), this.#untilReady(signal)]);
       } else {
         await this.#launch(signal);
         await this.#applyShare();
@@ -144,15 +141,15 @@ export class DockerNode {
   pause(): Promise<void> {
     return this.#serially(async () => {
       await this.#made.pause();
-      this.#isPaused = true;
+      this.isPaused = true;
     });
   }
 
   resume(): Promise<void> {
     return this.#serially(async () => {
       await this.#made.resume();
-      this.#isPaused = false;
-      await this.#options.network.resumed(this.#place);
+      this.isPaused = false;
+      await this.#network.resumed();
       await this.#applyDescriptors();
     });
   }
@@ -168,7 +165,7 @@ export class DockerNode {
   /** Writes a file atomically: a reader finds the old text or the new one. A spare gets the file at its first start. */
   writeFile(path: string, text: string): Promise<void> {
     return this.#serially(async () => {
-      if (!this.isMade) return;
+      if (this.container === undefined) return;
       const command = ['sh', '-c', `printf %s "$TEXT" > ${path}.new && mv ${path}.new ${path}`];
       if (await this.#runInside(command, `${path} could not be written`, { TEXT: text }))
         this.#written.set(path, text);
@@ -179,24 +176,24 @@ export class DockerNode {
   /** Sets or lifts the limit on opening files and connections. A node that is paused or down gets it when it runs. */
   limitDescriptors(limited: boolean): Promise<void> {
     return this.#serially(async () => {
-      this.#descriptors = limited ? 'take' : 'giveBack';
+      this.#descriptors = limited ? 'limit' : 'restore';
       await this.#applyDescriptors();
     });
   }
 
   /** Works on the node's network, after all earlier actions on the node. */
   onNetwork<T>(work: NetworkWork<T>): Promise<T> {
-    return this.#serially(() => work(this.#options.network, this.#place));
+    return this.#serially(() => work(this.#network));
   }
 
   /** Closes the connections to the container. */
   close(): void {
-    this.#options.network.close();
+    this.#network.close();
   }
 
   /** Writes stdout and stderr of all incarnations to `<directory>/node.log`. */
   async collectLog(directory: string): Promise<void> {
-    if (this.#container === undefined) return;
+    if (this.container === undefined) return;
     await mkdir(directory, { recursive: true });
     const { text, doubt } = await wholeLog({
       write: (line) =>
@@ -211,40 +208,43 @@ export class DockerNode {
 
   /** Copies the node's files to `<directory>/data/`. */
   async collectDisk(directory: string): Promise<void> {
-    if (this.#container === undefined) return;
+    if (this.container === undefined) return;
     await mkdir(directory, { recursive: true });
     await this.#made.askPatiently('copy the files of', async (container) => {
       await unpackLive(() => container.getArchive({ path: DATA_DIRECTORY }), directory);
     });
   }
 
-  get #published(): PublishedPorts {
-    return this.#options.published ?? LOCAL;
-  }
-
   #launch(signal: AbortSignal): Promise<void> {
-    return onFreePorts(this.#options.id, this.#published, 1, ([port]) => this.#launchAt(port, signal));
+    return onFreePorts(this.#options.id, this.#options.infra.published, 1, ([port]) =>
+      this.#launchAt(port, signal),
+    );
   }
 
   async #launchAt(port: number, signal: AbortSignal): Promise<void> {
     const { NodeContainer } = await import('./node-container.ts');
     this.#hostPort = port;
-    const { id, runId } = this.#options;
+    const { id, infra, ip, memoryMiB } = this.#options;
+    const { runId } = infra;
     const made = Promise.withResolvers<undefined>();
     const files = this.#filesOfNextStart();
     this.#written = new Map(files);
     const container = new NodeContainer({
-      ...this.#options,
-      network: this.#options.networkName,
+      image: infra.image,
+      ip,
+      memoryMiB,
+      labels: labelsFor(runId, id),
+      volume: volumeOf(runId, id),
+      network: infra.network.name,
       name: `splitbrain-${runId}-${id}`,
-      published: { ip: this.#published.boundTo, port },
+      published: { ip: infra.published.boundTo, port },
       files,
       onCreated: (containerId) => {
-        this.#container = new Container(this.#options.engine, containerId, `node ${id}`);
+        this.container = new Container(infra.engine, containerId, `node ${id}`);
         made.resolve(undefined);
       },
     });
-    const started = container.startOn(this.#options.engine).catch((error: unknown) => {
+    const started = container.startOn(infra.engine).catch((error: unknown) => {
       if (isPortConflict(error)) throw error;
       throw this.#error(`Docker could not start its container: ${messageOf(error)}`);
     });
@@ -253,7 +253,7 @@ export class DockerNode {
       // Both conditions are needed: `start` waits for the ports of a container that ended at once, and a port that
       // answers may belong to another program.
       await Promise.all([started, this.#untilReady(AbortSignal.any([signal, failed.signal]))]);
-      await this.#options.network.started(this.#place);
+      await this.#network.started();
     } catch (error) {
       failed.abort();
       // Waits until the container exists, because the clean-up would miss one that is still being created.
@@ -265,7 +265,7 @@ export class DockerNode {
 
   /** The kernel's scheduler gives the node this share of each tenth of a second. */
   async #applyShare(): Promise<void> {
-    if (!this.isMade) return;
+    if (this.container === undefined) return;
     const quota = quotaOf(this.#processorShare);
     await this.#made.ask('limit the processor of', (container) =>
       setLimits(this.#options.id, container, quota),
@@ -273,24 +273,22 @@ export class DockerNode {
   }
 
   async #applyDescriptors(): Promise<void> {
-    if (this.#descriptors === undefined || !this.isMade) return;
-    const command = DESCRIPTORS[this.#descriptors];
+    if (this.#descriptors === undefined || this.container === undefined) return;
+    const command = ['sh', '-e', '-c', `read -r pid < ${PID_PATH}\n${DESCRIPTOR_SCRIPTS[this.#descriptors]}`];
     if (!(await this.#runInside(command, 'the limit of its descriptors could not be changed'))) return;
-    if (this.#descriptors === 'giveBack') this.#descriptors = undefined;
+    if (this.#descriptors === 'restore') this.#descriptors = undefined;
   }
 
   #filesOfNextStart(): Map<string, string> {
-    const { files, network } = this.#options;
-    return new Map([[NETWORK_PATH, network.scriptForNextStart()], ...files(++this.#incarnation)]);
+    const { files } = this.#options;
+    return new Map([[NETWORK_PATH, this.#network.scriptForNextStart()], ...files(++this.#incarnation)]);
   }
 
   /** Writes the files that the container does not have yet. Works in any state, but not atomically. */
   async #putFiles(files: ReadonlyMap<string, string>): Promise<void> {
     const changed = new Map([...files].filter(([path, text]) => this.#written.get(path) !== text));
     if (changed.size === 0) return;
-    await this.#made.ask('write files of', (container) =>
-      container.putArchive(tarOf(changed), { path: '/' }),
-    );
+    await this.#made.putFiles(changed);
     for (const [path, text] of changed) this.#written.set(path, text);
   }
 
@@ -302,7 +300,7 @@ export class DockerNode {
   async #startAgain(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#made.ask('start', (container) => container.start());
+        await this.#made.start();
         return;
       } catch (error) {
         if (!isPortConflict(error)) throw error;
@@ -328,7 +326,7 @@ export class DockerNode {
   }
 
   async #failIfEnded(): Promise<void> {
-    if (this.#container === undefined) return;
+    if (this.container === undefined) return;
     const state = await this.#made.inspect();
     if (state.Status !== 'exited' && state.Status !== 'dead') return;
     throw this.#error(
@@ -343,7 +341,7 @@ export class DockerNode {
 
   /** The end of the log, for an error message. Throws a UsageError if the first start shows a bug in the program. */
   async #lastWords(): Promise<string> {
-    if (this.#container === undefined) return 'Docker did not even make its container.';
+    if (this.container === undefined) return 'Docker did not even make its container.';
     const log = await this.log();
     const mistake = this.#incarnation === 1 ? mistakeInLog(this.#options.id, log) : undefined;
     if (mistake !== undefined) throw mistake;
@@ -360,7 +358,7 @@ export class DockerNode {
     problem: string,
     environment: Readonly<Record<string, string>> = {},
   ): Promise<boolean> {
-    const { engine } = this.#options;
+    const { engine } = this.#options.infra;
     try {
       const { exitCode, output } = await execIn(engine, this.#made.id, command, environment);
       if (exitCode !== 0) throw this.#error(`${problem}: ${output.trim()}`);
@@ -371,28 +369,24 @@ export class DockerNode {
     }
   }
 
-  get #place(): Place {
-    return { container: this.#container?.id, isPaused: this.#isPaused, state: () => this.state() };
+  async log(): Promise<string> {
+    return this.#made.log();
   }
 
-  async log(): Promise<string> {
-    return demultiplex(
-      await this.#made.askPatiently('read the log of', (container) =>
-        container.logs({ stdout: true, stderr: true }),
-      ),
-    );
+  writeFaultFile(text: string): Promise<void> {
+    return this.writeFile(FAULT_STATE_PATH, text);
   }
 
   async #discard(): Promise<void> {
-    if (this.#container === undefined) return;
-    await this.#container.remove();
-    this.#container = undefined;
+    if (this.container === undefined) return;
+    await this.container.remove();
+    this.container = undefined;
     this.#incarnation--;
   }
 
   get #made(): Container {
-    if (this.#container === undefined) throw this.#error('it was never started');
-    return this.#container;
+    if (this.container === undefined) throw this.#error('it was never started');
+    return this.container;
   }
 
   #error(what: string): HarnessError {

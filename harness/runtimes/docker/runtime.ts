@@ -14,6 +14,7 @@ import {
   type Way,
 } from '../../cluster/cluster.ts';
 import { remedyForNamed } from '../../engine/docker/address.ts';
+import { DISK_ABILITIES } from '../../engine/process/disk-faults.ts';
 import { DockerCluster } from './cluster.ts';
 import { EngineError, findEngine } from '../../engine/docker/engine.ts';
 import { queueingWay } from './netem.ts';
@@ -43,10 +44,7 @@ const ABILITIES: Abilities = new Map<Ability, Way>([
     'clock',
     native('libfaketime; the node itself adds drift and strobe, as libfaketime would bend timers too'),
   ],
-  ['bit-flip', native('bytes of the files are changed')],
-  ['truncate', native('the files are truncated')],
-  ['swap', native('blocks of the files are exchanged')],
-  ['rollback', native('the files are copied, and copied back')],
+  ...DISK_ABILITIES,
   ['cpu', native("docker update: a quota of the kernel's scheduler")],
   ['descriptors', native('prlimit --nofile in the container')],
   ['upgrade', native('another bundle in the container at the restart')],

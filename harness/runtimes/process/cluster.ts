@@ -4,12 +4,12 @@
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { HarnessError, UsageError } from '../../base/errors.ts';
-import type { JsonObject } from '../../base/json.ts';
+import { UsageError } from '../../base/errors.ts';
+import { HAS_PROC } from '../../engine/process-table.ts';
+import { findOnPath } from '../../engine/process/command.ts';
 import type { NodeId } from '../../node/program.ts';
 import { writeRunFile } from '../../base/run-file.ts';
 import { bundleNode } from '../../engine/bundle.ts';
-import { callNode } from '../../cluster/call.ts';
 import {
   emulated,
   native,
@@ -17,16 +17,13 @@ import {
   type Abilities,
   type Cluster,
   type ClusterPlan,
-  type NodeState,
   type Parts,
-  type Reply,
   type Way,
 } from '../../cluster/cluster.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { settleAll } from '../../base/settle.ts';
 import { NODE_ABILITIES } from '../../cluster/node-faults.ts';
-import { canLimitDescriptors } from './descriptors.ts';
-import { DISK_ABILITIES, diskFaults } from '../../engine/process/disk-faults.ts';
+import { DISK_ABILITIES, createLocalDiskFaults } from '../../engine/process/disk-faults.ts';
 import { ProcessLinks } from './links.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { ProcessNode } from './node.ts';
@@ -39,7 +36,9 @@ export const PROCESS_ABILITIES: Abilities = new Map<Ability, Way>([
   ['clock', emulated('the wall clock that the node gives its program')],
   ...DISK_ABILITIES,
   ['cpu', emulated('SIGSTOP and SIGCONT in short turns')],
-  ...(canLimitDescriptors() ? [['descriptors', native('prlimit --nofile')] as const] : []),
+  ...(HAS_PROC && findOnPath('prlimit') !== undefined
+    ? [['descriptors', native('prlimit --nofile')] as const]
+    : []),
   ['upgrade', native('another bundle at the restart')],
   ['spares', native('processes that are started later')],
   ['cut', emulated('the proxy of the link moves nothing')],
@@ -64,10 +63,9 @@ const SCRIPT = 'node.mjs';
 /** Resident memory in MiB at which a node is killed: several times the need of an idle node. */
 const MEMORY_MIB_MAX = 256;
 
-export class ProcessCluster extends RealCluster implements Cluster {
+export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster {
   readonly runtime = 'process';
   readonly #marks: RunMarks;
-  readonly #members = new Map<NodeId, ProcessNode>();
   readonly links: ProcessLinks;
   readonly descriptors?: Parts['descriptors'];
   /** Bundle of each version of the program, by its name. */
@@ -75,14 +73,9 @@ export class ProcessCluster extends RealCluster implements Cluster {
   #starting: Promise<void> | undefined;
   #keepData = false;
 
-  readonly disks = { ...this.injector.disks, ...diskFaults((node) => this.#member(node)) };
+  readonly disks = { ...this.injector.disks, ...createLocalDiskFaults((node) => this.member(node)) };
 
   readonly clocks = this.injector.clocks;
-
-  readonly processors = {
-    ...this.injector.processors,
-    throttle: async (node: NodeId, share: number) => this.#member(node).throttle(share),
-  };
 
   readonly memory = {
     exhaust: (node: NodeId) => this.injector.memory.exhaust(node, MEMORY_MIB_MAX),
@@ -97,16 +90,16 @@ export class ProcessCluster extends RealCluster implements Cluster {
     const everybody = [...this.nodes, ...this.spares];
     for (const id of everybody) {
       const script = join(plan.directory, SCRIPT);
-      this.#members.set(id, new ProcessNode({ id, plan, script, marks: this.#marks, agent: this.agent }));
+      this.members.set(id, new ProcessNode({ id, plan, script, marks: this.#marks, agent: this.agent }));
     }
     this.links = new ProcessLinks({
       nodes: everybody,
       seed: plan.seed,
-      peerPort: (node) => this.#member(node).peerPort,
-      hostsFile: (node) => this.#member(node).hostsFile,
+      peerPort: (node) => this.member(node).peerPort,
+      hostsFile: (node) => this.member(node).hostsFile,
     });
     if (PROCESS_ABILITIES.has('descriptors'))
-      this.descriptors = { limit: async (node, limited) => this.#member(node).limitDescriptors(limited) };
+      this.descriptors = { limit: async (node, limited) => this.member(node).limitDescriptors(limited) };
   }
 
   start(): Promise<void> {
@@ -114,41 +107,10 @@ export class ProcessCluster extends RealCluster implements Cluster {
     return this.#starting;
   }
 
-  endpoint(node: NodeId): string {
-    return this.#member(node).endpoint;
-  }
-
-  async call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    const member = this.#members.get(node);
-    // A node that is down is not dialled: another program may listen on its port by now.
-    if (member === undefined || member.isDown) {
-      return { kind: 'refused', error: `${node} is down`, details: {}, unreachable: true };
-    }
-    return callNode(member.endpoint, path, body, timeoutMs, this.agent);
-  }
-
-  async state(node: NodeId): Promise<NodeState> {
-    return Promise.resolve(this.#member(node).state());
-  }
-
-  async kill(node: NodeId): Promise<void> {
-    await this.#member(node).kill();
-  }
-
   async restart(node: NodeId, version?: string): Promise<void> {
     const script = version === undefined ? undefined : this.#scripts.get(version);
     if (version !== undefined && script === undefined) throw new UsageError(this.#unknownVersion(version));
-    await this.#member(node).restart(script);
-  }
-
-  async pause(node: NodeId): Promise<void> {
-    await this.#member(node).pause();
-  }
-
-  async resume(node: NodeId): Promise<void> {
-    await this.#member(node).resume();
-    // While it was paused, the node missed changes of its fault state.
-    await this.injector.tell(node);
+    await this.member(node).restart(script);
   }
 
   /** Logs and disks are in the run's directory already. `disks` only says whether to keep the disks. */
@@ -158,7 +120,7 @@ export class ProcessCluster extends RealCluster implements Cluster {
   }
 
   async stop(): Promise<void> {
-    const members = [...this.#members.values()];
+    const members = [...this.members.values()];
     await settleAll(members.map((member) => member.stop()));
     // A start in progress fails soon, because its nodes are gone. Whatever it opened is closed here.
     await this.#starting?.catch(() => undefined);
@@ -168,15 +130,7 @@ export class ProcessCluster extends RealCluster implements Cluster {
     for (const script of [join(this.plan.directory, SCRIPT), ...this.#scripts.values()])
       rmSync(script, { force: true });
     if (this.#keepData) return;
-    for (const { dataDirectory } of members) rmSync(dataDirectory, { recursive: true, force: true });
-  }
-
-  protected override async writeFaultFile(node: NodeId, text: string): Promise<void> {
-    await this.#member(node).writeFaultFile(text);
-  }
-
-  protected override readLog(node: NodeId): Promise<string> {
-    return Promise.resolve(this.#member(node).log());
+    for (const { disk } of members) rmSync(disk.path, { recursive: true, force: true });
   }
 
   async #start(): Promise<void> {
@@ -184,29 +138,21 @@ export class ProcessCluster extends RealCluster implements Cluster {
     progress('a process for each node, a proxy on every link');
     await this.#bundle();
     const peers = await this.links.open();
-    await settleAll([...this.#members].map(([id, member]) => member.prepare(peers.get(id) ?? {})));
-    await settleAll(nodes.map((id) => this.#member(id).start()));
+    await settleAll([...this.members].map(([id, member]) => member.prepare(peers.get(id) ?? {})));
+    await settleAll(nodes.map((id) => this.member(id).start()));
   }
 
   /** Bundles every version now, so that an upgrade takes no longer than a restart. */
   async #bundle(): Promise<void> {
     const { nodeModule, directory, versions = {} } = this.plan;
-    const text = await bundleNode(nodeModule);
-    const others = await Promise.all(Object.values(versions).map((module) => bundleNode(module)));
     mkdirSync(directory, { recursive: true });
-    writeRunFile(directory, SCRIPT, text);
-    for (const [index, script] of [...this.#scripts.values()].entries())
-      writeRunFile(directory, basename(script), others[index] ?? '');
+    writeRunFile(directory, SCRIPT, await bundleNode(nodeModule));
+    for (const [version, script] of this.#scripts)
+      writeRunFile(directory, basename(script), await bundleNode(versions[version]));
   }
 
   #unknownVersion(version: string): string {
     const known = this.#scripts.size === 0 ? 'none' : [...this.#scripts.keys()].join(', ');
     return `No version ${version} of the program in this cluster; there are ${known}`;
-  }
-
-  #member(node: NodeId): ProcessNode {
-    const member = this.#members.get(node);
-    if (member !== undefined) return member;
-    throw new HarnessError(`No node ${node} in this cluster; there are ${this.nodes.join(', ')}`);
   }
 }

@@ -2,9 +2,10 @@
  * The links of a process cluster. Each link has a proxy, which its sender dials instead of the receiver. Each node has
  * a file of its own with its peers' addresses, so that a name can be removed for one node only.
  */
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { dirname, basename } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
+import { writeRunFile } from '../../base/run-file.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -85,8 +86,7 @@ export class ProcessLinks {
     const file = hostsFile(node);
     mkdirSync(dirname(file), { recursive: true });
     // Replaced atomically, because the node may be reading the file.
-    writeFileSync(`${file}.new`, found.map((name) => `${LOOPBACK} ${name}\n`).join(''));
-    renameSync(`${file}.new`, file);
+    writeRunFile(dirname(file), basename(file), found.map((name) => `${LOOPBACK} ${name}\n`).join(''));
   }
 
   async #onEach(links: readonly Link[], act: (proxy: LinkProxy) => void): Promise<void> {

@@ -8,22 +8,23 @@ import {
   openSync,
   readFileSync,
   readdirSync,
-  renameSync,
   rmSync,
-  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
+import { writeRunFile } from '../../base/run-file.ts';
+import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
+import { runCommand } from '../../engine/docker/command.ts';
+import { LocalNode } from '../../engine/process/local-node.ts';
 import { EXIT_PORT_TAKEN, NODE_CONFIG_VARIABLE, type NodeConfig } from '../../node/config.ts';
 import { isJsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import { callNode } from '../../cluster/call.ts';
-import type { ClusterPlan, NodeState } from '../../cluster/cluster.ts';
+import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
-import { limitDescriptors } from './descriptors.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeDirectory } from '../../engine/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
@@ -36,6 +37,8 @@ const PORT_MS_MAX = 3000;
 /** Timeout of one request, after which the node's process is checked. */
 const ANSWER_MS_MAX = 500;
 const POLL_MS = 20;
+/** Timeout for changing the limit of descriptors. */
+const LIMIT_MS_MAX = 15_000;
 /** Number of times that other ports are tried at the first start. */
 const PORT_ATTEMPTS_MAX = 5;
 
@@ -48,31 +51,27 @@ export interface ProcessNodeOptions {
   readonly agent: Agent;
 }
 
-export class ProcessNode {
+export class ProcessNode extends LocalNode {
   readonly #options: ProcessNodeOptions;
   readonly #directory: string;
-  readonly #disk: NodeDirectory;
+  readonly disk: NodeDirectory;
   #script: string;
   #peers: Readonly<Record<NodeId, string>> = {};
   #ports = { peer: 0, client: 0 };
   /** Keeps other runs away from the ports, also while the node is down. */
   readonly #reserved: ReservedPort[] = [];
-  #process: NodeProcess | undefined;
-  #incarnation = 0;
+  #starts = 0;
   #stopped = false;
   /** Share of a processor. */
   #share = 1;
   #descriptorsLimited = false;
 
   constructor(options: ProcessNodeOptions) {
+    super(options.id);
     this.#options = options;
     this.#directory = join(options.plan.directory, 'nodes', options.id);
-    this.#disk = new NodeDirectory(join(this.#directory, 'data'));
+    this.disk = new NodeDirectory(join(this.#directory, 'data'), join(this.#directory, 'saved'));
     this.#script = options.script;
-  }
-
-  get dataDirectory(): string {
-    return this.#disk.path;
   }
 
   get peerPort(): number {
@@ -87,12 +86,9 @@ export class ProcessNode {
     return `http://${LOOPBACK}:${this.#ports.client}`;
   }
 
-  get isDown(): boolean {
-    return this.#process?.isDown ?? true;
-  }
-
-  state(): NodeState {
-    return this.#process?.state() ?? 'down';
+  /** Another program may listen on the port of a node that is down. */
+  get unreachableReason(): string | undefined {
+    return this.isDown ? `${this.id} is down` : undefined;
   }
 
   /**
@@ -102,11 +98,9 @@ export class ProcessNode {
    */
   async prepare(peers: Readonly<Record<NodeId, string>>): Promise<void> {
     this.#peers = peers;
-    mkdirSync(this.dataDirectory, { recursive: true });
-    if (readdirSync(this.dataDirectory).length > 0) {
-      throw new HarnessError(
-        `${this.#options.id} would not begin empty: there are files in ${this.dataDirectory}`,
-      );
+    mkdirSync(this.disk.path, { recursive: true });
+    if (readdirSync(this.disk.path).length > 0) {
+      throw new HarnessError(`${this.id} would not begin empty: there are files in ${this.disk.path}`);
     }
     for (const file of [this.#faultFile, `${this.#faultFile}.fired`]) rmSync(file, { force: true });
     await this.#choosePorts();
@@ -127,9 +121,9 @@ export class ProcessNode {
    * @param script another program from now on
    */
   async restart(script = this.#script): Promise<void> {
-    requireDown(this.#options.id, this.state(), 'restarts');
+    requireDown(this.id, this.state(), 'restarts');
     this.#script = script;
-    if (this.#incarnation === 0) {
+    if (this.#starts === 0) {
       await this.start();
       return;
     }
@@ -142,55 +136,30 @@ export class ProcessNode {
     if (!isUp) throw this.#portTaken(`for ${PORT_MS_MAX} ms`);
   }
 
-  async kill(): Promise<void> {
-    await this.#process?.kill();
-  }
-
-  async pause(): Promise<void> {
-    await this.#running().pause();
-  }
-
-  async resume(): Promise<void> {
-    await this.#running().resume();
-  }
-
   async throttle(share: number): Promise<void> {
     this.#share = share;
-    if (this.state() !== 'down') await this.#process?.throttle(share);
+    if (this.state() !== 'down') await this.process?.throttle(share);
   }
 
   async limitDescriptors(limited: boolean): Promise<void> {
     this.#descriptorsLimited = limited;
-    const { pid } = this.#process ?? {};
+    const { pid } = this.process ?? {};
     if (pid === undefined || this.state() === 'down') return;
-    try {
-      await limitDescriptors(pid, limited);
-    } catch (error) {
-      // A program may end itself when it can open nothing.
-      if (this.state() !== 'down') throw error;
-    }
-  }
-
-  /** Works on the node's files while the process is stopped. */
-  async withDisk<T>(act: (disk: NodeDirectory) => T): Promise<T> {
-    const onDisk = (): T => act(this.#disk);
-    return this.#process === undefined ? onDisk() : this.#process.whileStill(onDisk);
+    const script = DESCRIPTOR_SCRIPTS[limited ? 'limit' : 'restore'];
+    const options = { environment: { pid: String(pid) }, timeoutMs: LIMIT_MS_MAX };
+    const { code, output } = await runCommand('sh', ['-e', '-c', script], options);
+    // A program may end itself when it can open nothing.
+    if (code !== 0 && !this.isDown)
+      throw new HarnessError(`Could not change the limit of files of process ${pid}: ${output.trim()}`);
   }
 
   /** Writes the node's fault state (harness/node/fault-state.ts). */
-  async writeFaultFile(text: string): Promise<void> {
-    mkdirSync(this.#directory, { recursive: true });
-    writeFileSync(`${this.#faultFile}.new`, text);
-    renameSync(`${this.#faultFile}.new`, this.#faultFile);
-    return Promise.resolve();
+  writeFaultFile(text: string): void {
+    writeRunFile(this.#directory, 'trouble.json', text);
   }
 
   log(): string {
     return existsSync(this.#logFile) ? readFileSync(this.#logFile, 'utf8') : '';
-  }
-
-  savedDirectory(number: number): string {
-    return join(this.#directory, 'saved', String(number));
   }
 
   /** Ends the node for good, also in the middle of a start, and removes its temporary files. */
@@ -198,7 +167,7 @@ export class ProcessNode {
     this.#stopped = true;
     await this.kill();
     this.#release();
-    for (const name of ['saved', 'hosts', 'trouble.json', 'trouble.json.new', 'trouble.json.fired'])
+    for (const name of ['saved', 'hosts', 'trouble.json', 'trouble.json.fired'])
       rmSync(join(this.#directory, name), { recursive: true, force: true });
   }
 
@@ -209,7 +178,7 @@ export class ProcessNode {
   }
 
   async #recordExit(): Promise<void> {
-    const last = this.#process;
+    const last = this.process;
     if (last === undefined || last.wasKilled) return;
     const log = this.log();
     await last.ended;
@@ -233,8 +202,8 @@ export class ProcessNode {
     const { id } = this.#options;
     if (this.#stopped) throw new HarnessError(`${id} does not start: its cluster was stopped`);
     const node = this.#spawn();
-    this.#process = node;
-    this.#incarnation++;
+    this.process = node;
+    this.#starts++;
     const deadline = Date.now() + START_MS_MAX;
     while (Date.now() < deadline) {
       if (node.state() === 'down') {
@@ -260,7 +229,7 @@ export class ProcessNode {
     const log = openSync(this.#logFile, 'a');
     try {
       return new NodeProcess({
-        node: this.#options.id,
+        node: this.id,
         command: process.execPath,
         args: ['--enable-source-maps', this.#script],
         // Nodes do not inherit settings of the harness's own Node.js (NODE_OPTIONS, coverage).
@@ -284,24 +253,19 @@ export class ProcessNode {
     return {
       id,
       peers: this.#peers,
-      ...(plan.spares === undefined ? {} : { spares: plan.spares }),
+      spares: plan.spares ?? [],
       hostsFile: this.hostsFile,
       host: LOOPBACK,
       peerPort: this.#ports.peer,
       clientPort: this.#ports.client,
-      dataDirectory: this.dataDirectory,
+      dataDirectory: this.disk.path,
       // The seed differs in each incarnation. Otherwise a restarted node would repeat its random draws.
-      seed: `${plan.seed}/${id}/${this.#incarnation}`,
+      seed: `${plan.seed}/${id}/${this.#starts}`,
       options: plan.options,
       ...(plan.rarePaths === undefined ? {} : { rarePaths: { seed: plan.seed, share: plan.rarePaths } }),
       exitWithParent: true,
       troubleFile: this.#faultFile,
     };
-  }
-
-  #running(): NodeProcess {
-    if (this.#process !== undefined && this.state() !== 'down') return this.#process;
-    throw new HarnessError(`${this.#options.id} is down: it cannot be paused or resumed`);
   }
 
   get #faultFile(): string {
@@ -314,13 +278,13 @@ export class ProcessNode {
 
   #notStarted(seen: string): Error {
     const log = this.log();
-    return notStarted({ node: this.#options.id, seen, log, isFirst: this.#incarnation === 1 });
+    return notStarted({ node: this.id, seen, log, isFirst: this.#starts === 1 });
   }
 
   #portTaken(howLong: string): HarnessError {
     const { peer, client } = this.#ports;
     return new HarnessError(
-      `${this.#options.id} cannot listen: another program held port ${client} (clients) or ${peer} (peers) of ` +
+      `${this.id} cannot listen: another program held port ${client} (clients) or ${peer} (peers) of ` +
         `${LOOPBACK} ${howLong}. Find it with 'ss -ltnp', end it, and run again.`,
     );
   }

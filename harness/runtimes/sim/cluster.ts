@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { plural } from '../../base/words.ts';
 import { received, type JsonObject } from '../../base/json.ts';
+import { requireNode, unreachable } from '../../cluster/node-group.ts';
 import type { LogEntry } from '../../history/checker.ts';
 import type { Ambush } from '../../node/fault-state.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
@@ -237,12 +238,7 @@ export class SimCluster implements Cluster {
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     const member = this.#members.get(node);
     if (member === undefined) {
-      return Promise.resolve({
-        kind: 'refused',
-        error: `there is no node ${node}`,
-        details: {},
-        unreachable: true,
-      });
+      return Promise.resolve(unreachable(`there is no node ${node}`));
     }
     const sent = received(body) as JsonObject;
     return this.#world.wait(({ resolve }) => {
@@ -374,10 +370,6 @@ export class SimCluster implements Cluster {
   }
 
   #member(node: NodeId): SimNode {
-    const member = this.#members.get(node);
-    if (member !== undefined) return member;
-    throw new HarnessError(
-      `No node ${node} in this cluster; there are ${[...this.#members.keys()].join(', ')}`,
-    );
+    return requireNode(this.#members, node);
   }
 }

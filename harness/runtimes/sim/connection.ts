@@ -6,7 +6,11 @@
  * sender then goes on sending until its acknowledgement timeout (harness/node/network/peer-connection.ts), and all it
  * sends is lost. This file stores such times and compares them with the current time, so it schedules no events.
  */
-import type { ConnectionEnd, PeerConnections } from '../../node/network/connections.ts';
+import {
+  type ConnectionEnd,
+  type PeerConnections,
+  createDialCounts,
+} from '../../node/network/connections.ts';
 import { PATIENCE_MS } from '../../node/network/peer-connection.ts';
 
 /**
@@ -14,17 +18,12 @@ import { PATIENCE_MS } from '../../node/network/peer-connection.ts';
  */
 const REDIAL_MS = 50;
 
-type Sent = { dialled: number; opened: number; readonly ended: Record<ConnectionEnd, number> };
 type Received = { opened: number; damaged: number };
-
-function noneSent(): Sent {
-  return { dialled: 0, opened: 0, ended: { unresolved: 0, unreachable: 0, silent: 0, broken: 0, closed: 0 } };
-}
 
 /** The successive connections of one link. Times are virtual milliseconds. */
 export class SimConnection {
   #open = false;
-  #sent = noneSent();
+  #sent = createDialCounts();
   #received: Received = { opened: 0, damaged: 0 };
   /** When the sender learns that the receiver is gone; undefined while it is there. */
   #learnsAtMs: number | undefined;
@@ -104,7 +103,7 @@ export class SimConnection {
 
   /** Call when the sender restarts. */
   newSender(): void {
-    this.#sent = noneSent();
+    this.#sent = createDialCounts();
     this.#dialsAtMs = 0;
   }
 

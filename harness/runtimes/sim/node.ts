@@ -2,6 +2,7 @@
 import { inspect } from 'node:util';
 import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
 import { received, type Json, type JsonObject } from '../../base/json.ts';
+import { unreachable } from '../../cluster/node-group.ts';
 import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
 import { NodeAssertions, type RarePaths } from '../../node/assertions.ts';
 import { lineOf } from '../../node/log.ts';
@@ -363,7 +364,7 @@ export class SimNode implements Receiver, Culprit {
   visit(path: string, body: JsonObject, done: (reply: Reply) => void): void {
     const incarnation = this.#incarnation;
     if (incarnation === undefined) {
-      done({ kind: 'refused', error: `${this.id} is down`, details: {}, unreachable: true });
+      done(unreachable(`${this.id} is down`));
       return;
     }
     const visit = this.#visits.add(path, done);

@@ -8,7 +8,6 @@ import {
   type Ability,
   type NodeState,
   type Parts,
-  type Reply,
   type Runtime,
   type Way,
   native,
@@ -17,9 +16,10 @@ import type { Container } from '../../../engine/docker/container.ts';
 import { Disks } from '../../../engine/agents/disks.ts';
 import type { DockerEngine } from '../../../engine/docker/engine.ts';
 import type { Volume } from '../../../engine/docker/volumes.ts';
-import { settleAll, within } from '../../../base/settle.ts';
-import { UsageError, messageOf } from '../../../base/errors.ts';
+import { settleAll } from '../../../base/settle.ts';
+import { UsageError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
+import type { DiskTrouble } from '../../../node/fault-state.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { Limits } from './limits.ts';
 import { Tools } from './tools.ts';
@@ -86,7 +86,6 @@ export class Resources {
   readonly processors: Parts['processors'] = {
     throttle: (node, share) => this.#limitsOf(node).throttle(share),
   };
-  readonly memory: Parts['memory'] = { exhaust: (node) => this.#exhaust(node) };
   readonly #options: ResourcesOptions;
   readonly #tools: Tools;
   readonly #limits = new Map<NodeId, Limits>();
@@ -103,12 +102,7 @@ export class Resources {
       if (volume !== undefined)
         volumes.set(node, this.#needs('disk-full') ? { ...volume, sizeMiB: diskMiB } : volume);
     this.#tools = new Tools(site);
-    this.disks = new Disks({
-      ...site,
-      nodes: [...volumes.keys()],
-      volumes,
-      injector: { disks: { break: (node, { full = false }) => this.#setFull(node, full) } },
-    });
+    this.disks = new Disks({ ...site, nodes: [...volumes.keys()], volumes });
   }
 
   /** Call before any other container mounts a data volume. Everything that it makes is removed with the run. */
@@ -129,15 +123,6 @@ export class Resources {
     };
   }
 
-  /** Answers the probes `disk` and `processor`. Like a node program, it answers only while the node runs. */
-  async probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    try {
-      return { kind: 'answer', body: await within(timeoutMs, this.#answer(node, name, body)) };
-    } catch (error) {
-      return { kind: 'lost', error: messageOf(error) };
-    }
-  }
-
   /** Call when the program exits. Returns the fault that explains the exit, even if that fault is already over. */
   causeOfExit(node: NodeId): string | undefined {
     const cause = this.#suffered.get(node);
@@ -146,7 +131,8 @@ export class Resources {
     return cause;
   }
 
-  async #answer(node: NodeId, name: string, { cpuMs, file, offset }: JsonObject): Promise<JsonObject> {
+  /** Answers the probes `disk` and `processor`. Like a node program, it answers only while the node runs. */
+  async probe(node: NodeId, name: string, { cpuMs, file, offset }: JsonObject): Promise<JsonObject> {
     const state = await this.#options.state(node);
     if (state !== 'running') throw new Error(`${node} is ${state}`);
     if (name === 'processor') return this.#limitsOf(node).compute(Number(cpuMs));
@@ -156,7 +142,7 @@ export class Resources {
     return { byte: (await disk('byte', file, Number(offset))) ?? null };
   }
 
-  async #setFull(node: NodeId, isFull: boolean): Promise<void> {
+  async breakDisk(node: NodeId, { full: isFull = false }: DiskTrouble): Promise<void> {
     this.#require('disk-full');
     if (isFull) {
       this.#full.add(node);
@@ -166,7 +152,7 @@ export class Resources {
     if (!isFull) this.#full.delete(node);
   }
 
-  async #exhaust(node: NodeId): Promise<void> {
+  async exhaustMemory(node: NodeId): Promise<void> {
     this.#require('memory');
     this.#suffered.set(node, 'out of memory');
     await this.#limitsOf(node).exhaust();

@@ -5,12 +5,12 @@
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import type { ClockSkew } from '../../../cluster/cluster.ts';
+import type { Remote } from '../../../engine/agents/agent.ts';
 import type { DockerEngine } from '../../../engine/docker/engine.ts';
 import { type ExecResult, execIn } from '../../../engine/docker/exec.ts';
 import { FAKETIME_LIBRARY, fakedClock } from '../../../engine/image/faketime.ts';
 import { HelperContainer, type HelperSite } from '../../../engine/agents/helper-container.ts';
 import { labelsFor } from '../../../engine/docker/labels.ts';
-import type { Remote } from '../../../engine/agents/remote.ts';
 import { volumeMount } from '../../../engine/docker/volumes.ts';
 import { moduleBeside } from '../../../base/module-url.ts';
 import type { NodeId } from '../../../node/program.ts';
