@@ -6,8 +6,9 @@
  * is a reset of a kept-alive connection: the node may have read the request before.
  */
 import type { Agent, ClientRequest } from 'node:http';
+import { tryParseJson } from '../base/attempt.ts';
 import { messageOf } from '../base/errors.ts';
-import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
+import { isJsonObject, type JsonObject } from '../base/json.ts';
 import { startTimer } from '../base/time.ts';
 import type { HttpResponse } from './access.ts';
 import type { Reply } from './cluster.ts';
@@ -92,10 +93,8 @@ function onceConnected(outgoing: ClientRequest, run: () => void): void {
 
 /** Converts an HTTP response, as harness/node/client-port.ts writes it, into a reply. */
 function replyOf(status: number, text: string): Reply {
-  let body: Json;
-  try {
-    body = JSON.parse(text) as Json;
-  } catch {
+  const body = tryParseJson(text);
+  if (body === undefined) {
     return { kind: 'lost', error: `status ${status} with a body that is not JSON: ${text.slice(0, 200)}` };
   }
   if (status === 200) return { kind: 'answer', body };

@@ -8,7 +8,7 @@
 import { UsageError } from '../base/errors.ts';
 import { PARTS, type Cluster, type Parts } from './cluster.ts';
 
-type AllParts = { readonly [Part in keyof Parts]: Required<Parts[Part]> };
+export type AllParts = { readonly [Part in keyof Parts]: Required<Parts[Part]> };
 
 const RELEASED = {
   cut: ['links', 'cut'],

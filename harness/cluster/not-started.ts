@@ -2,6 +2,7 @@
  * Explains why a node did not start. At the first start no fault is in force, so the program itself is wrong, and the
  * error quotes its exception from the log. After a fault, the last lines of the log tell more.
  */
+import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, UsageError } from '../base/errors.ts';
 import { isJsonObject } from '../base/json.ts';
 import { atPlace } from '../base/mistake.ts';
@@ -23,31 +24,27 @@ export interface FailedStart {
 export function notStarted({ node, seen, log, isFirst }: FailedStart): HarnessError | UsageError {
   const mistake = isFirst ? mistakeInLog(node, log) : undefined;
   if (mistake !== undefined) return mistake;
-  const shown = log === '' ? 'Its log is empty.' : `Its last log lines:\n${lastLines(log)}`;
+  const shown = log === '' ? 'Its log is empty.' : `Its last log lines:\n${lastLines(log, LINES_SHOWN)}`;
   return new HarnessError(`${node} did not start: ${seen}. ${shown}`);
 }
 
 /** The mistake in the node's program, from the last lines of its log. */
 export function mistakeInLog(node: NodeId, log: string): UsageError | undefined {
-  const words = lastLines(log).split('\n').map(programWords);
+  const words = lastLines(log, LINES_SHOWN).split('\n').map(programWords);
   const last = words.findLast((line) => line !== undefined);
   return last === undefined ? undefined : new UsageError(`${node} did not start: ${last}`);
 }
 
-function lastLines(log: string): string {
-  return log.trimEnd().split('\n').slice(-LINES_SHOWN).join('\n');
-}
-
 /** The message of a log entry about a crash, or about a start that does not complete. */
 function programWords(line: string): string | undefined {
-  let entry: unknown;
-  try {
-    entry = JSON.parse(line);
-  } catch {
-    return undefined;
-  }
+  const entry = tryParseJson(line);
   if (!isJsonObject(entry)) return undefined;
   const { event, message, stack } = entry;
   if (typeof message !== 'string' || (event !== 'crashed' && event !== 'unstarted')) return undefined;
   return typeof stack === 'string' ? message + atPlace(userPlaceIn(stack)) : message;
+}
+
+/** The last lines of a text, for an error message. */
+export function lastLines(text: string, count: number): string {
+  return text.trim().split('\n').slice(-count).join('\n');
 }

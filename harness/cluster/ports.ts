@@ -4,8 +4,8 @@
  */
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server } from 'node:net';
+import { tryReadFile } from '../base/attempt.ts';
 import { HarnessError } from '../base/errors.ts';
 
 /** Below the default ephemeral ranges of Linux (32768-60999) and macOS (49152-65535). */
@@ -89,10 +89,6 @@ function noFreePort(lowest: number, bound: number): HarnessError {
 
 /** Start of this system's ephemeral range, if it lies within the range of this file. */
 function ephemeralLowest(): number {
-  try {
-    const lowest = Number.parseInt(readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8'), 10);
-    return lowest > LOWEST ? lowest : BOUND;
-  } catch {
-    return BOUND;
-  }
+  const lowest = Number.parseInt(tryReadFile('/proc/sys/net/ipv4/ip_local_port_range'), 10);
+  return lowest > LOWEST ? lowest : BOUND;
 }

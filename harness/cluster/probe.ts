@@ -98,14 +98,8 @@ export interface PingWaits {
  * Sends `times` pings of at least `bytes` bytes on each link, all at once, and counts the arrivals after `onTimeMs` and
  * after `waitMs`.
  */
-export async function countPings(
-  cluster: Cluster,
-  links: readonly Link[],
-  times: number,
-  waits: PingWaits,
-  bytes = 0,
-): Promise<PingCounts> {
-  return addPings(await countPingsOnEach(cluster, links, times, waits, bytes));
+export async function countPings(...pings: Parameters<typeof countPingsOnEach>): Promise<PingCounts> {
+  return addPings(await countPingsOnEach(...pings));
 }
 
 /** As `countPings`, for each link by itself. Undefined for a link if one of its ends did not answer in time. */
@@ -170,8 +164,7 @@ export async function probeClock(
   const { time } = cluster;
   const asked = time.wall();
   const body = bodyOf(await ask(cluster, node, 'health', {}, timeoutMs));
-  if (body === undefined) return undefined;
-  const { wall } = body;
+  const wall = body?.['wall'];
   return typeof wall === 'number' ? wall - (asked + time.wall()) / 2 : undefined;
 }
 
@@ -247,8 +240,7 @@ export async function probeConnections(
   timeoutMs: number,
 ): Promise<Readonly<Record<NodeId, PeerConnections>> | undefined> {
   const body = bodyOf(await ask(cluster, node, 'connections', {}, timeoutMs));
-  if (body === undefined) return undefined;
-  return body as unknown as Record<NodeId, PeerConnections>;
+  return body as Record<NodeId, PeerConnections> | undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The processes of this machine as the system reports them: from /proc on Linux, and from `ps` elsewhere. */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readlinkSync } from 'node:fs';
+import { attempt, tryReadFile } from '../base/attempt.ts';
 import type { NodeState } from '../cluster/cluster.ts';
 
 export interface ProcessEntry {
@@ -36,22 +37,13 @@ export function listByPs(only?: number): ProcessEntry[] {
   const columns = ['pid', 'ppid', 'pgid', 'stat', 'lstart', 'command'].flatMap((name) => ['-o', `${name}=`]);
   // `ps` writes the time in the user's language and time zone, which may differ between two harnesses.
   const env = { ...process.env, LC_ALL: 'C', TZ: 'UTC' };
-  const text = orNothing(() =>
+  const text = attempt(() =>
     execFileSync('ps', [...which, ...columns], { encoding: 'utf8', env, stdio: 'pipe', maxBuffer: Infinity }),
   );
-  return (text.match(/\S.*/g) ?? []).map((line) => {
+  return (text?.match(/\S.*/g) ?? []).map((line) => {
     const [pid, parent, group, state, ...start] = line.split(/\s+/, 9);
     return entry(Number(pid), [state, parent, group], start.join('_'), (tag) => line.includes(tag));
   });
-}
-
-/** An empty string if the read fails: a process may end at any time, or belong to another user. */
-export function orNothing(read: () => string): string {
-  try {
-    return read();
-  } catch {
-    return '';
-  }
 }
 
 /** The processor time that a process has used. 0 if that is not known, as on systems without /proc. */
@@ -62,7 +54,7 @@ export function processorMsOf(pid: number): number {
 
 /** The command name may contain spaces and parentheses, so the fields are counted from the last ")". */
 function statOf(pid: number): string[] | undefined {
-  const stat = orNothing(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  const stat = tryReadFile(`/proc/${pid}/stat`);
   return stat === '' ? undefined : stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
@@ -70,8 +62,8 @@ function fromProc(pid: number): ProcessEntry | undefined {
   const fields = statOf(pid);
   if (fields === undefined) return undefined;
   const carries = (tag: string): boolean =>
-    orNothing(() => readlinkSync(`/proc/${pid}/fd/3`)).includes(tag) ||
-    orNothing(() => readFileSync(`/proc/${pid}/environ`, 'utf8')).includes(tag);
+    attempt(() => readlinkSync(`/proc/${pid}/fd/3`))?.includes(tag) === true ||
+    tryReadFile(`/proc/${pid}/environ`).includes(tag);
   return entry(pid, fields, fields[19], carries);
 }
 

@@ -26,7 +26,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 import { messageOf } from '../base/errors.ts';
 import { REQUEST_BYTES_MAX } from './network/frames.ts';
-import { Refusal, type NodeClients, type NodeLog, type RequestHandler, type RunningNode } from './program.ts';
+import { Refusal, type NodeLog, type RequestHandler } from './program.ts';
 import {
   Refused,
   RequestRouter,
@@ -46,28 +46,21 @@ export interface ClientPortOptions extends Omit<RouterOptions, 'identity'> {
   answered?(name: string): void;
 }
 
-export interface ClientPort extends NodeClients {
-  /** Tells the port that the program has started. From now on, the node is healthy and has a status. */
-  started(program: RunningNode): void;
-  close(): Promise<void>;
-}
-
 /** Starts to listen. Rejects if the port is taken. */
 export async function openClientPort(options: ClientPortOptions): Promise<ClientPort> {
-  const port = new HttpClientPort(options);
+  const port = new ClientPort(options);
   await port.open();
   return port;
 }
 
-class HttpClientPort implements ClientPort {
+export class ClientPort extends RequestRouter {
   readonly #options: ClientPortOptions;
   readonly #server: Server;
-  readonly #router: RequestRouter;
 
   constructor(options: ClientPortOptions) {
-    this.#options = options;
     // The identity includes the process id, because another process may use the node's old port after a restart.
-    this.#router = new RequestRouter({ ...options, identity: { pid: process.pid } });
+    super({ ...options, identity: { pid: process.pid } });
+    this.#options = options;
     // Only clients close connections. If the node closed an idle one, a request could already be on its way, and its
     // outcome would be unknown. `getBuiltinModule` keeps the start fast: importing node:http also loads `fetch`.
     const { createServer } = process.getBuiltinModule('node:http');
@@ -79,14 +72,6 @@ class HttpClientPort implements ClientPort {
   async open(): Promise<void> {
     this.#server.listen(this.#options.port, this.#options.host);
     await once(this.#server, 'listening');
-  }
-
-  serve(handlers: Readonly<Record<string, RequestHandler>>): void {
-    this.#router.serve(handlers);
-  }
-
-  started(program: RunningNode): void {
-    this.#router.started(program);
   }
 
   async close(): Promise<void> {
@@ -123,14 +108,14 @@ class HttpClientPort implements ClientPort {
     const { method, headers } = request;
     const name = nameIn(request);
     if (name === '') return () => this.#help(headers.host ?? `${this.#options.host}:${this.#options.port}`);
-    const handler = this.#router.find(name);
-    if (method !== 'POST' && !this.#router.isOwn(name))
+    const handler = this.find(name);
+    if (method !== 'POST' && !this.isOwn(name))
       throw new Refused(405, `'${name}' takes POST with a JSON object, not ${method}`);
     return handler;
   }
 
   #help(host: string): Json {
-    const { names, role = null } = this.#router;
+    const { names, role = null } = this;
     const examples = names.slice(0, 1).map((name) => `curl -d '{"key":"x"}' http://${host}/${name}`);
     return {
       node: this.#options.id,

@@ -35,3 +35,8 @@ export function aheadMs({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs:
 
 /** Timers on the event loop. If `run` throws, the program has crashed, and main.ts ends the node. */
 export const realTimers: NodeTimers = { after: startTimer };
+
+/** CPU time in milliseconds, by default of this thread. */
+export function usedCpuMs({ user, system } = process.threadCpuUsage()): number {
+  return (user + system) / 1000;
+}

@@ -1,11 +1,12 @@
 /**
  * The configuration of a real node, which runs as a process or in a container. It is one JSON text in one environment
- * variable: every runtime can set that, and no shell quoting is needed. The code checks it without a schema library,
- * because this file is part of every node's bundle.
+ * variable: every runtime can set that, and no shell quoting is needed.
  */
+import { tryParseJson } from '../base/attempt.ts';
 import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 import type { RarePaths } from './assertions.ts';
 import type { NodeId } from './program.ts';
+import { anyObject, matching, mismatch, nonEmptyText, object, optional, textList } from './schema.ts';
 
 /** The environment variable with the `NodeConfig` as JSON. */
 export const NODE_CONFIG_VARIABLE = 'SPLITBRAIN_NODE';
@@ -47,79 +48,45 @@ export interface Address {
   readonly port: number;
 }
 
+const parsePort = matching<number>('a port from 1 to 65535', isPort);
+
+const parseConfig = object<NodeConfig>({
+  id: nonEmptyText,
+  peers: matching('an object', isJsonObject),
+  spares: optional(textList()),
+  host: nonEmptyText,
+  peerPort: parsePort,
+  clientPort: parsePort,
+  dataDirectory: nonEmptyText,
+  seed: nonEmptyText,
+  options: anyObject,
+  rarePaths: optional(matching('an object', isJsonObject)),
+  exitWithParent: (value) => value === true,
+  hostsFile: optional(nonEmptyText),
+  troubleFile: optional(nonEmptyText),
+});
+
 /** Reads the configuration from the environment. Throws an Error that names the field and the expected value. */
 export function readNodeConfig(environment: Readonly<Record<string, string | undefined>>): NodeConfig {
   const text = environment[NODE_CONFIG_VARIABLE];
   if (text === undefined)
     throw new Error(`${NODE_CONFIG_VARIABLE} is not set: a node needs its configuration there`);
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new Error(`${NODE_CONFIG_VARIABLE} is not JSON: ${text.slice(0, 80)}`);
-  }
-  if (!isJsonObject(value)) throw new Error(`${NODE_CONFIG_VARIABLE}: expected an object`);
-  const peers = objectField(value, 'peers');
-  for (const id of Object.keys(peers)) parseAddress(peers[id], `peers.${id}`);
-  return {
-    id: textField(value, 'id'),
-    peers: peers as Readonly<Record<NodeId, string>>,
-    host: textField(value, 'host'),
-    peerPort: portField(value, 'peerPort'),
-    clientPort: portField(value, 'clientPort'),
-    dataDirectory: textField(value, 'dataDirectory'),
-    seed: textField(value, 'seed'),
-    options: objectField(value, 'options'),
-    exitWithParent: value['exitWithParent'] === true,
-    ...('spares' in value ? { spares: namesField(value, 'spares') } : {}),
-    ...('rarePaths' in value ? { rarePaths: objectField(value, 'rarePaths') as RarePaths } : {}),
-    ...optionalText(value, 'hostsFile'),
-    ...optionalText(value, 'troubleFile'),
-  };
+  const value = tryParseJson(text);
+  if (value === undefined) throw new Error(`${NODE_CONFIG_VARIABLE} is not JSON: ${text.slice(0, 80)}`);
+  const config = parseConfig(value, NODE_CONFIG_VARIABLE);
+  for (const [id, address] of Object.entries(config.peers)) parseAddress(address, `peers.${id}`);
+  return config;
 }
 
 /** Parses `host:port`. Throws an Error that names the field. */
 export function parseAddress(value: Json | undefined, field: string): Address {
   const match = typeof value === 'string' ? /^(.+):(\d+)$/.exec(value) : null;
   const port = Number(match?.[2]);
-  if (match?.[1] === undefined || !isPort(port)) throw unfit(field, "'host:port'", value);
+  if (match?.[1] === undefined || !isPort(port))
+    throw mismatch(`${NODE_CONFIG_VARIABLE}.${field}`, "'host:port'", value);
   return { host: match[1], port };
-}
-
-function textField(config: JsonObject, name: string): string {
-  const value = config[name];
-  if (typeof value !== 'string' || value === '') throw unfit(name, 'a text', value);
-  return value;
-}
-
-function optionalText<Name extends string>(config: JsonObject, name: Name): { [Field in Name]?: string } {
-  return name in config ? ({ [name]: textField(config, name) } as { [Field in Name]: string }) : {};
-}
-
-function objectField(config: JsonObject, name: string): JsonObject {
-  const value = config[name];
-  if (!isJsonObject(value)) throw unfit(name, 'an object', value);
-  return value;
-}
-
-function namesField(config: JsonObject, name: string): NodeId[] {
-  const value = config[name];
-  const names = Array.isArray(value) ? (value as Json[]) : [null];
-  if (!names.every((node) => typeof node === 'string')) throw unfit(name, 'a list of names', value);
-  return names;
-}
-
-function portField(config: JsonObject, name: string): number {
-  const value = config[name];
-  if (!isPort(value)) throw unfit(name, 'a port from 1 to 65535', value);
-  return value;
 }
 
 function isPort(value: unknown): value is number {
   return Number.isInteger(value) && Number(value) > 0 && Number(value) < 65_536;
-}
-
-function unfit(field: string, expected: string, value: Json | undefined): Error {
-  const found = value === undefined ? 'nothing' : JSON.stringify(value);
-  return new Error(`${NODE_CONFIG_VARIABLE}.${field}: expected ${expected}, found ${found}`);
 }

@@ -63,7 +63,7 @@ export class DiskGate {
 }
 
 /** An error with the code of a system call, which programs may inspect. */
-type SystemError = Error & { readonly code: string };
+export type SystemError = Error & { readonly code: string };
 
 /** The error to inject, if any. A durable change is a write and a sync, but gets only one random draw. */
 function failureOf(
@@ -73,13 +73,20 @@ function failureOf(
   random: Random,
 ): SystemError | undefined {
   if (full && (operation === 'sync' || operation === 'replace'))
-    return systemError('ENOSPC', `no space left on device, write '${path}'`);
-  const steps: readonly DiskOperation[] = operation === 'read' ? ['read'] : ['write', 'sync'];
+    return systemError('ENOSPC', `write '${path}'`);
+  const steps = listDiskOperations(operation);
   const step = steps.find((candidate) => failingOn === undefined || failingOn.includes(candidate));
   if (step === undefined || failing === 0 || !random.chance(failing)) return undefined;
-  return systemError('EIO', `i/o error, ${step} '${path}'`);
+  return systemError('EIO', `${step} '${path}'`);
 }
 
-function systemError(code: string, reason: string): SystemError {
-  return Object.assign(new Error(`${code}: ${reason}`), { code });
+const REASONS = { ENOSPC: 'no space left on device', EIO: 'i/o error', EMFILE: 'too many open files' };
+
+export function systemError(code: keyof typeof REASONS, what: string): SystemError {
+  return Object.assign(new Error(`${code}: ${REASONS[code]}, ${what}`), { code });
+}
+
+/** The disk operations behind an operation on a file, each of which may fail. */
+export function listDiskOperations(operation: FileOperation): readonly DiskOperation[] {
+  return operation === 'read' ? ['read'] : ['write', 'sync'];
 }

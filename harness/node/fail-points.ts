@@ -5,18 +5,14 @@
  */
 import type { ArmedCrash } from './fault-state.ts';
 
-export interface FailPointsOptions {
-  /** Records that this crash has happened, so that it does not repeat after a restart, and ends the process. */
-  die(crash: ArmedCrash): never;
-}
-
 export class FailPoints {
-  readonly #options: FailPointsOptions;
+  readonly #die: (crash: ArmedCrash) => never;
   readonly #passes = new Map<string, { count: number }>();
   #armed: { readonly crash: ArmedCrash; left: number } | undefined;
 
-  constructor(options: FailPointsOptions) {
-    this.#options = options;
+  /** @param die records the crash, so that it does not repeat after a restart, and ends the node */
+  constructor(die: (crash: ArmedCrash) => never) {
+    this.#die = die;
   }
 
   pass(name: string): void {
@@ -24,7 +20,7 @@ export class FailPoints {
     if (passes === undefined) this.#passes.set(name, { count: 1 });
     else passes.count++;
     if (this.#armed === undefined || this.#armed.crash.name !== name) return;
-    if (--this.#armed.left === 0) this.#options.die(this.#armed.crash);
+    if (--this.#armed.left === 0) this.#die(this.#armed.crash);
   }
 
   /** Arms a crash, or disarms it. Arming the same crash again keeps its count. */

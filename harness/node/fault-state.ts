@@ -4,9 +4,10 @@
  *
  * The harness always sends the complete state: to the client port while the node runs (`POST /_/trouble`), and as a
  * file for the time after a restart (`NodeConfig.troubleFile`). The text is the same. The highest revision wins, so the
- * order of reading does not matter. Like config.ts, this file needs no schema library.
+ * order of reading does not matter.
  */
-import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
+import type { Json } from '../base/json.ts';
+import { anyObject, matching, nonEmptyText, number, object, optional, textList } from './schema.ts';
 
 /** All injected faults of a node. A missing field means no fault of that kind. */
 export interface FaultState {
@@ -88,123 +89,54 @@ export const DIED_AT_MOMENT = 'died-at-moment';
 /** A node logs this event when the harness tells it to cut its power or to use up its memory. */
 export const DYING_OF_FAULT = 'dying-of-fault';
 
-const DISK_OPERATIONS: readonly DiskOperation[] = ['read', 'write', 'sync'];
+const parseDisk = object<DiskTrouble>(
+  {
+    full: optional(matching('true or false', (value) => typeof value === 'boolean')),
+    failing: optional(number(0, 1)),
+    failingOn: optional(textList(['read', 'write', 'sync'])),
+    slowMs: optional(number(0)),
+  },
+  { strict: true },
+);
+
+const parseStrobe = object<NonNullable<ClockSkew['strobe']>>({
+  offsetMs: number(),
+  everyMs: matching('more than 0', (value) => typeof value === 'number' && value > 0),
+});
+
+const parseClock = object<ClockFault>(
+  {
+    since: number(),
+    offsetMs: optional(number()),
+    driftMs: optional(number()),
+    strobe: optional(parseStrobe),
+  },
+  { strict: true },
+);
+
+const parseAmbush = object<NonNullable<FaultState['ambush']>>({
+  id: number(0),
+  on: textList(MOMENT_CLASSES),
+  meanMs: number(0),
+  later: number(0),
+  except: optional(textList()),
+  torn: (value) => value === true,
+  seed: matching('a text', (value) => typeof value === 'string'),
+});
+
+const parseState = object<FaultState>(
+  {
+    revision: number(0),
+    disk: optional(parseDisk),
+    clock: optional(parseClock),
+    busyMs: optional(number(0)),
+    crash: optional(object<ArmedCrash>({ id: number(0), name: nonEmptyText, passes: number(1) })),
+    ambush: optional(parseAmbush),
+  },
+  { strict: true },
+);
 
 /** Checks a JSON value. Throws an Error that names the field, the expected value and the actual one. */
 export function parseFaultState(value: Json): FaultState {
-  if (!isJsonObject(value)) throw unfit('trouble', 'an object', value);
-  refuseUnknown(value, '', ['revision', 'disk', 'clock', 'busyMs', 'crash', 'ambush']);
-  return {
-    revision: requireNumber(value.revision, 'revision', 0),
-    ...optional(value, 'disk', parseDisk),
-    ...optional(value, 'clock', parseClock),
-    ...optional(value, 'busyMs', (ms) => requireNumber(ms, 'busyMs', 0)),
-    ...optional(value, 'crash', parseCrash),
-    ...optional(value, 'ambush', parseAmbush),
-  };
-}
-
-function parseDisk(value: Json): DiskTrouble {
-  if (!isJsonObject(value)) throw unfit('disk', 'an object', value);
-  refuseUnknown(value, 'disk.', ['full', 'failing', 'failingOn', 'slowMs']);
-  return {
-    ...optional(value, 'full', parseFull),
-    ...optional(value, 'failing', (share) => requireNumber(share, 'disk.failing', 0, 1)),
-    ...optional(value, 'failingOn', parseOperations),
-    ...optional(value, 'slowMs', (ms) => requireNumber(ms, 'disk.slowMs', 0)),
-  };
-}
-
-function parseFull(value: Json): boolean {
-  if (typeof value === 'boolean') return value;
-  throw unfit('disk.full', 'true or false', value);
-}
-
-function parseOperations(value: Json): DiskOperation[] {
-  const known = (item: Json): item is DiskOperation =>
-    DISK_OPERATIONS.some((operation) => operation === item);
-  const items: readonly Json[] = Array.isArray(value) ? (value as readonly Json[]) : [null];
-  if (items.every(known)) return [...items];
-  throw unfit('disk.failingOn', `a list of ${DISK_OPERATIONS.join(', ')}`, value);
-}
-
-function parseClock(value: Json): ClockFault {
-  if (!isJsonObject(value)) throw unfit('clock', 'an object', value);
-  refuseUnknown(value, 'clock.', ['since', 'offsetMs', 'driftMs', 'strobe']);
-  return {
-    since: requireNumber(value.since, 'clock.since'),
-    ...optional(value, 'offsetMs', (ms) => requireNumber(ms, 'clock.offsetMs')),
-    ...optional(value, 'driftMs', (ms) => requireNumber(ms, 'clock.driftMs')),
-    ...optional(value, 'strobe', parseStrobe),
-  };
-}
-
-function parseStrobe(value: Json): NonNullable<ClockSkew['strobe']> {
-  if (!isJsonObject(value)) throw unfit('clock.strobe', 'an object', value);
-  const everyMs = requireNumber(value.everyMs, 'clock.strobe.everyMs', 0);
-  if (everyMs === 0) throw unfit('clock.strobe.everyMs', 'more than 0', everyMs);
-  return { offsetMs: requireNumber(value.offsetMs, 'clock.strobe.offsetMs'), everyMs };
-}
-
-function parseCrash(value: Json): ArmedCrash {
-  if (!isJsonObject(value)) throw unfit('crash', 'an object', value);
-  const { id, name, passes } = value;
-  if (typeof name !== 'string' || name === '') throw unfit('crash.name', 'a text', name);
-  return { id: requireNumber(id, 'crash.id', 0), name, passes: requireNumber(passes, 'crash.passes', 1) };
-}
-
-function parseAmbush(value: Json): NonNullable<FaultState['ambush']> {
-  if (!isJsonObject(value)) throw unfit('ambush', 'an object', value);
-  const { on, torn, seed } = value;
-  const asked: readonly Json[] = Array.isArray(on) ? (on as readonly Json[]) : [null];
-  const classes = asked.flatMap((name) => MOMENT_CLASSES.filter((known) => known === name));
-  if (classes.length < asked.length) throw unfit('ambush.on', `a list of ${MOMENT_CLASSES.join(', ')}`, on);
-  if (typeof seed !== 'string') throw unfit('ambush.seed', 'a text', seed);
-  return {
-    id: requireNumber(value.id, 'ambush.id', 0),
-    on: classes,
-    meanMs: requireNumber(value.meanMs, 'ambush.meanMs', 0),
-    later: requireNumber(value.later, 'ambush.later', 0),
-    ...optional(value, 'except', parseMoments),
-    torn: torn === true,
-    seed,
-  };
-}
-
-function parseMoments(value: Json): string[] {
-  const items: readonly Json[] = Array.isArray(value) ? (value as readonly Json[]) : [null];
-  if (items.every((item) => typeof item === 'string')) return [...items];
-  throw unfit('ambush.except', 'a list of texts', value);
-}
-
-function optional<Name extends string, Value>(
-  from: Readonly<Record<string, Json | undefined>>,
-  name: Name,
-  parse: (value: Json) => Value,
-): { readonly [Field in Name]?: Value } {
-  const value = from[name];
-  return value === undefined ? {} : ({ [name]: parse(value) } as { readonly [Field in Name]: Value });
-}
-
-function requireNumber(
-  value: Json | undefined,
-  field: string,
-  least = -Number.MAX_VALUE,
-  most = Number.MAX_VALUE,
-): number {
-  if (typeof value === 'number' && value >= least && value <= most) return value;
-  const bounds = most === Number.MAX_VALUE ? ` from ${least}` : ` from ${least} to ${most}`;
-  throw unfit(field, `a number${least === -Number.MAX_VALUE ? '' : bounds}`, value);
-}
-
-/** Without this check, a misspelt field would silently do nothing. */
-function refuseUnknown(value: JsonObject, path: string, known: readonly string[]): void {
-  for (const name of Object.keys(value))
-    if (!known.includes(name)) throw new Error(`${path}${name}: expected one of ${known.join(', ')}`);
-}
-
-function unfit(field: string, expected: string, value: Json | undefined): Error {
-  return new Error(
-    `${field}: expected ${expected}, found ${value === undefined ? 'nothing' : JSON.stringify(value)}`,
-  );
+  return parseState(anyObject(value, 'trouble'), '');
 }

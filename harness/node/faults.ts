@@ -12,10 +12,11 @@
 import { closeSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { performance } from 'node:perf_hooks';
+import { tryReadFile } from '../base/attempt.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import { createRandom, type Random } from '../base/random.ts';
-import { skewedClock } from './clock.ts';
+import { skewedClock, usedCpuMs } from './clock.ts';
 import type { NodeConfig } from './config.ts';
 import { DiskGate } from './disk-gate.ts';
 import type { OpenDisk } from './disk.ts';
@@ -45,7 +46,7 @@ export class NodeFaults {
   });
   readonly #file: string | undefined;
   readonly #random: Random;
-  readonly #points = new FailPoints({ die: (crash) => this.#dieAt(crash) });
+  readonly #points = new FailPoints((crash) => this.#dieAt(crash));
   readonly #onDeath: (place: string, ambush?: number) => void;
   readonly #onFatalFault: ((family: string) => void) | undefined;
   #disk: OpenDisk | undefined;
@@ -108,7 +109,7 @@ export class NodeFaults {
       '_/points': () => this.#points.passes,
       '_/descriptors': () => openSome(),
       '_/processor': ({ cpuMs }) => burn(cpuMs),
-      '_/usage': () => ({ cpuMs: usedMs(process.cpuUsage()) }),
+      '_/usage': () => ({ cpuMs: usedCpuMs(process.cpuUsage()) }),
     };
   }
 
@@ -167,12 +168,7 @@ export class NodeFaults {
   }
 
   #hasFired({ id }: ArmedCrash): boolean {
-    if (this.#file === undefined) return false;
-    try {
-      return id <= Number(readFileSync(firedFile(this.#file), 'utf8'));
-    } catch {
-      return false;
-    }
+    return this.#file !== undefined && id <= Number.parseInt(tryReadFile(firedFile(this.#file)), 10);
   }
 }
 
@@ -234,20 +230,11 @@ async function burn(cpuMs: Json = BURN_MS.usual): Promise<Json> {
   const begun = performance.now();
   let burntMs = 0;
   while (burntMs < cpuMs) {
-    const before = usedHereMs();
-    while (usedHereMs() - before < BURN_MS.slice);
-    burntMs += usedHereMs() - before;
+    const before = usedCpuMs();
+    while (usedCpuMs() - before < BURN_MS.slice);
+    burntMs += usedCpuMs() - before;
     // Lets other work run in between.
     await new Promise((resolve) => setImmediate(resolve));
   }
   return { cpuMs: burntMs, ms: performance.now() - begun };
-}
-
-/** Processor time of this thread in milliseconds. */
-function usedHereMs(): number {
-  return usedMs(process.threadCpuUsage());
-}
-
-function usedMs({ user, system }: NodeJS.CpuUsage): number {
-  return (user + system) / 1000;
 }

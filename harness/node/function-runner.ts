@@ -9,13 +9,12 @@
 import { createContext, Script } from 'node:vm';
 import { messageOf } from '../base/errors.ts';
 import { received } from '../base/json.ts';
-import { formatDuration } from '../base/time.ts';
+import { formatDuration, timerMs } from '../base/time.ts';
+import { usedCpuMs } from './clock.ts';
 import type { FunctionData, FunctionOutcome, NodeFunction } from './program.ts';
 
 /** V8's timeout for the first attempt, as a multiple of the deadline. */
 const FIRST_LIMIT = 1.5;
-const LIMIT_MS_MAX = 2 ** 31 - 1;
-const MICROS_PER_MS = 1000;
 
 export interface FunctionCall {
   readonly name: string;
@@ -37,10 +36,10 @@ export class FunctionRunner {
   run(call: FunctionCall): FunctionOutcome {
     if (call.deadlineMs === Infinity) return this.#try(call);
     for (let limitMs = Math.max(1, FIRST_LIMIT * call.deadlineMs); ; limitMs *= 2) {
-      const before = processorMs();
+      const before = usedCpuMs();
       const outcome = within(limitMs, () => this.#try(call));
       if (outcome !== undefined) return outcome;
-      if (processorMs() - before >= call.deadlineMs) {
+      if (usedCpuMs() - before >= call.deadlineMs) {
         const error = `did not end within ${formatDuration(call.deadlineMs)}`;
         return { kind: 'timed-out', error, steps: this.#steps[0] };
       }
@@ -80,11 +79,6 @@ function isData(result: unknown): result is FunctionData {
   return (result as Partial<FunctionData> | null | undefined)?.value !== undefined;
 }
 
-function processorMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / MICROS_PER_MS;
-}
-
 /** Made when it is first needed, because most programs have no functions. */
 let caller: { readonly script: Script; readonly globals: { run?: unknown } } | undefined;
 
@@ -93,7 +87,7 @@ function within<T>(limitMs: number, run: () => T): T | undefined {
   const { script, globals } = (caller ??= { script: new Script('run()'), globals: createContext() });
   globals.run = run;
   try {
-    return script.runInContext(globals, { timeout: Math.min(LIMIT_MS_MAX, Math.ceil(limitMs)) }) as T;
+    return script.runInContext(globals, { timeout: timerMs(Math.ceil(limitMs)) }) as T;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined;
     throw error;

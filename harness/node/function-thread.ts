@@ -3,6 +3,7 @@
  * heap is limited, so that a function that uses up memory ends the thread and not the node. The next call starts a new
  * thread.
  */
+import { oneAtATime } from '../base/settle.ts';
 import { insideThread, startThread, type Thread } from '../base/threads/thread.ts';
 import type { Logged } from './assertions.ts';
 import { copyOf, FunctionRunner, type FunctionCall } from './function-runner.ts';
@@ -19,7 +20,7 @@ export class FunctionThread implements NodeFunctions {
   readonly #progress = new Uint32Array(new SharedArrayBuffer(2 * Uint32Array.BYTES_PER_ELEMENT));
   #thread: Thread<FunctionCall> | undefined;
   #settle: (outcome: FunctionOutcome) => void = () => undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #enqueue = oneAtATime();
   readonly #logged: (entry: Logged) => void;
 
   /** @param logged receives what the assertions in functions log */
@@ -35,9 +36,7 @@ export class FunctionThread implements NodeFunctions {
       this.#thread ??= this.#start();
       this.#thread.post({ name, input, deadlineMs }, buffersOf(input));
     };
-    const outcome = this.#last.then(() => new Promise(call));
-    this.#last = outcome.then(() => undefined);
-    return outcome;
+    return this.#enqueue(() => new Promise(call));
   }
 
   #start(): Thread<FunctionCall> {

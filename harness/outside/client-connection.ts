@@ -142,17 +142,15 @@ export class ClientConnection extends Relay {
 
   /** Closes the gate on the next bytes of the node, and returns them, unless the fault or connection ends. */
   async #heldAnswer(over: Bell): Promise<Buffer | undefined> {
-    const waited = new Bell();
-    let answer: Buffer | undefined;
+    const { promise, resolve } = Promise.withResolvers<Buffer | undefined>();
     this.#onAnswer = (bytes) => {
-      answer ??= bytes;
       this.#ownGate.isCut = true;
-      waited.ring();
+      resolve(bytes);
     };
-    const giveUp = (): void => waited.ring();
+    const giveUp = (): void => resolve(undefined);
     this.inbound.once('close', giveUp);
     over.addEventListener('abort', giveUp);
-    await sleep(Infinity, waited);
+    const answer = await promise;
     over.removeEventListener('abort', giveUp);
     this.inbound.off('close', giveUp);
     this.#onAnswer = undefined;

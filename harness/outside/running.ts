@@ -137,7 +137,7 @@ export class RunningNodes implements Deployment {
     if (logs === undefined) return;
     const { log, access } = this.#site;
     const fetch = (node: NodeId): Promise<string> =>
-      attempt(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
+      callTarget(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
     await settleAll(this.#nodes.map(async (node) => log(node).output(await fetch(node))));
   }
 
@@ -162,10 +162,10 @@ export class RunningNodes implements Deployment {
   ): Promise<void> {
     const log = this.#site.log(node);
     log.event('info', 'fault-begun', { fault });
-    const done = attempt(`\`do\` for the ${fault}`, () => means.do(subject()));
+    const done = callTarget(`\`do\` for the ${fault}`, () => means.do(subject()));
     this.#inForce.set(fault, async () => {
       await Promise.allSettled([done]);
-      await attempt(`\`undo\` for the ${fault}`, () => means.undo(subject()));
+      await callTarget(`\`undo\` for the ${fault}`, () => means.undo(subject()));
       log.event('info', 'fault-undone', { fault });
     });
     await done;
@@ -177,11 +177,13 @@ export class RunningNodes implements Deployment {
   }
 
   #carries(link: Link): Promise<boolean | undefined> {
-    return attempt(`\`carries\` for ${linkName(link)}`, () => this.#system.faults?.partition?.carries(link));
+    return callTarget(`\`carries\` for ${linkName(link)}`, () =>
+      this.#system.faults?.partition?.carries(link),
+    );
   }
 }
 
-async function attempt<T>(what: string, work: () => T | Promise<T>): Promise<T> {
+async function callTarget<T>(what: string, work: () => T | Promise<T>): Promise<T> {
   try {
     return await within(MEANS_MS, work());
   } catch (error) {

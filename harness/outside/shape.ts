@@ -3,6 +3,7 @@
  * another system than the user meant.
  */
 import { z } from 'zod';
+import { attempt } from '../base/attempt.ts';
 import { didYouMean } from '../base/errors.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import { NAMESPACE } from '../engine/kubectl.ts';
@@ -18,14 +19,7 @@ export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<
   });
 }
 
-function isAddress(text: string): boolean {
-  try {
-    hostAndPort(text);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isAddress = (text: string): boolean => attempt(() => hostAndPort(text)) !== undefined;
 
 const hasEntries = (value: object): boolean => Object.keys(value).length > 0;
 

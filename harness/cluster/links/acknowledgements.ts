@@ -22,8 +22,6 @@ export class Acknowledgements {
   readonly #done: Segment = { received: 0, sent: 0 };
   /** Whether a message was ever lost or duplicated. */
   #touched = false;
-  /** True if the returning bytes are not acknowledgement frames. They then pass unchanged. */
-  #opaque = false;
   /** The receiver's last acknowledgement, not yet parsed. */
   #latest: Buffer | undefined;
   /** Number of bytes that the receiver says it has read. */
@@ -44,14 +42,8 @@ export class Acknowledgements {
 
   /** Converts bytes from the receiver into the bytes to pass on to the sender. */
   pass(chunk: Buffer): Buffer {
-    if (this.#opaque) return chunk;
-    let frames: Buffer;
-    try {
-      frames = this.#splitter.push(chunk);
-    } catch {
-      this.#opaque = true;
-      return this.#splitter.takeRest();
-    }
+    const frames = this.#splitter.pass(chunk);
+    if (this.#splitter.isOpaque) return frames;
     if (frames.length > 0) this.#latest = frames;
     if (!this.#touched) return frames;
     return this.owed() ?? NOTHING;
@@ -59,7 +51,7 @@ export class Acknowledgements {
 
   /** An acknowledgement that is still due to the sender; undefined when there is none. */
   owed(): Buffer | undefined {
-    if (this.#opaque || !this.#touched) return undefined;
+    if (this.#splitter.isOpaque || !this.#touched) return undefined;
     this.#readLatest();
     const bytes = this.#translate();
     if (bytes <= this.#told) return undefined;

@@ -14,12 +14,12 @@ export interface LinkCondition {
   /** While a link is cut, nothing moves and neither side is told. */
   isCut(): boolean;
   /** Limits the bytes per second; undefined: no limit. */
-  bucket(): TokenBucket | undefined;
+  bucket?(): TokenBucket | undefined;
   /** Splits bytes into parcels. `rest` flushes the buffered bytes when the input ends. */
   shape(bytes: Buffer): readonly Parcel[];
   rest(): readonly Parcel[];
   /** Called when `bytes` bytes were forwarded in place of `sent` bytes of the sender. */
-  left(bytes: number, sent: number): void;
+  left?(bytes: number, sent: number): void;
   /** Called when the input has ended and everything was forwarded. */
   ended(): void;
 }
@@ -121,7 +121,7 @@ export class BytePump {
       if (this.#sink.writableNeedDrain) return undefined;
       const now = performance.now();
       if (next.due > now) return next.due - now;
-      next.reservation ??= this.#condition.bucket()?.reserve(next.bytes.length, now);
+      next.reservation ??= this.#condition.bucket?.()?.reserve(next.bytes.length, now);
       const { count, due } = next.reservation ?? { count: next.bytes.length, due: now };
       if (due > now) return due - now;
       this.#release(next, count);
@@ -151,7 +151,7 @@ export class BytePump {
     next.bytes = bytes.subarray(count);
     this.#heldBytes -= count;
     this.#leaving = isWhole ? undefined : next;
-    this.#condition.left(count, settled);
+    this.#condition.left?.(count, settled);
   }
 
   /** Call when the destination socket is gone. */

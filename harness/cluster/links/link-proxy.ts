@@ -139,10 +139,8 @@ class LinkConnection extends ProxyConnection {
     // The returning bytes are acknowledgements, not messages. A cut stops them, but the shape does not affect them.
     const back: LinkCondition = {
       isCut,
-      bucket: () => undefined,
       shape: (bytes) => asIs(acknowledgements.pass(bytes)),
       rest: () => asIs(acknowledgements.takeRest()),
-      left: () => undefined,
       ended: () => this.#forwardClose(() => inbound.end()),
     };
     const backward = new BytePump(outbound, inbound, back);

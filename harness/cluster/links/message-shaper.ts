@@ -26,7 +26,6 @@ const NOTHING = Buffer.alloc(0);
 export class MessageShaper {
   readonly #splitter = new FrameSplitter();
   readonly #gate: Gate;
-  #opaque = false;
 
   constructor(gate: Gate) {
     this.#gate = gate;
@@ -34,16 +33,9 @@ export class MessageShaper {
 
   /** Splits bytes into parcels. Incomplete frames are buffered. */
   shape(chunk: Buffer): Parcel[] {
-    if (this.#opaque) return this.#late(chunk);
-    let frames: Buffer;
-    try {
-      frames = this.#splitter.push(chunk);
-    } catch {
-      this.#opaque = true;
-      return this.#late(this.#splitter.takeRest());
-    }
+    const frames = this.#splitter.pass(chunk);
     const { shape } = this.#gate;
-    if (!shapesMessages(shape)) return this.#late(frames);
+    if (this.#splitter.isOpaque || !shapesMessages(shape)) return this.#late(frames);
     return framesIn(frames).flatMap((frame) => this.#shapeFrame(frame, shape));
   }
 

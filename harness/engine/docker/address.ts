@@ -6,9 +6,11 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import type { AgentOptions } from 'node:https';
 import { join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readText } from '../../base/json-file.ts';
 import { ensureHome } from '../../base/home.ts';
+import { isJsonObject } from '../../base/json.ts';
 
 /** The engine's usual port with TLS. */
 const TLS_PORT = 2376;
@@ -101,10 +103,6 @@ function contextInUse(): Context | undefined {
 
 /** Reads a configuration file of the `docker` command. A missing or damaged file counts as empty. */
 function readJson(path: string): object {
-  try {
-    const value: unknown = JSON.parse(readText(path));
-    return typeof value === 'object' && value !== null ? value : {};
-  } catch {
-    return {};
-  }
+  const value = attempt((): unknown => JSON.parse(readText(path)));
+  return isJsonObject(value) ? value : {};
 }

@@ -4,8 +4,10 @@
  * of its own, and is ended as a group.
  */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { messageOf } from '../../base/errors.ts';
-import { timerMs } from '../../base/time.ts';
+import { sleep } from '../../base/time.ts';
+import { send } from '../process/group.ts';
 
 const KEPT_CHARACTERS = 20_000;
 /** Time between SIGTERM and SIGKILL. */
@@ -27,65 +29,33 @@ export interface CommandOptions {
 }
 
 /** Runs a program; resolves when its whole process group has ended. Never rejects. */
-export function runCommand(
+export async function runCommand(
   program: string,
   parameters: readonly string[],
-  options: CommandOptions,
+  { timeoutMs, environment, signal }: CommandOptions,
 ): Promise<CommandResult> {
-  return new Promise((resolve) => {
-    const child = spawn(program, parameters, {
-      detached: true,
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...options.environment },
-    });
-    const over = new AbortController();
-    endGroupOn(AbortSignal.timeout(timerMs(options.timeoutMs)), child.pid, over.signal);
-    if (options.signal !== undefined) endGroupOn(options.signal, child.pid, over.signal);
-    let output = '';
-    const keep = (chunk: Buffer): void => {
-      output = (output + chunk.toString()).slice(-KEPT_CHARACTERS);
-    };
-    child.stdout.on('data', keep);
-    child.stderr.on('data', keep);
-    const finish = (code: number): void => {
-      over.abort();
-      resolve({ code, output });
-    };
-    child.once('error', (error) => {
-      output += messageOf(error);
-      finish(127);
-    });
-    child.once('close', (code) => {
-      finish(code ?? 124);
-    });
+  const child = spawn(program, parameters, {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { ...process.env, ...environment },
   });
-}
-
-/** Terminates a process group when `signal` aborts. Sends SIGKILL after a grace period, unless the group is `over`. */
-function endGroupOn(signal: AbortSignal, group: number | undefined, over: AbortSignal): void {
-  if (group === undefined) return;
-  const end = (): void => {
-    kill(group, 'SIGTERM');
-    const harder = setTimeout(() => {
-      kill(group, 'SIGKILL');
-    }, GRACE_MS);
-    over.addEventListener('abort', () => {
-      clearTimeout(harder);
-    });
-  };
-  if (signal.aborted) end();
-  else signal.addEventListener('abort', end, { once: true, signal: over });
-}
-
-function kill(group: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(-group, signal);
-  } catch {
-    // The group has ended meanwhile.
+  let output = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(-KEPT_CHARACTERS)));
+  const ended = new AbortController();
+  async function terminate(group: number): Promise<void> {
+    await sleep(timeoutMs, AbortSignal.any(signal ? [ended.signal, signal] : [ended.signal]));
+    if (!ended.signal.aborted) send(-group, 'SIGTERM');
+    await sleep(GRACE_MS, ended.signal);
+    if (!ended.signal.aborted) send(-group, 'SIGKILL');
   }
-}
-
-/** The last lines of a text, for an error message. */
-export function lastLines(text: string, count: number): string {
-  return text.trim().split('\n').slice(-count).join('\n');
+  if (child.pid !== undefined) void terminate(child.pid);
+  try {
+    await once(child, 'close');
+    return { code: child.exitCode ?? 124, output };
+  } catch (error) {
+    return { code: 127, output: output + messageOf(error) };
+  } finally {
+    ended.abort();
+  }
 }

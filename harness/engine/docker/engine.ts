@@ -9,6 +9,7 @@ import { createRequire } from 'node:module';
 import type Docker from 'dockerode';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { ensureHome } from '../../base/home.ts';
+import { startTimer } from '../../base/time.ts';
 import { findAddress, tlsFor } from './address.ts';
 
 const REQUEST_TIMEOUT_MS = 15_000;
@@ -74,10 +75,8 @@ export class DockerEngine {
   async ask<T>(what: string, request: (docker: Docker) => Promise<T>): Promise<T> {
     const over = new AbortController();
     const deadline = new Promise<never>((_, reject) => {
-      const timer = setTimeout(() => {
-        reject(this.#silent(what, `no answer in ${this.#timeoutMs / 1000} s`));
-      }, this.#timeoutMs);
-      over.signal.addEventListener('abort', () => clearTimeout(timer));
+      const expire = (): void => reject(this.#silent(what, `no answer in ${this.#timeoutMs / 1000} s`));
+      over.signal.addEventListener('abort', startTimer(this.#timeoutMs, expire));
       const stop = (): void => reject(new HarnessError(`Stopped while Docker was asked to ${what}.`));
       if (this.#signal?.aborted === true) stop();
       this.#signal?.addEventListener('abort', stop, { signal: over.signal });

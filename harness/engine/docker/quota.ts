@@ -2,6 +2,7 @@
 import type Docker from 'dockerode';
 import { HarnessError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
+import type { Container } from './container.ts';
 
 /** In microseconds: the engine's default period, and the smallest quota that the kernel accepts. */
 const CPU_PERIOD = 100_000;
@@ -15,11 +16,11 @@ export function quotaOf(share: number): Docker.HostConfig {
 
 export async function setLimits(
   node: NodeId,
-  container: Docker.Container,
+  container: Container,
   limits: Docker.HostConfig,
 ): Promise<void> {
-  const { Warnings } = (await container.update(limits)) as { Warnings?: readonly string[] | null };
+  const result: unknown = await container.ask('limit', (made) => made.update(limits));
   // The engine reports no error when the kernel lacks a limit.
-  const warnings = Warnings ?? [];
+  const warnings = (result as { Warnings?: readonly string[] | null }).Warnings ?? [];
   if (warnings.length > 0) throw new HarnessError(`Node ${node}: ${warnings.join('; ')}`);
 }

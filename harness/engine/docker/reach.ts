@@ -4,7 +4,8 @@
  * test container answers on a published port, and the harness tries to reach it. That takes under a second per run.
  */
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
+import { tryReadFile } from '../../base/attempt.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import { choosePort, drawPort, PORT_RANGE } from '../../cluster/ports.ts';
@@ -136,18 +137,14 @@ function candidates({ host }: DockerEngine): PublishedPorts[] {
 
 /** This machine's default gateway, as Linux reports it. */
 function defaultGateway(): string | undefined {
-  try {
-    const routes = readFileSync('/proc/net/route', 'utf8')
-      .split('\n')
-      .map((line) => line.split('\t'));
-    const bytes = routes.find(([, destination]) => destination === '00000000')?.[2]?.match(/../g);
-    return bytes
-      ?.reverse()
-      .map((byte) => parseInt(byte, 16))
-      .join('.');
-  } catch {
-    return undefined;
-  }
+  const routes = tryReadFile('/proc/net/route')
+    .split('\n')
+    .map((line) => line.split('\t'));
+  const bytes = routes.find(([, destination]) => destination === '00000000')?.[2]?.match(/../g);
+  return bytes
+    ?.reverse()
+    .map((byte) => parseInt(byte, 16))
+    .join('.');
 }
 
 /** Publishes a test port as `ports` says. Returns why it cannot be reached, or undefined if it can. */

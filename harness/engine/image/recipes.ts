@@ -3,22 +3,17 @@
  * and Node at /usr/local/bin/node. Where no registry can be reached, as on many build machines, mmdebstrap makes it
  * from a Debian mirror; elsewhere an ordinary Dockerfile does.
  */
-import {
-  accessSync,
-  constants,
-  createReadStream,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-} from 'node:fs';
+import { createReadStream, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import type Docker from 'dockerode';
+import { tryReadFile } from '../../base/attempt.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
+import { lastLines } from '../../cluster/not-started.ts';
 import { isAlive, ownMark } from '../owner.ts';
+import { findOnPath } from '../process/command.ts';
 import { BUILD_TIMEOUT_MS, buildImage, contextOf, finish } from './build.ts';
-import { lastLines, runCommand } from '../docker/command.ts';
+import { runCommand } from '../docker/command.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
 import { LABEL } from '../docker/labels.ts';
@@ -72,7 +67,8 @@ const bootstrap: Recipe = {
     if (process.getuid?.() !== 0) return 'not root';
     if (dockerArchitecture() !== architecture)
       return `this Node is for ${process.arch}, the engine for ${architecture}`;
-    if (!isInstalled('mmdebstrap')) return 'mmdebstrap is not installed (apt-get install mmdebstrap)';
+    if (findOnPath('mmdebstrap') === undefined)
+      return 'mmdebstrap is not installed (apt-get install mmdebstrap)';
     return undefined;
   },
   async build({ engine, hash, repository, tag, signal }) {
@@ -155,21 +151,6 @@ function dockerArchitecture(): string {
 
 /** A field of /etc/os-release; undefined when it is missing. */
 export function osRelease(field: string): string | undefined {
-  try {
-    const text = readFileSync('/etc/os-release', 'utf8');
-    return new RegExp(`^${field}="?([^"\n]*)"?$`, 'm').exec(text)?.[1];
-  } catch {
-    return undefined;
-  }
-}
-
-export function isInstalled(program: string): boolean {
-  return (process.env.PATH ?? '').split(delimiter).some((directory) => {
-    try {
-      accessSync(join(directory, program), constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+  const text = tryReadFile('/etc/os-release');
+  return new RegExp(`^${field}="?([^"\n]*)"?$`, 'm').exec(text)?.[1];
 }

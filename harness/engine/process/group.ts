@@ -10,6 +10,7 @@ import { randomUUID } from 'node:crypto';
 import { openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { listProcesses, type ProcessEntry } from '../process-table.ts';
 
 export const TAG_VARIABLE = 'SPLITBRAIN_GROUP';
@@ -58,9 +59,5 @@ export function killGroup(group: Group): ProcessEntry[] {
 
 /** Returns false if the process is gone, or belongs to another user. A negative id names a process group. */
 export function send(pid: number, signal: NodeJS.Signals): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
-  }
+  return attempt(() => process.kill(pid, signal)) ?? false;
 }

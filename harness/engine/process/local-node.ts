@@ -2,11 +2,14 @@
 import { HarnessError } from '../../base/errors.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { GroupMember } from '../../cluster/node-group.ts';
+import { type ReservedPort, reservePort } from '../../cluster/ports.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NodeProcess } from './node-process.ts';
 
 export abstract class LocalNode implements GroupMember {
   readonly id: NodeId;
+  /** By name. They keep other runs away, also while the node is down. */
+  readonly ports = new Map<string, ReservedPort>();
   /** The latest incarnation, which may have exited. */
   protected process: NodeProcess | undefined;
 
@@ -38,6 +41,16 @@ export abstract class LocalNode implements GroupMember {
 
   resume(): Promise<void> {
     return this.incarnation.resume();
+  }
+
+  /** Reserves a port for each name, in place of the earlier ones. */
+  async reservePorts(names: readonly string[]): Promise<void> {
+    this.releasePorts();
+    for (const name of new Set(names)) this.ports.set(name, await reservePort());
+  }
+
+  protected releasePorts(): void {
+    for (const port of this.ports.values()) port.release();
   }
 
   /** Runs `act` while the node's processes are stopped. */

@@ -19,6 +19,7 @@ import {
 import { tmpdir, userInfo } from 'node:os';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
+import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
 import { HarnessError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isAlive, ownMark } from '../owner.ts';
@@ -84,7 +85,7 @@ export function reapMarked(): string[] {
   removeUnfinished(directory);
   for (const name of readdirSync(directory).filter((file) => file.endsWith('.json'))) {
     const file = join(directory, name);
-    const record = readRecord(file);
+    const record = RECORD.safeParse(tryParseJson(tryReadFile(file))).data;
     if (record === undefined || isAlive(record.owner)) continue;
     if (record.namespace !== undefined && record.namespace !== ownNamespace()) continue;
     for (const [node, leader] of Object.entries(record.nodes)) {
@@ -131,15 +132,6 @@ function removeRecord(file: string): void {
   unmountBelow(filesOf(file));
   rmSync(filesOf(file), { recursive: true, force: true, maxRetries: 3 });
   rmSync(file, { force: true });
-}
-
-/** Undefined if the file is missing or malformed. */
-function readRecord(file: string): z.infer<typeof RECORD> | undefined {
-  try {
-    return RECORD.parse(JSON.parse(readFileSync(file, 'utf8')));
-  } catch {
-    return undefined;
-  }
 }
 
 /** One private directory per user, because its records decide which processes get killed. */

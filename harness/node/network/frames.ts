@@ -12,6 +12,7 @@
  *     m bytes   only with a binary part: a zero, which JSON text never has, and the part
  */
 import { crc32 } from 'node:zlib';
+import { attempt } from '../../base/attempt.ts';
 import type { Json } from '../../base/json.ts';
 
 export const FRAME = {
@@ -112,6 +113,8 @@ export function damaged(frame: Buffer, place: number): Buffer {
 
 /** Splits the byte stream of one connection into frames. The bytes arrive in pieces of any size. */
 export class FrameSplitter {
+  /** Whether `pass` has found that the bytes are not frames. */
+  isOpaque = false;
   #chunks: Buffer[] = [];
   #buffered = 0;
   /** Number of bytes that complete the next frame, or its length field. */
@@ -133,6 +136,14 @@ export class FrameSplitter {
     this.#chunks = end < bytes.length ? [bytes.subarray(end)] : [];
     this.#buffered = bytes.length - end;
     return bytes.subarray(0, end);
+  }
+
+  /** For proxies: as `push`, but from an invalid length on, all bytes are returned as they come. */
+  pass(chunk: Buffer): Buffer {
+    if (this.isOpaque) return chunk;
+    const frames = attempt(() => this.push(chunk));
+    this.isOpaque = frames === undefined;
+    return frames ?? this.takeRest();
   }
 
   /** Removes and returns the bytes of an incomplete frame, or bytes that are not a frame. */

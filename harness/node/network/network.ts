@@ -10,7 +10,6 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, type LookupFunction, type Server, type Socket } from 'node:net';
-import { messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { parseAddress, type NodeConfig } from '../config.ts';
 import type { PeerConnections } from './connections.ts';
@@ -22,25 +21,9 @@ import type { MessageHandler, NodeId, NodeLog, NodeNetwork } from '../program.ts
 
 export type NetworkConfig = Pick<NodeConfig, 'id' | 'peers' | 'host' | 'peerPort' | 'hostsFile'>;
 
-/** The network of a real node: the program's part, and what the harness's probes need. */
-export interface PeerNetwork extends NodeNetwork {
-  /** Sends a probe on the same connection as the program's messages. Throws if the node is unknown. */
-  probe(to: NodeId, nonce: string): void;
-  /** The probe with this nonce, or undefined if it did not arrive. */
-  heard(nonce: string): HeardProbe | undefined;
-  connections(): Record<NodeId, PeerConnections>;
-  /**
-   * Closes the open connection to a peer gracefully. Returns false if there is none. The node dials a new one. Throws
-   * if the peer is unknown.
-   */
-  hangUp(to: NodeId): boolean;
-  /** Ends all connections and stops listening. */
-  close(): Promise<void>;
-}
-
 /** Listens for peers and dials each of them. Rejects if the port is taken. */
 export async function startNetwork(config: NetworkConfig, log: NodeLog): Promise<PeerNetwork> {
-  const network = new TcpNetwork(config, log);
+  const network = new PeerNetwork(config, log);
   await network.open();
   return network;
 }
@@ -52,7 +35,8 @@ interface Received {
   damaged: number;
 }
 
-class TcpNetwork implements PeerNetwork {
+/** The network of a real node: the program's part, and what the harness's probes need. */
+export class PeerNetwork implements NodeNetwork {
   readonly #config: NetworkConfig;
   readonly #log: NodeLog;
   readonly #server: Server;
@@ -88,6 +72,7 @@ class TcpNetwork implements PeerNetwork {
     this.#handler = handler;
   }
 
+  /** Sends a probe on the same connection as the program's messages. Throws if the node is unknown. */
   probe(to: NodeId, nonce: string): void {
     this.#linkTo(to).send(encodeFrame(FRAME.probe, { nonce }));
   }
@@ -104,6 +89,7 @@ class TcpNetwork implements PeerNetwork {
     return Object.fromEntries(known) as Record<NodeId, PeerConnections>;
   }
 
+  /** Closes the connection to a peer gracefully, and dials a new one. Returns false if none is open. */
   hangUp(to: NodeId): boolean {
     return this.#linkTo(to).hangUp();
   }
@@ -155,7 +141,7 @@ class TcpNetwork implements PeerNetwork {
  */
 function lookupIn(file: string): LookupFunction {
   return (name, options, callback) => {
-    void addressIn(file, name).then((address) => {
+    void resolveHost(file, name).then((address) => {
       if (address instanceof Error) callback(address, '', 0);
       else if (options.all === true) callback(null, [{ address, family: 4 }]);
       else callback(null, address, 4);
@@ -163,20 +149,10 @@ function lookupIn(file: string): LookupFunction {
   };
 }
 
-async function addressIn(file: string, name: string): Promise<string | Error> {
-  try {
-    const text = await readFile(file, 'utf8');
-    const entries = text.split('\n').map((line) => line.trim().split(/\s+/));
-    const address = entries.find(([, ...names]) => names.includes(name))?.[0];
-    return address ?? notFound(`no ${name} in ${file}`);
-  } catch (error) {
-    return notFound(messageOf(error));
-  }
-}
-
-function notFound(reason: string): Error {
-  return Object.assign(new Error(`getaddrinfo ENOTFOUND: ${reason}`), {
-    code: 'ENOTFOUND',
-    syscall: 'getaddrinfo',
-  });
+async function resolveHost(file: string, name: string): Promise<string | Error> {
+  const text = await readFile(file, 'utf8').catch(() => '');
+  const entries = text.split('\n').map((line) => line.trim().split(/\s+/));
+  const address = entries.find(([, ...names]) => names.includes(name))?.[0];
+  const fields = { code: 'ENOTFOUND', syscall: 'getaddrinfo' };
+  return address ?? Object.assign(new Error(`getaddrinfo ENOTFOUND: no ${name} in ${file}`), fields);
 }

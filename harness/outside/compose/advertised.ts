@@ -7,8 +7,9 @@
  * URL in a variable, and no driver dials it. So a test insists on a port only if the file announces it. If it does
  * without a port that is taken, a driver that dials the port is caught (pods/host-ports.ts).
  */
-import { readFileSync, readdirSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt, tryReadFile } from '../../base/attempt.ts';
 import { isFile } from '../pods/copy.ts';
 import { namesOf } from '../pods/holder.ts';
 import { HOST_NAME } from '../pods/host-ports.ts';
@@ -118,21 +119,11 @@ function settingsOf(pod: PodSpec): string[] {
 
 /** The path itself, or the first files directly in it. */
 function filesIn(path: string): string[] {
-  try {
-    return readdirSync(path)
-      .sort()
-      .slice(0, FILES_MAX)
-      .map((name) => join(path, name));
-  } catch {
-    return [path];
-  }
+  const names = attempt(() => readdirSync(path).sort());
+  return names?.slice(0, FILES_MAX).map((name) => join(path, name)) ?? [path];
 }
 
 /** Empty for a file that is large or unreadable. */
 function textOf(file: string): string {
-  try {
-    return isFile(file) && statSync(file).size <= FILE_BYTES_MAX ? readFileSync(file, 'utf8') : '';
-  } catch {
-    return '';
-  }
+  return attempt(() => isFile(file) && statSync(file).size <= FILE_BYTES_MAX) ? tryReadFile(file) : '';
 }

@@ -3,6 +3,7 @@
  * `kubectl get --watch` serves all nodes, so no step of a test has to ask for a pod.
  */
 import { EventEmitter, once } from 'node:events';
+import { tryParseJson } from '../../base/attempt.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { sleep, startTimer } from '../../base/time.ts';
@@ -113,13 +114,8 @@ export class SelectedPods {
 
   #take(line: string): void {
     // The last line of a kubectl that was ended may be incomplete.
-    let event: { type: string; object: Pod };
-    try {
-      event = JSON.parse(line) as typeof event;
-    } catch {
-      return;
-    }
-    if (!['ADDED', 'MODIFIED', 'DELETED'].includes(event.type)) return;
+    const event = tryParseJson(line) as { type: string; object: Pod } | undefined;
+    if (event === undefined || !['ADDED', 'MODIFIED', 'DELETED'].includes(event.type)) return;
     this.#set(event.object.metadata.uid, event.type === 'DELETED' ? undefined : event.object);
     this.#changes.emit('change');
   }

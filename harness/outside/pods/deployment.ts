@@ -94,7 +94,7 @@ export class Pods implements Deployment {
   readonly memory: Parts['memory'] = {
     exhaust: (node) => {
       this.#outages.note('down', [node], true);
-      return requireNode(this.#pods, node).program.dieOf(() => this.#resources.exhaustMemory(node));
+      return this.#pod(node).program.dieOf(() => this.#resources.exhaustMemory(node));
     },
   };
 
@@ -118,7 +118,7 @@ export class Pods implements Deployment {
       runId,
       needs: plan.abilities,
       pods: new Map(nodes.map((pod) => [pod.id, { volume: dataVolumeOf(pod, runId), diskMiB: pod.diskMiB }])),
-      container: (node) => requireNode(this.#pods, node).program.container,
+      container: (node) => this.#pod(node).program.container,
       state: (node) => this.state(node),
     });
     const breakDisk = this.#resources.breakDisk.bind(this.#resources);
@@ -141,7 +141,7 @@ export class Pods implements Deployment {
     if (this.#plan.abilities?.has('power') === true) await this.#startOnLoopDisks(infra);
     else await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
-    await launchInOrder([...images.keys()], (id) => requireNode(this.#pods, id), this.#launchOptions);
+    await launchInOrder([...images.keys()], (id) => this.#pod(id), this.#launchOptions);
   }
 
   async settle(): Promise<void> {
@@ -154,39 +154,39 @@ export class Pods implements Deployment {
   }
 
   state(node: NodeId): Promise<NodeState> {
-    return requireNode(this.#pods, node).program.state();
+    return this.#pod(node).program.state();
   }
 
   kill(node: NodeId): Promise<void> {
     this.#outages.note('down', [node], true);
-    return requireNode(this.#pods, node).program.kill();
+    return this.#pod(node).program.kill();
   }
 
   restart(node: NodeId): Promise<void> {
     this.#outages.note('down', [node], false);
-    return this.power.inTurn(node, () => requireNode(this.#pods, node).program.start());
+    return this.power.inTurn(node, () => this.#pod(node).program.start());
   }
 
   pause(node: NodeId): Promise<void> {
     this.#outages.note('paused', [node], true);
-    return requireNode(this.#pods, node).program.pause();
+    return this.#pod(node).program.pause();
   }
 
   resume(node: NodeId): Promise<void> {
     this.#outages.note('paused', [node], false);
-    return requireNode(this.#pods, node).program.resume();
+    return this.#pod(node).program.resume();
   }
 
   ending(node: NodeId): Promise<string> {
-    return requireNode(this.#pods, node).program.ending();
+    return this.#pod(node).program.ending();
   }
 
   isListening(node: NodeId): Promise<boolean> {
-    return requireNode(this.#pods, node).isListening();
+    return this.#pod(node).isListening();
   }
 
   hint(node: NodeId): Promise<string | undefined> {
-    return requireNode(this.#pods, node).hint();
+    return this.#pod(node).hint();
   }
 
   probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Json | Promise<Json> {
@@ -211,6 +211,10 @@ export class Pods implements Deployment {
       this.#endTurn?.();
       this.#marks?.remove();
     });
+  }
+
+  #pod(id: NodeId): Pod {
+    return requireNode(this.#pods, id);
   }
 
   get #launchOptions(): LaunchOptions {
@@ -284,11 +288,11 @@ export class Pods implements Deployment {
         signal.throwIfAborted();
         this.#pods.set(id, await Pod.make(plan, filled));
       });
-      await settleAll(isNode ? [made, holder.startAgent(script, this.#agentOf(id, ips))] : [made]);
+      await settleAll(isNode ? [made, holder.startAgent(script, this.#createAgentConfig(id, ips))] : [made]);
     });
   }
 
-  #agentOf(id: NodeId, ips: ReadonlyMap<NodeId, string>): AgentConfig {
+  #createAgentConfig(id: NodeId, ips: ReadonlyMap<NodeId, string>): AgentConfig {
     const { nodes, seed } = this.#plan;
     const taken = new Set(this.#specs.flatMap(({ ports }) => [...ports.values()]));
     let port = AGENT_PORT;

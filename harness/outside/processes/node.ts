@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { isPortFree, reservePort, type ReservedPort } from '../../cluster/ports.ts';
+import { isPortFree } from '../../cluster/ports.ts';
 import type { ProcessEntry } from '../../engine/process-table.ts';
 import { LocalNode } from '../../engine/process/local-node.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
@@ -32,8 +32,6 @@ export interface Program {
 export class ServiceNode extends LocalNode {
   readonly config: string;
   readonly disk: NodeDirectory;
-  /** By name, with the port for clients first. */
-  readonly ports = new Map<string, ReservedPort>();
   readonly #program: Program;
   readonly #marks: RunMarks;
   readonly #site: Site;
@@ -50,10 +48,6 @@ export class ServiceNode extends LocalNode {
 
   pids(table?: ProcessEntry[]): number[] {
     return this.process?.members(table).map(({ pid }) => pid) ?? [];
-  }
-
-  async reservePorts(names: readonly string[]): Promise<void> {
-    for (const name of new Set(names)) this.ports.set(name, await reservePort());
   }
 
   /** Writes the files, and keeps the arguments and variables for every start. */
@@ -128,7 +122,7 @@ export class ServiceNode extends LocalNode {
 
   async stop(): Promise<void> {
     await this.kill();
-    for (const port of this.ports.values()) port.release();
+    this.releasePorts();
   }
 
   async #listeningPorts(): Promise<number[]> {

@@ -51,7 +51,7 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
   }
   const program = { command: resolveCommand(system.command, base), cwd: base };
   return withPower({
-    name: 'process',
+    ...processRuntime,
     summary: 'local processes for each node, a proxy before every port; needs neither root nor Docker',
     abilities: ABILITIES,
     lacks: {
@@ -61,7 +61,6 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
     probe: () => availability(program.command),
     create: (plan) =>
       new OutsideCluster(plan, system, (site) => new ProcessDeployment(system, program, plan, site)),
-    reap: () => processRuntime.reap(),
   });
 }
 

@@ -5,7 +5,8 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { HAS_PROC, orNothing } from '../../engine/process-table.ts';
+import { attempt } from '../../base/attempt.ts';
+import { HAS_PROC } from '../../engine/process-table.ts';
 
 export interface HeldSocket {
   readonly pid: number;
@@ -27,7 +28,7 @@ export async function socketsOf(pids: readonly number[]): Promise<HeldSocket[]> 
 }
 
 async function socketsByProc(pids: readonly number[]): Promise<HeldSocket[]> {
-  const holders = new Map(pids.flatMap((pid) => openFilesOf(pid).map((file) => [file, pid] as const)));
+  const holders = new Map(pids.flatMap((pid) => listOpenFiles(pid).map((file) => [file, pid] as const)));
   const tables = await Promise.all(
     ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
   );
@@ -43,14 +44,9 @@ async function socketsByProc(pids: readonly number[]): Promise<HeldSocket[]> {
     });
 }
 
-function openFilesOf(pid: number): string[] {
-  try {
-    return readdirSync(`/proc/${pid}/fd`).map((name) =>
-      orNothing(() => readlinkSync(`/proc/${pid}/fd/${name}`)),
-    );
-  } catch {
-    return [];
-  }
+function listOpenFiles(pid: number): string[] {
+  const names = attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
+  return names.flatMap((name) => attempt(() => readlinkSync(`/proc/${pid}/fd/${name}`)) ?? []);
 }
 
 export async function socketsByLsof(pids: readonly number[]): Promise<HeldSocket[]> {

@@ -94,58 +94,50 @@ async function diagnosePorts(engine: DockerEngine, image: string): Promise<Findi
   }
 }
 
+/** `detail` applies if the script succeeds. `status`, `cost` and `remedy` apply if it fails. */
+const KERNEL_FEATURES = [
+  {
+    name: 'Packet filters',
+    tool: 'iptables',
+    script: `printf %s "$RULES" | ${RESTORE}`,
+    detail: 'containers may set iptables rules',
+    status: 'missing',
+    cost: 'no container can be partitioned from another',
+    remedy: 'use an engine that grants NET_ADMIN and a kernel with iptables, or --runtime process',
+  },
+  {
+    name: 'Link delay',
+    tool: 'netem',
+    script: NETEM_TRIAL,
+    detail: 'the kernel has netem',
+    status: 'limited',
+    cost: 'delay and rate of links between containers are emulated by a proxy beside each node',
+    remedy: 'none is needed; a kernel with sch_netem, sch_htb and cls_u32 does it itself',
+  },
+  {
+    name: 'Clocks',
+    tool: 'libfaketime',
+    script: FAKETIME_TRIAL,
+    detail: 'libfaketime sets clocks of containers wrong',
+    status: 'limited',
+    cost: 'no container can have a wrong wall clock',
+    remedy: 'use --runtime process for faults of clocks',
+  },
+] as const;
+
 /** Tries the kernel features behind the faults, each in a container whose exit code tells the result. */
 async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Finding[]> {
   // The test needs a rule, because an empty chain loads even if the kernel cannot match packets.
   const addresses = { ips: new Map([['probe', '127.0.0.1']]), peerPort: 1 };
   const environment = { RULES: rulesOf('probe', [{ from: 'probe', to: 'probe' }], addresses, true) };
   const shot = { image, environment, network: 'none', labels: labelsFor('doctor') };
-  const flawOf = async (trial: string): Promise<string | undefined> => {
-    const { exitCode, output } = await runOnce(engine, { ...shot, command: ['sh', '-c', trial] });
-    return exitCode === 0 ? undefined : output.trim() || `exit code ${exitCode}`;
-  };
-  return [
-    partitionsFinding(await flawOf(`printf %s "$RULES" | ${RESTORE}`)),
-    netemFinding(await flawOf(NETEM_TRIAL)),
-    clocksFinding(await flawOf(FAKETIME_TRIAL)),
-  ];
-}
-
-function partitionsFinding(flaw: string | undefined): Finding {
-  const name = 'Packet filters';
-  if (flaw === undefined) return { name, status: 'ok', detail: 'containers may set iptables rules' };
-  return {
-    name,
-    status: 'missing',
-    detail: `iptables does not work in a container: ${flaw}`,
-    cost: 'no container can be partitioned from another',
-    remedy: 'use an engine that grants NET_ADMIN and a kernel with iptables, or --runtime process',
-  };
-}
-
-function netemFinding(flaw: string | undefined): Finding {
-  const name = 'Link delay';
-  if (flaw === undefined) return { name, status: 'ok', detail: 'the kernel has netem' };
-  return {
-    name,
-    status: 'limited',
-    detail: `netem does not work in a container: ${flaw}`,
-    cost: 'delay and rate of links between containers are emulated by a proxy beside each node',
-    remedy: 'none is needed; a kernel with sch_netem, sch_htb and cls_u32 does it itself',
-  };
-}
-
-function clocksFinding(flaw: string | undefined): Finding {
-  const name = 'Clocks';
-  if (flaw === undefined)
-    return { name, status: 'ok', detail: 'libfaketime sets clocks of containers wrong' };
-  return {
-    name,
-    status: 'limited',
-    detail: `libfaketime does not work in a container: ${flaw}`,
-    cost: 'no container can have a wrong wall clock',
-    remedy: 'use --runtime process for faults of clocks',
-  };
+  const findings: Finding[] = [];
+  for (const { name, tool, script, detail, ...ifMissing } of KERNEL_FEATURES) {
+    const { exitCode, output } = await runOnce(engine, { ...shot, command: ['sh', '-c', script] });
+    const failure = `${tool} does not work in a container: ${output.trim() || `exit code ${exitCode}`}`;
+    findings.push(exitCode === 0 ? { name, status: 'ok', detail } : { name, detail: failure, ...ifMissing });
+  }
+  return findings;
 }
 
 /** Limits of the kernel that the engine reports, and what does not work without them. */

@@ -35,9 +35,7 @@ export interface QueuedLink {
 
 /** The part of a shape that netem applies. */
 export function queuedPart({ delayMs, jitterMs, rate }: LinkShape): LinkShape {
-  return {
-    ...defined({ delayMs, jitterMs, rate }),
-  };
+  return defined({ delayMs, jitterMs, rate });
 }
 
 /** The part of a shape that netem does not apply. */

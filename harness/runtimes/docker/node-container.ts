@@ -10,22 +10,21 @@
 import { GenericContainer, type WaitStrategy } from 'testcontainers';
 import { DockerContainerClient } from 'testcontainers/build/container-runtime/clients/container/docker-container-client.js';
 import type { DockerEngine } from '../../engine/docker/engine.ts';
+import { labelsFor } from '../../engine/docker/labels.ts';
 import { CAPABILITIES, CLIENT_PORT, DATA_DIRECTORY, START_PATH } from '../../engine/docker/layout.ts';
-import { volumeMount, type Volume } from '../../engine/docker/volumes.ts';
+import { volumeMount, volumeOf } from '../../engine/docker/volumes.ts';
+import type { Infrastructure } from '../../engine/engine-run.ts';
+import type { NodeId } from '../../node/program.ts';
 
 const START_TIMEOUT_MS = 60_000;
 
 export interface NodeContainerOptions {
-  readonly image: string;
-  readonly name: string;
-  readonly labels: Record<string, string>;
-  /** Name of the run's network, and the node's address in it. */
-  readonly network: string;
+  readonly id: NodeId;
+  readonly infra: Infrastructure;
+  /** The node's address in the run's network. */
   readonly ip: string;
-  /** Address and port of the engine's machine on which the client port is published. */
-  readonly published: { readonly ip: string; readonly port: number };
-  /** The node's disk. */
-  readonly volume: Volume;
+  /** The port of the engine's machine on which the client port is published. */
+  readonly port: number;
   readonly memoryMiB: number;
   /** Files that exist from the container's first moment: text by absolute path. */
   readonly files: ReadonlyMap<string, string>;
@@ -45,26 +44,27 @@ export class NodeContainer extends GenericContainer {
   readonly #onCreated: (id: string) => void;
 
   constructor(options: NodeContainerOptions) {
-    super(options.image);
+    const { runId, image, network, published } = options.infra;
+    super(image);
     this.#onCreated = options.onCreated;
     this.withCommand(['sh', START_PATH])
-      .withName(options.name)
-      .withLabels(options.labels)
+      .withName(`splitbrain-${runId}-${options.id}`)
+      .withLabels(labelsFor(runId, options.id))
       .withWorkingDir(DATA_DIRECTORY)
       .withCopyContentToContainer([...options.files].map(([target, content]) => ({ content, target })))
       .withAddedCapabilities(...CAPABILITIES)
-      .withNetworkMode(options.network)
+      .withNetworkMode(network.name)
       .withWaitStrategy(DO_NOT_WAIT);
     // The library puts the prefix of a mirror before image names, and this image is in no registry.
-    this.createOpts.Image = options.image;
+    this.createOpts.Image = image;
     this.createOpts.NetworkingConfig = {
-      EndpointsConfig: { [options.network]: { IPAMConfig: { IPv4Address: options.ip } } },
+      EndpointsConfig: { [network.name]: { IPAMConfig: { IPv4Address: options.ip } } },
     };
     this.createOpts.ExposedPorts = { [`${CLIENT_PORT}/tcp`]: {} };
     this.hostConfig.PortBindings = {
-      [`${CLIENT_PORT}/tcp`]: [{ HostIp: options.published.ip, HostPort: String(options.published.port) }],
+      [`${CLIENT_PORT}/tcp`]: [{ HostIp: published.boundTo, HostPort: String(options.port) }],
     };
-    this.hostConfig.Mounts = [volumeMount(options.volume, DATA_DIRECTORY)];
+    this.hostConfig.Mounts = [volumeMount(volumeOf(runId, options.id), DATA_DIRECTORY)];
     this.hostConfig.Memory = options.memoryMiB * 2 ** 20;
     // The limit is the same with swap as without: a node that uses up its memory must die, not become slow.
     this.hostConfig.MemorySwap = this.hostConfig.Memory;

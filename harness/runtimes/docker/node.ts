@@ -7,16 +7,14 @@ import { join } from 'node:path';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
-import { mistakeInLog } from '../../cluster/not-started.ts';
+import { mistakeInLog, lastLines } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { unpackLive } from '../../engine/docker/archive.ts';
-import { lastLines } from '../../engine/docker/command.ts';
 import { Container } from '../../engine/docker/container.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
 import { execIn } from '../../engine/docker/exec.ts';
 import { diedOfMemory, endWords, stateAfterFailure } from '../../engine/docker/container-state.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
 import {
   CLIENT_PORT,
   DATA_DIRECTORY,
@@ -24,7 +22,6 @@ import {
   FAULT_STATE_PATH,
   PID_PATH,
 } from '../../engine/docker/layout.ts';
-import { volumeOf } from '../../engine/docker/volumes.ts';
 import type { NetworkWork } from './links.ts';
 import { quotaOf, setLimits } from '../../engine/docker/quota.ts';
 import { isPortConflict, onFreePorts } from '../../engine/docker/reach.ts';
@@ -224,20 +221,13 @@ export class DockerNode {
   async #launchAt(port: number, signal: AbortSignal): Promise<void> {
     const { NodeContainer } = await import('./node-container.ts');
     this.#hostPort = port;
-    const { id, infra, ip, memoryMiB } = this.#options;
-    const { runId } = infra;
+    const { id, infra } = this.#options;
     const made = Promise.withResolvers<undefined>();
     const files = this.#filesOfNextStart();
     this.#written = new Map(files);
     const container = new NodeContainer({
-      image: infra.image,
-      ip,
-      memoryMiB,
-      labels: labelsFor(runId, id),
-      volume: volumeOf(runId, id),
-      network: infra.network.name,
-      name: `splitbrain-${runId}-${id}`,
-      published: { ip: infra.published.boundTo, port },
+      ...this.#options,
+      port,
       files,
       onCreated: (containerId) => {
         this.container = new Container(infra.engine, containerId, `node ${id}`);
@@ -266,10 +256,7 @@ export class DockerNode {
   /** The kernel's scheduler gives the node this share of each tenth of a second. */
   async #applyShare(): Promise<void> {
     if (this.container === undefined) return;
-    const quota = quotaOf(this.#processorShare);
-    await this.#made.ask('limit the processor of', (container) =>
-      setLimits(this.#options.id, container, quota),
-    );
+    await setLimits(this.#options.id, this.container, quotaOf(this.#processorShare));
   }
 
   async #applyDescriptors(): Promise<void> {

@@ -5,11 +5,13 @@
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../../base/errors.ts';
-import { sleep } from '../../base/time.ts';
+import { poll } from '../../base/polling.ts';
+import { lastLines } from '../../cluster/not-started.ts';
 import { remedyForNamed } from '../../engine/docker/address.ts';
-import { lastLines, runCommand } from '../../engine/docker/command.ts';
+import { runCommand } from '../../engine/docker/command.ts';
 import { findEngine, type DockerEngine } from '../../engine/docker/engine.ts';
-import { isInstalled, osRelease } from '../../engine/image/recipes.ts';
+import { osRelease } from '../../engine/image/recipes.ts';
+import { findOnPath } from '../../engine/process/command.ts';
 
 /** Log of a dockerd that splitbrain started. */
 export const ENGINE_LOG = '/var/log/splitbrain-dockerd.log';
@@ -53,7 +55,7 @@ export async function installPackages(
   programs: readonly Program[],
   progress: (line: string) => void,
 ): Promise<void> {
-  const packages = programs.filter((program) => !isInstalled(program)).map((program) => PACKAGES[program]);
+  const packages = programs.filter((program) => !findOnPath(program)).map((program) => PACKAGES[program]);
   if (packages.length === 0) return;
   progress(`installing ${packages.join(', ')} with apt-get`);
   await apt(['update']);
@@ -103,14 +105,9 @@ export async function startDaemon(
 }
 
 async function untilReady(engine: DockerEngine, ended: () => string | undefined): Promise<void> {
-  const deadline = performance.now() + READY_TIMEOUT_MS;
-  while (performance.now() < deadline) {
-    if (await answers(engine)) return;
-    const reason = ended();
-    if (reason !== undefined) throw new HarnessError(reason);
-    await sleep(POLL_MS);
-  }
-  throw new HarnessError(`no answer at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`);
+  const isDecided = (isUp: boolean): boolean => isUp || ended() !== undefined;
+  if (await poll(() => answers(engine), isDecided, { withinMs: READY_TIMEOUT_MS, everyMs: POLL_MS })) return;
+  throw new HarnessError(ended() ?? `no answer at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`);
 }
 
 export async function answers(engine: DockerEngine): Promise<boolean> {

@@ -95,7 +95,7 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
     this.links = new ProcessLinks({
       nodes: everybody,
       seed: plan.seed,
-      peerPort: (node) => this.member(node).peerPort,
+      peerPort: (node) => this.member(node).port('peer'),
       hostsFile: (node) => this.member(node).hostsFile,
     });
     if (PROCESS_ABILITIES.has('descriptors'))

@@ -28,7 +28,7 @@ import { silentExitLine } from '../../cluster/silent-exit.ts';
 import type { RunMarks } from '../../engine/process/marks.ts';
 import { NodeDirectory } from '../../engine/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
-import { reservePort, type ReservedPort, LOOPBACK } from '../../cluster/ports.ts';
+import { LOOPBACK } from '../../cluster/ports.ts';
 
 /** Timeout for a node to answer after its start. */
 const START_MS_MAX = 10_000;
@@ -57,9 +57,6 @@ export class ProcessNode extends LocalNode {
   readonly disk: NodeDirectory;
   #script: string;
   #peers: Readonly<Record<NodeId, string>> = {};
-  #ports = { peer: 0, client: 0 };
-  /** Keeps other runs away from the ports, also while the node is down. */
-  readonly #reserved: ReservedPort[] = [];
   #starts = 0;
   #stopped = false;
   /** Share of a processor. */
@@ -74,8 +71,9 @@ export class ProcessNode extends LocalNode {
     this.#script = options.script;
   }
 
-  get peerPort(): number {
-    return this.#ports.peer;
+  /** 0 before `prepare`. */
+  port(name: 'peer' | 'client'): number {
+    return this.ports.get(name)?.port ?? 0;
   }
 
   get hostsFile(): string {
@@ -83,7 +81,7 @@ export class ProcessNode extends LocalNode {
   }
 
   get endpoint(): string {
-    return `http://${LOOPBACK}:${this.#ports.client}`;
+    return `http://${LOOPBACK}:${this.port('client')}`;
   }
 
   /** Another program may listen on the port of a node that is down. */
@@ -166,7 +164,7 @@ export class ProcessNode extends LocalNode {
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.kill();
-    this.#release();
+    this.releasePorts();
     for (const name of ['saved', 'hosts', 'trouble.json', 'trouble.json.fired'])
       rmSync(join(this.#directory, name), { recursive: true, force: true });
   }
@@ -186,21 +184,13 @@ export class ProcessNode extends LocalNode {
   }
 
   async #choosePorts(): Promise<void> {
-    this.#release();
-    this.#ports = { peer: await this.#reserve(), client: await this.#reserve() };
-    if (this.#stopped) this.#release();
-  }
-
-  async #reserve(): Promise<number> {
-    const reserved = await reservePort();
-    this.#reserved.push(reserved);
-    return reserved.port;
+    await this.reservePorts(['peer', 'client']);
+    if (this.#stopped) this.releasePorts();
   }
 
   /** Starts a new incarnation and waits until the node answers. */
   async #run(): Promise<'up' | 'port taken'> {
-    const { id } = this.#options;
-    if (this.#stopped) throw new HarnessError(`${id} does not start: its cluster was stopped`);
+    if (this.#stopped) throw new HarnessError(`${this.id} does not start: its cluster was stopped`);
     const node = this.#spawn();
     this.process = node;
     this.#starts++;
@@ -256,8 +246,8 @@ export class ProcessNode extends LocalNode {
       spares: plan.spares ?? [],
       hostsFile: this.hostsFile,
       host: LOOPBACK,
-      peerPort: this.#ports.peer,
-      clientPort: this.#ports.client,
+      peerPort: this.port('peer'),
+      clientPort: this.port('client'),
       dataDirectory: this.disk.path,
       // The seed differs in each incarnation. Otherwise a restarted node would repeat its random draws.
       seed: `${plan.seed}/${id}/${this.#starts}`,
@@ -282,14 +272,11 @@ export class ProcessNode extends LocalNode {
   }
 
   #portTaken(howLong: string): HarnessError {
-    const { peer, client } = this.#ports;
+    const peer = this.port('peer');
+    const client = this.port('client');
     return new HarnessError(
       `${this.id} cannot listen: another program held port ${client} (clients) or ${peer} (peers) of ` +
         `${LOOPBACK} ${howLong}. Find it with 'ss -ltnp', end it, and run again.`,
     );
-  }
-
-  #release(): void {
-    for (const reserved of this.#reserved.splice(0)) reserved.release();
   }
 }

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { plural } from '../../base/words.ts';
 import { received, type JsonObject } from '../../base/json.ts';
+import type { AllParts } from '../../cluster/full-cluster.ts';
 import { requireNode, unreachable } from '../../cluster/node-group.ts';
 import type { LogEntry } from '../../history/checker.ts';
-import type { Ambush } from '../../node/fault-state.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../../base/time.ts';
 import {
@@ -17,18 +17,11 @@ import {
   native,
   type Abilities,
   type Ability,
-  type ClockSkew,
   type Cluster,
   type ClusterPlan,
-  type CrashPoint,
-  type DiskTrouble,
-  type FlippedBit,
   type Inspection,
-  type Link,
-  type LinkShape,
   type NodeState,
   type Reply,
-  type SavedDisk,
 } from '../../cluster/cluster.ts';
 import type { SimDisk } from './disk.ts';
 import { loadProgram, type Instantiate } from './instances.ts';
@@ -98,52 +91,51 @@ export class SimCluster implements Cluster {
   readonly #programs = new Map<NodeId, Instantiate>();
   #stopped = false;
 
-  readonly links = {
-    cut: (links: readonly Link[]) => this.#act(() => this.#network.cut(links)),
-    heal: (links: readonly Link[]) => this.#act(() => this.#network.heal(links)),
-    reset: (links: readonly Link[]) => this.#act(() => this.#network.reset(links)),
-    forget: (links: readonly Link[]) => this.#act(() => this.#network.forget(links)),
-    shape: (links: readonly Link[], shape: LinkShape) => this.#act(() => this.#network.shape(links, shape)),
+  readonly links: AllParts['links'] = {
+    cut: (links) => this.#act(() => this.#network.cut(links)),
+    heal: (links) => this.#act(() => this.#network.heal(links)),
+    reset: (links) => this.#act(() => this.#network.reset(links)),
+    forget: (links) => this.#act(() => this.#network.forget(links)),
+    shape: (links, shape) => this.#act(() => this.#network.shape(links, shape)),
   };
 
-  readonly disks = {
-    break: this.#onNode((node, trouble: DiskTrouble) => node.breakDisk(trouble)),
-    flip: this.#onNode((node, places: readonly number[]) => node.disk.flip(places)),
-    unflip: this.#onNode((node, bits: readonly FlippedBit[]) => node.disk.unflip(bits)),
-    truncate: this.#onNode((node, places: readonly number[]) => node.disk.truncate(places)),
-    swap: this.#onNode((node, pairs: readonly (readonly [number, number])[]) => node.disk.swap(pairs)),
-    save: this.#onNode((node): SavedDisk => {
+  readonly disks: AllParts['disks'] = {
+    break: this.#onNode((node, trouble) => node.breakDisk(trouble)),
+    flip: this.#onNode((node, places) => node.disk.flip(places)),
+    unflip: this.#onNode((node, bits) => node.disk.unflip(bits)),
+    truncate: this.#onNode((node, places) => node.disk.truncate(places)),
+    swap: this.#onNode((node, pairs) => node.disk.swap(pairs)),
+    save: this.#onNode((node) => {
       const id = this.#savedDisks.push(node.disk.contents()) - 1;
       return { node: node.id, id };
     }),
-    load: ({ node, id }: SavedDisk) =>
-      this.#act(() => this.#diskOfDead(node).load(this.#savedDisks[id] ?? new Map())),
-    wipe: (node: NodeId) => this.#act(() => this.#diskOfDead(node).load(new Map())),
+    load: ({ node, id }) => this.#act(() => this.#diskOfDead(node).load(this.#savedDisks[id] ?? new Map())),
+    wipe: (node) => this.#act(() => this.#diskOfDead(node).load(new Map())),
   };
 
-  readonly clocks = { skew: this.#onNode((node, skew: ClockSkew) => node.skew(skew)) };
+  readonly clocks: AllParts['clocks'] = { skew: this.#onNode((node, skew) => node.skew(skew)) };
 
-  readonly processors = {
-    slow: this.#onNode((node, busyMs: number) => node.slow(busyMs)),
-    throttle: this.#onNode((node, share: number) => node.throttle(share)),
+  readonly processors: AllParts['processors'] = {
+    slow: this.#onNode((node, busyMs) => node.slow(busyMs)),
+    throttle: this.#onNode((node, share) => node.throttle(share)),
   };
 
-  readonly descriptors = {
-    limit: this.#onNode((node, limited: boolean) => node.limitDescriptors(limited)),
+  readonly descriptors: AllParts['descriptors'] = {
+    limit: this.#onNode((node, limited) => node.limitDescriptors(limited)),
   };
 
-  readonly memory = {
-    exhaust: async (node: NodeId) => {
+  readonly memory: AllParts['memory'] = {
+    exhaust: async (node) => {
       await this.#member(node).exhaustMemory();
     },
   };
 
-  readonly power = { cut: this.#onNode((node) => node.cutPower()) };
+  readonly power: AllParts['power'] = { cut: this.#onNode((node) => node.cutPower()) };
 
-  readonly crashes = {
-    arm: this.#onNode((node, crash: CrashPoint | undefined) => node.armCrash(crash)),
-    ambush: this.#onNode((node, ambush: Ambush, died: (moment: string) => void) => node.ambush(ambush, died)),
-    callOff: this.#onNode((node, ambush: Ambush) => node.callOff(ambush)),
+  readonly crashes: AllParts['crashes'] = {
+    arm: this.#onNode((node, crash) => node.armCrash(crash)),
+    ambush: this.#onNode((node, ambush, died) => node.ambush(ambush, died)),
+    callOff: this.#onNode((node, ambush) => node.callOff(ambush)),
   };
 
   /** Throws a UsageError if the plan's simulator settings are invalid. */

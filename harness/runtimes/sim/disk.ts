@@ -11,10 +11,15 @@
  *
  * Damage changes the durable bytes (harness/cluster/damage.ts), as on real disks.
  */
+import {
+  type FileOperation,
+  type SystemError,
+  listDiskOperations,
+  systemError,
+} from '../../node/disk-gate.ts';
 import { requireFlatName, requireRange } from '../../node/disk.ts';
 import { outOfUse, perhapsEmptyLastSector } from '../../node/durable-file.ts';
 import type { ByteRange, NodeId } from '../../node/program.ts';
-import type { DiskOperation } from '../../node/fault-state.ts';
 import type { DiskTrouble, FlippedBit, SwappedBlocks, TruncatedFile } from '../../cluster/cluster.ts';
 import {
   applyEdit,
@@ -57,27 +62,6 @@ interface DiskFaults {
   readonly trouble: DiskTrouble;
   /** No descriptor is left for a file that is not open. */
   readonly limited: boolean;
-}
-
-/** The disk operations behind each action, each of which may fail. */
-const OPERATIONS: Readonly<Record<'read' | 'sync' | 'replace' | 'remove', readonly DiskOperation[]>> = {
-  read: ['read'],
-  sync: ['write', 'sync'],
-  replace: ['write', 'sync'],
-  remove: ['write', 'sync'],
-};
-
-const REASONS = {
-  ENOSPC: 'no space left on device',
-  EIO: 'i/o error',
-  EMFILE: 'too many open files',
-} as const;
-
-/** An error with a code, as system calls give it. */
-type SystemError = Error & { readonly code: string };
-
-function systemError(code: keyof typeof REASONS, what: string): SystemError {
-  return Object.assign(new Error(`${code}: ${REASONS[code]}, ${what}`), { code });
 }
 
 /** One file, across restarts. */
@@ -277,13 +261,14 @@ class SimFile {
   }
 
   /** The error that the disk's faults cause for this action, if any. `failing` applies at random. */
-  #failure(action: keyof typeof OPERATIONS): SystemError | undefined {
+  #failure(action: FileOperation): SystemError | undefined {
     const { limited, trouble } = this.#faults;
     const { full = false, failing = 0, failingOn } = trouble;
     if (limited && !(action === 'sync' && this.#opened)) return systemError('EMFILE', `open ${this.#name}`);
     if (full && (action === 'sync' || action === 'replace'))
       return systemError('ENOSPC', `write ${this.#name}`);
-    const step = failingOn === undefined ? action : OPERATIONS[action].find((one) => failingOn.includes(one));
+    const step =
+      failingOn === undefined ? action : listDiskOperations(action).find((one) => failingOn.includes(one));
     const fails = step !== undefined && failing > 0 && this.#random.here().chance(failing);
     return fails ? systemError('EIO', `${step} ${this.#name}`) : undefined;
   }

@@ -6,7 +6,7 @@
  */
 import { messageOf } from '../../base/errors.ts';
 import { received, textBytes, textBytesAtMost, type Json, type JsonObject } from '../../base/json.ts';
-import type { PeerConnections } from '../../node/network/connections.ts';
+import type { RarePaths } from '../../node/assertions.ts';
 import { FailPoints } from '../../node/fail-points.ts';
 import { REQUEST_BYTES_MAX } from '../../node/network/frames.ts';
 import { HeardProbes } from '../../node/network/heard-probes.ts';
@@ -35,7 +35,7 @@ import type { DiskAnswer, SimDisk } from './disk.ts';
 import type { Subject } from './event-queue.ts';
 import { simulatedFunctions } from './functions.ts';
 import { supervisor, type TurnCause } from './guard/supervisor.ts';
-import type { Parcel } from './network.ts';
+import type { Parcel, SimNetwork } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { drawMs, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
@@ -43,14 +43,19 @@ import { EVENT, type World } from './world.ts';
 /** Most paths are the same in a URL, and this test is cheaper than `encodeURI`. */
 const NEEDS_ESCAPES = /[^\w/.-]/;
 
-export interface IncarnationPlan {
+export interface SimNodePlan {
   readonly id: NodeId;
   readonly peers: readonly NodeId[];
   readonly spares: readonly NodeId[];
   readonly options: JsonObject;
   readonly world: World;
-  readonly subject: Subject;
   readonly settings: SimSettings;
+  readonly network: SimNetwork;
+  readonly rarePaths?: RarePaths | undefined;
+}
+
+export interface IncarnationPlan extends SimNodePlan {
+  readonly subject: Subject;
   readonly disk: SimDisk;
   readonly moments: Moments;
   /** The program's random stream. Each incarnation has its own, or a restarted node would repeat its draws. */
@@ -58,10 +63,6 @@ export interface IncarnationPlan {
   /** Draws how late the node's timers fire. */
   readonly lateness: MomentRandom;
   send(to: NodeId, parcel: Parcel): void;
-  /** The node's view of its connections. */
-  connections(): Record<NodeId, PeerConnections>;
-  /** Closes the connection to this peer gracefully; returns false when there is none. */
-  hangUp(to: NodeId): boolean;
   /** Kills the node at this fail point. */
   die(crash: ArmedCrash): void;
   processorShare(): number;
@@ -83,7 +84,7 @@ export class Incarnation {
   readonly #router: RequestRouter;
   readonly #clock: NodeClock;
   readonly #disk: NodeDisk;
-  readonly #points = new FailPoints({ die: (crash) => this.#dieAt(crash) });
+  readonly #points = new FailPoints((crash) => this.#dieAt(crash));
   #receive: MessageHandler | undefined;
   #running: RunningNode | undefined;
   #ended = false;
@@ -102,8 +103,8 @@ export class Incarnation {
       network: {
         probe: (to, nonce) => this.#send(to, { probe: nonce }),
         heard: (nonce) => this.#heard.find(nonce),
-        connections: () => plan.connections(),
-        hangUp: (to) => plan.hangUp(to),
+        connections: () => plan.network.connections(plan.id),
+        hangUp: (to) => plan.network.hangUp(plan.id, to),
       },
       clock: this.#clock,
       disk: this.#disk,

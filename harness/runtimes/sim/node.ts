@@ -4,7 +4,7 @@ import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
 import { received, type Json, type JsonObject } from '../../base/json.ts';
 import { unreachable } from '../../cluster/node-group.ts';
 import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
-import { NodeAssertions, type RarePaths } from '../../node/assertions.ts';
+import { NodeAssertions } from '../../node/assertions.ts';
 import { lineOf } from '../../node/log.ts';
 import { unstartedWords } from '../../node/start.ts';
 import { Moments } from '../../node/moments.ts';
@@ -19,14 +19,14 @@ import { SimDisk } from './disk.ts';
 import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
 import { isInEventOf } from './guard/guard.ts';
 import { Pace } from './guard/pace.ts';
-import { Incarnation } from './incarnation.ts';
-import type { Parcel, Receiver, SimNetwork } from './network.ts';
+import { Incarnation, type SimNodePlan } from './incarnation.ts';
+import type { Parcel, Receiver } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { isSameStatus, type SimEntry } from './observer.ts';
-import { drawMs, type Distribution, type SimSettings } from './options.ts';
+import { drawMs, type Distribution } from './options.ts';
 import { EventLoop, type Cause } from './event-loop.ts';
 import { Visits } from './visits.ts';
-import { EVENT, TURN, type Settle, type World } from './world.ts';
+import { EVENT, TURN, type Settle } from './world.ts';
 
 /** Timeout for a program to start. */
 const START_MS_MAX = 10_000;
@@ -36,17 +36,6 @@ const EATING_MS: Distribution = { uniform: [50, 500] };
 const EVENT_CPU_MS = 0.5;
 
 const UNHEARD = new NodeAssertions({ log: () => undefined, wall: () => 0 });
-
-export interface SimNodePlan {
-  readonly id: NodeId;
-  readonly peers: readonly NodeId[];
-  readonly spares: readonly NodeId[];
-  readonly options: JsonObject;
-  readonly world: World;
-  readonly settings: SimSettings;
-  readonly network: SimNetwork;
-  readonly rarePaths?: RarePaths | undefined;
-}
 
 type LifecycleChange = Extract<SimEntry, { readonly what: 'life' }>['change'];
 
@@ -397,7 +386,7 @@ export class SimNode implements Receiver, Culprit {
   }
 
   #begin(): Incarnation {
-    const { id, peers, spares, options, world, settings } = this.#plan;
+    const { id, world } = this.#plan;
     this.#incarnations++;
     this.#stateSeen = undefined;
     this.#noteChange('boot');
@@ -409,20 +398,13 @@ export class SimNode implements Receiver, Culprit {
     this.#moments = moments;
     const incarnation = new Incarnation(
       {
-        id,
-        peers,
-        spares,
-        options,
-        world,
+        ...this.#plan,
         subject: this.subject,
-        settings,
         disk: this.disk,
         moments,
         random: this.#seed.fork(`life/${this.#incarnations}`),
         lateness: this.#lateness,
         send: (to, parcel) => this.#send(to, parcel),
-        connections: () => this.#plan.network.connections(id),
-        hangUp: (to) => this.#plan.network.hangUp(id, to),
         die: (crash) => this.#dieAt(crash),
         processorShare: () => this.#processorShare,
         isInOwnEvent: () => isInEventOf(this),

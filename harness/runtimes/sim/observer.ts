@@ -19,25 +19,16 @@ export type LossReason =
   | 'unconnected'
   | 'damaged';
 
+type MessageEntry = { readonly id: number; readonly from: NodeId; readonly to: NodeId };
+type RequestEntry = { readonly id: number; readonly node: NodeId; readonly path: string };
+
 /** An event. `time` is in virtual nanoseconds since the start of the simulation, which precedes the test. */
 export type SimEntry = { readonly time: number } &
   /** A message was sent. `id` is unique in the run, and each copy has its own. */
   (
-    | {
-        readonly what: 'send';
-        readonly id: number;
-        readonly from: NodeId;
-        readonly to: NodeId;
-        readonly message: Json;
-      }
-    | { readonly what: 'deliver'; readonly id: number; readonly from: NodeId; readonly to: NodeId }
-    | {
-        readonly what: 'drop';
-        readonly id: number;
-        readonly from: NodeId;
-        readonly to: NodeId;
-        readonly why: LossReason;
-      }
+    | (MessageEntry & { readonly what: 'send'; readonly message: Json })
+    | (MessageEntry & { readonly what: 'deliver' })
+    | (MessageEntry & { readonly what: 'drop'; readonly why: LossReason })
     /** A timer of the program fired. */
     | { readonly what: 'timer'; readonly node: NodeId }
     /**
@@ -52,22 +43,13 @@ export type SimEntry = { readonly time: number } &
         readonly error?: string;
       }
     /** A client's request arrived, or its answer left. `id` identifies the request at that node. */
-    | {
-        readonly what: 'request';
-        readonly id: number;
-        readonly node: NodeId;
-        readonly path: string;
-        readonly body: Json;
-      }
-    | {
+    | (RequestEntry & { readonly what: 'request'; readonly body: Json })
+    | (RequestEntry & {
         readonly what: 'reply';
-        readonly id: number;
-        readonly node: NodeId;
-        readonly path: string;
         readonly kind: 'answer' | 'refused' | 'lost';
         /** The answer, or the error. */
         readonly answer: Json;
-      }
+      })
     /**
      * The node started, died, paused or resumed, or one of its faults changed. `reason` describes the new state of its
      * clock, disk, speed or descriptors.

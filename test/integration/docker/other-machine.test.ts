@@ -7,7 +7,7 @@ import { demultiplex } from '../../../harness/engine/docker/archive.ts';
 import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { imageName } from '../../../harness/engine/image/image.ts';
 import { labelsFor } from '../../../harness/engine/docker/labels.ts';
-import { isInstalled } from '../../../harness/engine/image/recipes.ts';
+import { findOnPath } from '../../../harness/engine/process/command.ts';
 import { ROOT, splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
 import { requireDocker } from './engine.ts';
 import { startSecondEngine, type SecondEngine } from './second-engine.ts';
@@ -33,7 +33,8 @@ const TEST = [
 function requireOwnEngine(this: Mocha.Context): void {
   if (process.env['SPLITBRAIN_REQUIRE_DOCKER'] === '1') return;
   const isHere = process.platform === 'linux' && findEngine().address.startsWith('unix://');
-  if (isHere && process.getuid?.() === 0 && ['dockerd', 'ip', 'nsenter'].every(isInstalled)) return;
+  if (isHere && process.getuid?.() === 0 && ['dockerd', 'ip', 'nsenter'].every((name) => findOnPath(name)))
+    return;
   process.stderr.write('    skipped: it takes root on Linux, with dockerd, ip and nsenter\n');
   this.skip();
 }

@@ -117,6 +117,6 @@ export class Limits {
   }
 
   #set(limits: Docker.HostConfig): Promise<void> {
-    return this.#container.ask('limit', (container) => setLimits(this.#node, container, limits));
+    return setLimits(this.#node, this.#container, limits);
   }
 }
