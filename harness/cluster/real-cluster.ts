@@ -2,6 +2,7 @@
  * Common base of clusters whose nodes are operating system processes, in containers or not. Subclasses make and
  * start the nodes, and provide their links and disks.
  */
+import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, type ClusterTime } from '../base/time.ts';
@@ -64,5 +65,13 @@ export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Mem
     await super.resume(node);
     // While it was paused, the node missed changes of its fault state.
     await this.injector.tell(node);
+  }
+
+  /** The module of this version of the program. */
+  protected requireVersion(version: string): string {
+    const module = this.plan.versions?.[version];
+    if (module !== undefined) return module;
+    const known = this.versions.join(', ') || 'none';
+    throw new UsageError(`No version ${version} of the program in this cluster; there are ${known}`);
   }
 }

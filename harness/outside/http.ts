@@ -6,6 +6,7 @@ import type { Agent } from 'node:http';
 import https from 'node:https';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
+import { tryParseJson } from '../base/attempt.ts';
 import { exchange } from '../cluster/call.ts';
 import type { Json } from '../base/json.ts';
 import {
@@ -94,9 +95,6 @@ export class HttpClient {
 /** An answer that is not JSON stays a string, and an empty one is null. */
 function jsonOf(response: HttpResponse): Json {
   if (response.status < 200 || response.status > 299) throw new HttpError(response);
-  try {
-    return JSON.parse(response.text) as Json;
-  } catch {
-    return response.text === '' ? null : response.text;
-  }
+  const json = response.text === '' ? null : tryParseJson(response.text);
+  return json === undefined ? response.text : json;
 }

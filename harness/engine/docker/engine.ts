@@ -37,6 +37,12 @@ export function isRefusal(error: unknown, status: number): error is EngineError 
   return error instanceof EngineError && error.status === status;
 }
 
+/** For `catch`: something that the engine does not have becomes undefined. */
+export function ifMissing(error: unknown): undefined {
+  if (!isRefusal(error, 404)) throw error;
+  return undefined;
+}
+
 export interface EngineVersion {
   readonly version: string;
   /** In Docker's terms: `amd64`, `arm64`. */

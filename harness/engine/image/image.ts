@@ -8,7 +8,7 @@
  */
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { type BuildWatch, hashOf, withBuildLock, withProgress } from './build.ts';
-import { isRefusal, type DockerEngine } from '../docker/engine.ts';
+import { type DockerEngine, ifMissing } from '../docker/engine.ts';
 import { runOnce } from '../docker/exec.ts';
 import { FAKETIME_TRIAL } from './faketime.ts';
 import { labelsFor } from '../docker/labels.ts';
@@ -29,13 +29,8 @@ export async function imageName(engine: DockerEngine, recipes = RECIPES): Promis
 }
 
 export async function hasImage(engine: DockerEngine, name: string): Promise<boolean> {
-  try {
-    await engine.ask(`look for image ${name}`, (docker) => docker.getImage(name).inspect());
-    return true;
-  } catch (error) {
-    if (isRefusal(error, 404)) return false;
-    throw error;
-  }
+  const image = engine.ask(`look for image ${name}`, (docker) => docker.getImage(name).inspect());
+  return (await image.catch(ifMissing)) !== undefined;
 }
 
 /**

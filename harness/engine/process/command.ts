@@ -2,9 +2,10 @@
  * Finds the program that a user's command names. A mistake is then reported before anything starts, instead of as a
  * bare ENOENT for each node.
  */
-import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readSync, statSync } from 'node:fs';
 import { delimiter, isAbsolute, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { withFile } from './with-file.ts';
 
 /** The longest `#!` line that Linux reads. */
 const FIRST_LINE_BYTES = 256;
@@ -55,12 +56,8 @@ function flawOf(file: string): string | undefined {
 
 function interpreterOf(file: string): string | undefined {
   const head = Buffer.alloc(FIRST_LINE_BYTES);
-  const descriptor = openSync(file, 'r');
-  try {
-    return /^#![ \t]*([^ \t\n]+)/.exec(head.toString('utf8', 0, readSync(descriptor, head)))?.[1];
-  } finally {
-    closeSync(descriptor);
-  }
+  const length = withFile(file, 'r', (descriptor) => readSync(descriptor, head));
+  return /^#![ \t]*([^ \t\n]+)/.exec(head.toString('utf8', 0, length))?.[1];
 }
 
 function allows(file: string, mode: number): boolean {

@@ -5,11 +5,9 @@
  */
 import {
   chmodSync,
-  closeSync,
   ftruncateSync,
   lstatSync,
   mkdirSync,
-  openSync,
   readdirSync,
   readlinkSync,
   readSync,
@@ -19,6 +17,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { Directory } from '../../cluster/directory.ts';
+import { withFile } from './with-file.ts';
 
 const ZEROS = Buffer.alloc(65_536);
 
@@ -75,14 +74,5 @@ function copySparsely(source: number, sink: number, size: number): void {
   for (let at = 0; at < size; at += buffer.length) {
     const count = readSync(source, buffer, 0, buffer.length, at);
     if (buffer.compare(ZEROS, 0, count, 0, count) !== 0) writeSync(sink, buffer, 0, count, at);
-  }
-}
-
-function withFile(path: string, flags: string, use: (descriptor: number) => void): void {
-  const descriptor = openSync(path, flags);
-  try {
-    use(descriptor);
-  } finally {
-    closeSync(descriptor);
   }
 }

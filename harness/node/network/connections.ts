@@ -18,9 +18,7 @@ export type ConnectionEnd = 'unresolved' | 'unreachable' | 'silent' | 'broken' |
 /** Connections with one peer. `open` is this node's view, which the peer may not share. */
 export type PeerConnections = {
   /** Connections to the peer, on which this node sends. `opened` counts those that the peer answered. */
-  readonly out: { readonly dialled: number; readonly opened: number; readonly open: boolean } & {
-    readonly ended: Readonly<Record<ConnectionEnd, number>>;
-  };
+  readonly out: Readonly<DialCounts> & { readonly open: boolean };
   /**
    * Connections from the peer, on which the peer sends. `opened` counts those that began with a valid hello, `open`
    * those that have not ended yet, and `damaged` those that ended because a frame had a wrong checksum.
@@ -28,10 +26,8 @@ export type PeerConnections = {
   readonly in: { readonly opened: number; readonly open: number; readonly damaged: number };
 };
 
-export function createDialCounts(): {
-  dialled: number;
-  opened: number;
-  ended: Record<ConnectionEnd, number>;
-} {
+type DialCounts = { dialled: number; opened: number; readonly ended: Record<ConnectionEnd, number> };
+
+export function createDialCounts(): DialCounts {
   return { dialled: 0, opened: 0, ended: { unresolved: 0, unreachable: 0, silent: 0, broken: 0, closed: 0 } };
 }

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { Parser } from 'tar';
 import { tarOfEntries, type TarEntry } from '../../engine/docker/archive.ts';
 import type { Container } from '../../engine/docker/container.ts';
-import { isRefusal } from '../../engine/docker/engine.ts';
+import { ifMissing } from '../../engine/docker/engine.ts';
 import type { ContainerSpec } from './spec.ts';
 
 interface Owner {
@@ -75,11 +75,6 @@ function modeOf(container: Container, path: string): Promise<number | undefined>
       return (JSON.parse(stat) as { mode: number }).mode & 0o777;
     })
     .catch(ifMissing);
-}
-
-function ifMissing(error: unknown): undefined {
-  if (!isRefusal(error, 404)) throw error;
-  return undefined;
 }
 
 /** The outermost first, without the root. */

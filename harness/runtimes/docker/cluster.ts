@@ -6,7 +6,7 @@
  * overlapping faults need not know of each other.
  */
 import { join } from 'node:path';
-import { HarnessError, UsageError } from '../../base/errors.ts';
+import { HarnessError } from '../../base/errors.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { bundleNode } from '../../engine/bundle.ts';
@@ -94,7 +94,9 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
 
   async restart(node: NodeId, version?: string): Promise<void> {
     if (version !== undefined) {
-      await this.#prepare(version);
+      const module = this.requireVersion(version);
+      // Bundled on first use, because a test may have many versions and run only a few.
+      if (!this.#programs.has(version)) this.#programs.set(version, await bundleNode(module));
       this.#versions.set(node, version);
     }
     await this.member(node).restart(this.#stopping.signal, version);
@@ -150,16 +152,6 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
       await this.collect({ disks: false }).catch(() => undefined);
       throw error;
     }
-  }
-
-  /** Bundles a version of the program on first use, because a test may have many versions and run only a few. */
-  async #prepare(version: string): Promise<void> {
-    const module = this.plan.versions?.[version];
-    if (module === undefined)
-      throw new UsageError(
-        `No version ${version} in this test; there are ${this.versions.join(', ') || 'none'}.`,
-      );
-    if (!this.#programs.has(version)) this.#programs.set(version, await bundleNode(module));
   }
 
   /** The files that a node finds when it starts. */

@@ -4,7 +4,6 @@
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { UsageError } from '../../base/errors.ts';
 import { HAS_PROC } from '../../engine/process-table.ts';
 import { findOnPath } from '../../engine/process/command.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -108,8 +107,8 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
   }
 
   async restart(node: NodeId, version?: string): Promise<void> {
+    if (version !== undefined) this.requireVersion(version);
     const script = version === undefined ? undefined : this.#scripts.get(version);
-    if (version !== undefined && script === undefined) throw new UsageError(this.#unknownVersion(version));
     await this.member(node).restart(script);
   }
 
@@ -149,10 +148,5 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
     writeRunFile(directory, SCRIPT, await bundleNode(nodeModule));
     for (const [version, script] of this.#scripts)
       writeRunFile(directory, basename(script), await bundleNode(versions[version]));
-  }
-
-  #unknownVersion(version: string): string {
-    const known = this.#scripts.size === 0 ? 'none' : [...this.#scripts.keys()].join(', ');
-    return `No version ${version} of the program in this cluster; there are ${known}`;
   }
 }

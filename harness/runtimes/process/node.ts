@@ -1,15 +1,6 @@
 /** One node of a process cluster, across restarts: its ports, its disk, its log, and its current process, if any. */
 import type { Agent } from 'node:http';
-import {
-  appendFileSync,
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-} from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
@@ -17,6 +8,7 @@ import { writeRunFile } from '../../base/run-file.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
 import { runCommand } from '../../engine/docker/command.ts';
 import { LocalNode } from '../../engine/process/local-node.ts';
+import { withFile } from '../../engine/process/with-file.ts';
 import { EXIT_PORT_TAKEN, NODE_CONFIG_VARIABLE, type NodeConfig } from '../../node/config.ts';
 import { isJsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -191,7 +183,7 @@ export class ProcessNode extends LocalNode {
   /** Starts a new incarnation and waits until the node answers. */
   async #run(): Promise<'up' | 'port taken'> {
     if (this.#stopped) throw new HarnessError(`${this.id} does not start: its cluster was stopped`);
-    const node = this.#spawn();
+    const node = withFile(this.#logFile, 'a', (log) => this.#spawn(log));
     this.process = node;
     this.#starts++;
     const deadline = Date.now() + START_MS_MAX;
@@ -215,21 +207,16 @@ export class ProcessNode extends LocalNode {
    * The log goes straight to a file, so that no line is lost when the harness dies. Standard input comes from the
    * harness, so that the node ends when the harness does (harness/node/main.ts).
    */
-  #spawn(): NodeProcess {
-    const log = openSync(this.#logFile, 'a');
-    try {
-      return new NodeProcess({
-        node: this.id,
-        command: process.execPath,
-        args: ['--enable-source-maps', this.#script],
-        // Nodes do not inherit settings of the harness's own Node.js (NODE_OPTIONS, coverage).
-        env: { PATH: process.env['PATH'], [NODE_CONFIG_VARIABLE]: JSON.stringify(this.#config()) },
-        stdio: ['pipe', log, log],
-        marks: this.#options.marks,
-      });
-    } finally {
-      closeSync(log);
-    }
+  #spawn(log: number): NodeProcess {
+    return new NodeProcess({
+      node: this.id,
+      command: process.execPath,
+      args: ['--enable-source-maps', this.#script],
+      // Nodes do not inherit settings of the harness's own Node.js (NODE_OPTIONS, coverage).
+      env: { PATH: process.env['PATH'], [NODE_CONFIG_VARIABLE]: JSON.stringify(this.#config()) },
+      stdio: ['pipe', log, log],
+      marks: this.#options.marks,
+    });
   }
 
   /** Whether this process answers, rather than another program on its port. */

@@ -28,6 +28,7 @@ import {
   truncateFiles,
   unflipBits,
   type Edit,
+  type Damage,
 } from '../../cluster/damage.ts';
 import { subjectOf, type Subject } from './event-queue.ts';
 import type { MomentRandom } from './moment-random.ts';
@@ -323,28 +324,23 @@ export class SimDisk {
   }
 
   flip(places: readonly number[]): readonly FlippedBit[] {
-    const { edits, done } = flipBits(this.contents(), places);
-    this.#apply(edits);
+    const done = this.#apply(flipBits(this.contents(), places));
     for (const bit of done) this.#flipped.set(bit, this.file(bit.file).edition);
     return done;
   }
 
   unflip(bits: readonly FlippedBit[]): void {
     const standing = bits.filter((bit) => this.#flipped.get(bit) === this.file(bit.file).edition);
-    this.#apply(unflipBits(this.contents(), standing));
+    this.#apply({ edits: unflipBits(this.contents(), standing), done: [] });
     for (const bit of bits) this.#flipped.delete(bit);
   }
 
   truncate(places: readonly number[]): readonly TruncatedFile[] {
-    const { edits, done } = truncateFiles(this.contents(), places);
-    this.#apply(edits);
-    return done;
+    return this.#apply(truncateFiles(this.contents(), places));
   }
 
   swap(pairs: readonly (readonly [number, number])[]): readonly SwappedBlocks[] {
-    const { edits, done } = swapBlocks(this.contents(), pairs);
-    this.#apply(edits);
-    return done;
+    return this.#apply(swapBlocks(this.contents(), pairs));
   }
 
   load(contents: ReadonlyMap<string, Uint8Array>): void {
@@ -352,8 +348,9 @@ export class SimDisk {
     for (const [name, bytes] of contents) this.file(name).load(new Uint8Array(bytes));
   }
 
-  #apply(edits: readonly Edit[]): void {
+  #apply<T>({ edits, done }: Damage<T>): readonly T[] {
     for (const edit of edits) this.file(edit.file).edit(edit);
+    return done;
   }
 
   /** The durable bytes by file name. */

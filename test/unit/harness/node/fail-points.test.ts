@@ -10,10 +10,8 @@ describe('fail points', () => {
   let points: FailPoints;
 
   beforeEach(() => {
-    points = new FailPoints({
-      die: ({ id }) => {
-        throw new Error(`died of ${id}`);
-      },
+    points = new FailPoints(({ id }) => {
+      throw new Error(`died of ${id}`);
     });
   });
 
