@@ -6,7 +6,7 @@ import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { oneAtATime, settleAll } from '../base/settle.ts';
 import { emulated, type DiskTrouble, type Parts, type Runtime } from '../cluster/cluster.ts';
-import type { DiskFaults } from '../engine/process/disk-faults.ts';
+import type { DiskFaults } from '../engine/disk-faults.ts';
 import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle, whyUnmade } from '../engine/process/loop-disk.ts';
 import type { RunMarks } from '../engine/process/marks.ts';
 import type { NodeId } from '../node/program.ts';

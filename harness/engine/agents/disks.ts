@@ -5,7 +5,7 @@
 import { moduleBeside } from '../../base/module-url.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
-import { type DiskFaults, createDiskFaults } from '../process/disk-faults.ts';
+import { type DiskFaults, createDiskFaults } from '../disk-faults.ts';
 import type { Remote } from './agent.ts';
 import type { Disk } from './disk-main.ts';
 import { HelperContainer, type HelperSite } from './helper-container.ts';

@@ -13,7 +13,7 @@ import { lastLines } from '../../cluster/not-started.ts';
 import { isAlive, ownMark } from '../owner.ts';
 import { findOnPath } from '../process/command.ts';
 import { BUILD_TIMEOUT_MS, buildImage, contextOf, finish } from './build.ts';
-import { runCommand } from '../docker/command.ts';
+import { runCommand } from '../run-command.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
 import { LABEL } from '../docker/labels.ts';

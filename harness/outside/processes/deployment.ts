@@ -7,7 +7,7 @@ import { z } from 'zod';
 import type { ClusterPlan, Parts } from '../../cluster/cluster.ts';
 import { NodeGroup, requireNode } from '../../cluster/node-group.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
-import { createLocalDiskFaults } from '../../engine/process/disk-faults.ts';
+import { createLocalDiskFaults } from '../../engine/disk-faults.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { settleAll } from '../../base/settle.ts';
 import type { JsonObject } from '../../base/json.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../cluster/cluster.ts';
 import { HAS_PROC } from '../../engine/process-table.ts';
 import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
-import { DISK_ABILITIES } from '../../engine/process/disk-faults.ts';
+import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { OutsideCluster } from '../cluster.ts';

@@ -14,7 +14,7 @@ import {
   type Way,
 } from '../../cluster/cluster.ts';
 import { remedyForNamed } from '../../engine/docker/address.ts';
-import { DISK_ABILITIES } from '../../engine/process/disk-faults.ts';
+import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
 import { DockerCluster } from './cluster.ts';
 import { EngineError, findEngine } from '../../engine/docker/engine.ts';
 import { queueingWay } from './netem.ts';

@@ -8,7 +8,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { remedyForNamed } from '../../engine/docker/address.ts';
-import { runCommand } from '../../engine/docker/command.ts';
+import { runCommand } from '../../engine/run-command.ts';
 import { findEngine, type DockerEngine } from '../../engine/docker/engine.ts';
 import { osRelease } from '../../engine/image/recipes.ts';
 import { findOnPath } from '../../engine/process/command.ts';

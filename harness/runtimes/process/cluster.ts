@@ -22,7 +22,7 @@ import {
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { settleAll } from '../../base/settle.ts';
 import { NODE_ABILITIES } from '../../cluster/node-faults.ts';
-import { DISK_ABILITIES, createLocalDiskFaults } from '../../engine/process/disk-faults.ts';
+import { DISK_ABILITIES, createLocalDiskFaults } from '../../engine/disk-faults.ts';
 import { ProcessLinks } from './links.ts';
 import { RunMarks } from '../../engine/process/marks.ts';
 import { ProcessNode } from './node.ts';

@@ -6,7 +6,7 @@ import { HarnessError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import { writeRunFile } from '../../base/run-file.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
-import { runCommand } from '../../engine/docker/command.ts';
+import { runCommand } from '../../engine/run-command.ts';
 import { LocalNode } from '../../engine/process/local-node.ts';
 import { withFile } from '../../engine/process/with-file.ts';
 import { EXIT_PORT_TAKEN, NODE_CONFIG_VARIABLE, type NodeConfig } from '../../node/config.ts';

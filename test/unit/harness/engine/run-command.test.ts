@@ -1,7 +1,7 @@
 /** Runs programs and waits for their end. */
 import assert from 'node:assert/strict';
-import { lastLines } from '../../../../../harness/cluster/not-started.ts';
-import { runCommand } from '../../../../../harness/engine/docker/command.ts';
+import { lastLines } from '../../../../harness/cluster/not-started.ts';
+import { runCommand } from '../../../../harness/engine/run-command.ts';
 
 const TIMEOUT_MS = 5000;
 

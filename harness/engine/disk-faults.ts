@@ -1,10 +1,10 @@
 /** Disk faults that need no help from a node's program: the harness changes the files itself. */
-import type { NodeId } from '../../node/program.ts';
-import { native, type Ability, type NodeState, type Parts, type Way } from '../../cluster/cluster.ts';
-import { type Remote, invoke } from '../agents/agent.ts';
-import type { LocalNode } from './local-node.ts';
-import type { NodeDirectory } from './node-disk.ts';
-import { requireDown } from './node-process.ts';
+import type { NodeId } from '../node/program.ts';
+import { native, type Ability, type NodeState, type Parts, type Way } from '../cluster/cluster.ts';
+import { type Remote, invoke } from './agents/agent.ts';
+import type { LocalNode } from './process/local-node.ts';
+import type { NodeDirectory } from './process/node-disk.ts';
+import { requireDown } from './process/node-process.ts';
 
 export const DISK_ABILITIES: readonly (readonly [Ability, Way])[] = [
   ['bit-flip', native('bytes of the files are changed')],

@@ -5,9 +5,9 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { messageOf } from '../../base/errors.ts';
-import { sleep } from '../../base/time.ts';
-import { send } from '../process/group.ts';
+import { messageOf } from '../base/errors.ts';
+import { sleep } from '../base/time.ts';
+import { send } from './process/group.ts';
 
 const KEPT_CHARACTERS = 20_000;
 /** Time between SIGTERM and SIGKILL. */
