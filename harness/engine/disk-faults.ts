@@ -15,7 +15,7 @@ export const DISK_ABILITIES: readonly (readonly [Ability, Way])[] = [
 
 export type DiskFaults = Required<Omit<Parts['disks'], 'break'>>;
 
-/** A directory of this machine (node-disk.ts), or a volume in a helper container (../agents/disk-main.ts). */
+/** A directory of this machine (process/node-disk.ts), or a volume in a helper container (agents/disk-main.ts). */
 type NodeFiles = Remote<Pick<NodeDirectory, keyof DiskFaults>>;
 
 export function createDiskFaults(

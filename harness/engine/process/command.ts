@@ -2,9 +2,10 @@
  * Finds the program that a user's command names. A mistake is then reported before anything starts, instead of as a
  * bare ENOENT for each node.
  */
-import { accessSync, constants, existsSync, readSync, statSync } from 'node:fs';
-import { delimiter, isAbsolute, resolve } from 'node:path';
+import { constants, existsSync, readSync, statSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { canAccess, findOnPath } from '../executable.ts';
 import { withFile } from './with-file.ts';
 
 /** The longest `#!` line that Linux reads. */
@@ -29,17 +30,10 @@ export function resolveCommand(command: string, base: string, field = 'system.co
   return file;
 }
 
-export function findOnPath(name: string, path = process.env['PATH'] ?? ''): string | undefined {
-  const directories = path.split(delimiter).filter((directory) => directory !== '');
-  return directories
-    .map((directory) => resolve(directory, name))
-    .find((file) => allows(file, constants.X_OK));
-}
-
 function remedyFor(command: string, base: string): string {
   // A path may have spaces too.
   const [first] = command.split(/\s/);
-  if (first !== command && (!isAbsolute(first) || allows(first, constants.X_OK)))
+  if (first !== command && (!isAbsolute(first) || canAccess(first, constants.X_OK)))
     return 'give only the program here, and its arguments in `args`';
   if (command.includes('/')) return `build it, or correct the path (a relative one starts at ${base})`;
   if (existsSync(resolve(base, command))) return `write ./${command} for the file in ${base}`;
@@ -48,9 +42,9 @@ function remedyFor(command: string, base: string): string {
 
 function flawOf(file: string): string | undefined {
   if (!statSync(file).isFile()) return 'is not a file; name the program itself';
-  if (!allows(file, constants.X_OK)) return 'is not executable; run chmod +x on it';
-  const interpreter = allows(file, constants.R_OK) ? interpreterOf(file) : undefined;
-  if (interpreter === undefined || allows(interpreter, constants.X_OK)) return undefined;
+  if (!canAccess(file, constants.X_OK)) return 'is not executable; run chmod +x on it';
+  const interpreter = canAccess(file, constants.R_OK) ? interpreterOf(file) : undefined;
+  if (interpreter === undefined || canAccess(interpreter, constants.X_OK)) return undefined;
   return `needs ${JSON.stringify(interpreter)}; install that, or correct the first line of the file`;
 }
 
@@ -58,13 +52,4 @@ function interpreterOf(file: string): string | undefined {
   const head = Buffer.alloc(FIRST_LINE_BYTES);
   const length = withFile(file, 'r', (descriptor) => readSync(descriptor, head));
   return /^#![ \t]*([^ \t\n]+)/.exec(head.toString('utf8', 0, length))?.[1];
-}
-
-function allows(file: string, mode: number): boolean {
-  try {
-    accessSync(file, mode);
-    return statSync(file).isFile();
-  } catch {
-    return false;
-  }
 }

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
-import { findOnPath } from './command.ts';
+import { findOnPath } from '../executable.ts';
 import { RunMarks } from './marks.ts';
 
 /** A smaller file system has no room for a journal. */

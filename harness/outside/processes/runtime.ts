@@ -10,8 +10,9 @@ import {
   type Runtime,
   type Way,
 } from '../../cluster/cluster.ts';
+import { findOnPath } from '../../engine/executable.ts';
 import { HAS_PROC } from '../../engine/process-table.ts';
-import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
+import { resolveCommand } from '../../engine/process/command.ts';
 import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';

@@ -8,10 +8,10 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { remedyForNamed } from '../../engine/docker/address.ts';
+import { findOnPath } from '../../engine/executable.ts';
 import { runCommand } from '../../engine/run-command.ts';
 import { findEngine, type DockerEngine } from '../../engine/docker/engine.ts';
 import { osRelease } from '../../engine/image/recipes.ts';
-import { findOnPath } from '../../engine/process/command.ts';
 
 /** Log of a dockerd that splitbrain started. */
 export const ENGINE_LOG = '/var/log/splitbrain-dockerd.log';

@@ -4,8 +4,8 @@
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { findOnPath } from '../../engine/executable.ts';
 import { HAS_PROC } from '../../engine/process-table.ts';
-import { findOnPath } from '../../engine/process/command.ts';
 import type { NodeId } from '../../node/program.ts';
 import { writeRunFile } from '../../base/run-file.ts';
 import { bundleNode } from '../../engine/bundle.ts';
