@@ -4,8 +4,8 @@
  */
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server } from 'node:net';
+import { tryReadFile } from '../base/attempt.ts';
 import { HarnessError } from '../base/errors.ts';
 
 /** Below the default ephemeral ranges of Linux (32768-60999) and macOS (49152-65535). */
@@ -14,7 +14,7 @@ const BOUND = 32_000;
 /** `reservePort` uses the ports from here up to LOWEST, which `choosePort` never returns. */
 const RESERVED_LOWEST = 12_000;
 const ATTEMPTS_MAX = 100;
-const LOOPBACK = '127.0.0.1';
+export const LOOPBACK = '127.0.0.1';
 
 /** The range of ports, for messages. */
 export const PORT_RANGE = `${LOWEST} to ${BOUND - 1}`;
@@ -54,9 +54,15 @@ export async function reservePort(): Promise<ReservedPort> {
 }
 
 export async function isPortFree(port: number): Promise<boolean> {
-  const server = await occupy(port);
-  server?.close();
-  return server !== undefined;
+  return (await tryListen(port, LOOPBACK)) === undefined;
+}
+
+/** Listens for a moment. Returns the error if that fails. */
+export function tryListen(port: number, host: string): Promise<NodeJS.ErrnoException | undefined> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy()).once('error', resolve);
+    server.listen({ port, host, exclusive: true }, () => server.close(resolve));
+  });
 }
 
 /** Listens on a free port unless one is given; returns the port. */
@@ -83,10 +89,6 @@ function noFreePort(lowest: number, bound: number): HarnessError {
 
 /** Start of this system's ephemeral range, if it lies within the range of this file. */
 function ephemeralLowest(): number {
-  try {
-    const lowest = Number.parseInt(readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8'), 10);
-    return lowest > LOWEST ? lowest : BOUND;
-  } catch {
-    return BOUND;
-  }
+  const lowest = Number.parseInt(tryReadFile('/proc/sys/net/ipv4/ip_local_port_range'), 10);
+  return lowest > LOWEST ? lowest : BOUND;
 }

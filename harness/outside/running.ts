@@ -10,15 +10,14 @@ import {
   type Link,
   type NodeState,
   type Parts,
-  type Reply,
   type Runtime,
   allLinks,
   linkName,
   native,
 } from '../cluster/cluster.ts';
 import { settleAll, within } from '../base/settle.ts';
-import { HarnessError, messageOf } from '../base/errors.ts';
-import type { JsonObject } from '../base/json.ts';
+import { HarnessError } from '../base/errors.ts';
+import type { JsonObject, Json } from '../base/json.ts';
 import { thrownWords } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import { type NodeAddresses, hostAndPort } from '../cluster/access.ts';
@@ -126,15 +125,11 @@ export class RunningNodes implements Deployment {
     return Promise.resolve('by faults.kill, which was not undone');
   }
 
-  async probe(from: NodeId, name: string, { to, nonce }: JsonObject): Promise<Reply> {
-    if (name === 'heard') return { kind: 'answer', body: { heard: this.#heard.delete(nonce) } };
-    if (name !== 'ping') return { kind: 'refused', error: `no probe ${name}`, details: {} };
-    try {
-      if (await this.#carries({ from, to: to as NodeId })) this.#heard.add(nonce);
-      return { kind: 'answer', body: { sent: true } };
-    } catch (error) {
-      return { kind: 'lost', error: messageOf(error) };
-    }
+  async probe(from: NodeId, name: string, { to, nonce }: JsonObject): Promise<Json> {
+    if (name === 'heard') return { heard: this.#heard.delete(nonce) };
+    if (name !== 'ping') throw new Error(`no probe ${name}`);
+    if (await this.#carries({ from, to: to as NodeId })) this.#heard.add(nonce);
+    return { sent: true };
   }
 
   async collect(): Promise<void> {
@@ -142,7 +137,7 @@ export class RunningNodes implements Deployment {
     if (logs === undefined) return;
     const { log, access } = this.#site;
     const fetch = (node: NodeId): Promise<string> =>
-      attempt(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
+      callTarget(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
     await settleAll(this.#nodes.map(async (node) => log(node).output(await fetch(node))));
   }
 
@@ -167,10 +162,10 @@ export class RunningNodes implements Deployment {
   ): Promise<void> {
     const log = this.#site.log(node);
     log.event('info', 'fault-begun', { fault });
-    const done = attempt(`\`do\` for the ${fault}`, () => means.do(subject()));
+    const done = callTarget(`\`do\` for the ${fault}`, () => means.do(subject()));
     this.#inForce.set(fault, async () => {
       await Promise.allSettled([done]);
-      await attempt(`\`undo\` for the ${fault}`, () => means.undo(subject()));
+      await callTarget(`\`undo\` for the ${fault}`, () => means.undo(subject()));
       log.event('info', 'fault-undone', { fault });
     });
     await done;
@@ -182,11 +177,13 @@ export class RunningNodes implements Deployment {
   }
 
   #carries(link: Link): Promise<boolean | undefined> {
-    return attempt(`\`carries\` for ${linkName(link)}`, () => this.#system.faults?.partition?.carries(link));
+    return callTarget(`\`carries\` for ${linkName(link)}`, () =>
+      this.#system.faults?.partition?.carries(link),
+    );
   }
 }
 
-async function attempt<T>(what: string, work: () => T | Promise<T>): Promise<T> {
+async function callTarget<T>(what: string, work: () => T | Promise<T>): Promise<T> {
   try {
     return await within(MEANS_MS, work());
   } catch (error) {

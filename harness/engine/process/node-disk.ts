@@ -5,11 +5,9 @@
  */
 import {
   chmodSync,
-  closeSync,
   ftruncateSync,
   lstatSync,
   mkdirSync,
-  openSync,
   readdirSync,
   readlinkSync,
   readSync,
@@ -19,18 +17,32 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { Directory } from '../../cluster/directory.ts';
+import { withFile } from './with-file.ts';
 
 const ZEROS = Buffer.alloc(65_536);
 
 export class NodeDirectory extends Directory {
+  readonly #copies: string;
+
+  /** @param copies the directory for saved copies */
+  constructor(path: string, copies: string) {
+    super(path);
+    this.#copies = copies;
+  }
+
   /** Copies all files to this directory, which is created, except those with the given absolute paths. */
   copyTo(directory: string, except: readonly string[] = []): void {
     rmSync(directory, { recursive: true, force: true });
     copy(this.path, directory, except);
   }
 
-  replaceBy(directory: string): void {
-    new NodeDirectory(directory).copyTo(this.path);
+  save(id: number): void {
+    this.copyTo(join(this.#copies, String(id)));
+  }
+
+  load(id: number): void {
+    rmSync(this.path, { recursive: true, force: true });
+    copy(join(this.#copies, String(id)), this.path, []);
   }
 
   wipe(): void {
@@ -62,14 +74,5 @@ function copySparsely(source: number, sink: number, size: number): void {
   for (let at = 0; at < size; at += buffer.length) {
     const count = readSync(source, buffer, 0, buffer.length, at);
     if (buffer.compare(ZEROS, 0, count, 0, count) !== 0) writeSync(sink, buffer, 0, count, at);
-  }
-}
-
-function withFile(path: string, flags: string, use: (descriptor: number) => void): void {
-  const descriptor = openSync(path, flags);
-  try {
-    use(descriptor);
-  } finally {
-    closeSync(descriptor);
   }
 }

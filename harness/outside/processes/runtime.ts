@@ -10,9 +10,10 @@ import {
   type Runtime,
   type Way,
 } from '../../cluster/cluster.ts';
+import { findOnPath } from '../../engine/executable.ts';
 import { HAS_PROC } from '../../engine/process-table.ts';
-import { findOnPath, resolveCommand } from '../../engine/process/command.ts';
-import { DISK_ABILITIES } from '../../engine/process/disk-faults.ts';
+import { resolveCommand } from '../../engine/process/command.ts';
+import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { OutsideCluster } from '../cluster.ts';
@@ -51,7 +52,7 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
   }
   const program = { command: resolveCommand(system.command, base), cwd: base };
   return withPower({
-    name: 'process',
+    ...processRuntime,
     summary: 'local processes for each node, a proxy before every port; needs neither root nor Docker',
     abilities: ABILITIES,
     lacks: {
@@ -61,7 +62,6 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
     probe: () => availability(program.command),
     create: (plan) =>
       new OutsideCluster(plan, system, (site) => new ProcessDeployment(system, program, plan, site)),
-    reap: () => processRuntime.reap(),
   });
 }
 
