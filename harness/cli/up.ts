@@ -7,7 +7,7 @@ import { sleep } from '../base/time.ts';
 import { type ClusterOptions, clusterOptions, outDirectory, wholeNumber } from '../plan/values.ts';
 import { nodesOf, requireVariant } from '../plan/test.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
-import { upOptionsOf } from './up-options.ts';
+import { upOptionsOf } from '../tasks/up/node-options.ts';
 
 const EXAMPLES = `
 Examples:

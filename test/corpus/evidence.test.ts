@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { checkFile } from '../../harness/tasks/check/questions.ts';
+import { checkFile } from '../../harness/tasks/check/properties.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
 

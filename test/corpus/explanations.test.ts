@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { checkLinearizable } from '../../checkers/index.ts';
-import { atLength } from '../../harness/cli/check/words.ts';
+import { atLength } from '../../harness/cli/check/output.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { createRandom } from '../../harness/base/random.ts';
 import { readCorpus, type Recorded } from '../tools/bench/checkers/recorded.ts';

@@ -19,10 +19,10 @@ import { formats } from '../../history/formats/read.ts';
 import { files, findJobs } from '../../tasks/check/files.ts';
 import { CheckProgress, runJobs, type CheckOutcome } from '../../tasks/check/jobs.ts';
 import { optionsOf, type CheckArguments } from './options.ts';
-import type { CheckerName, Consistency } from '../../tasks/check/question.ts';
-import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from '../../tasks/check/questions.ts';
+import type { CheckerName, Consistency } from '../../tasks/check/property.ts';
+import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from '../../tasks/check/properties.ts';
 import { requireModel } from '../../tasks/check/source.ts';
-import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
+import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './output.ts';
 
 const examples = (): string => `
 Examples:

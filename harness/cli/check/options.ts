@@ -12,8 +12,8 @@ import { FIELDS, type Field, type FieldNames } from '../../history/formats/field
 import { formatNamed } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
 import { nameIn, nameOptionsOf } from '../../tasks/check/function-names.ts';
-import type { CheckOptions, QuestionName, SpecialOption } from '../../tasks/check/question.ts';
-import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from '../../tasks/check/questions.ts';
+import type { CheckOptions, QuestionName, SpecialOption } from '../../tasks/check/property.ts';
+import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from '../../tasks/check/properties.ts';
 import { requireWhole } from '../../tasks/check/source.ts';
 
 type PlainOptions =

@@ -64,7 +64,7 @@ async function show(target: string | undefined, { json, markdown }: FaultsOption
     runtimes,
     obstacles = [],
   }: Choices = target === undefined ? await import('../../stock/registry.ts') : await choicesOf(target);
-  const { faultRows, faultsMarkdown, faultsText } = await import('./table.ts');
+  const { faultRows, faultsMarkdown, faultsText } = await import('../../tasks/faults/table.ts');
   const rows = faultRows(faults, runtimes);
   if (typeof markdown === 'string') await writeSection(markdown, faultsMarkdown(rows, runtimes));
   else if (markdown === true) process.stdout.write(`${faultsMarkdown(rows, runtimes)}\n`);
@@ -75,7 +75,7 @@ async function show(target: string | undefined, { json, markdown }: FaultsOption
 }
 
 async function writeSection(file: string, section: string): Promise<void> {
-  const { replaceSection, SECTION_MARKS } = await import('./table.ts');
+  const { replaceSection, SECTION_MARKS } = await import('../../tasks/faults/table.ts');
   let text: string | undefined;
   try {
     text = replaceSection(readFileSync(file, 'utf8'), section);

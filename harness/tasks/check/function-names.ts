@@ -5,7 +5,7 @@
 import { didYouMean, messageOf, UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { isClient, type Operation } from '../../history/operation.ts';
-import type { Batches, Reading } from './readings.ts';
+import type { Batches, Reading } from './transforms.ts';
 
 export interface NameOptions {
   /** Maps a function's name in the file to the name that the check knows. */

@@ -13,9 +13,9 @@ import { formatDuration, timerMs } from '../../base/time.ts';
 import { printable } from '../../base/words.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
-import { placeFor } from './place.ts';
-import type { CheckOptions, ReadFile } from './question.ts';
-import { checkFile, endedCheck, type Checked } from './questions.ts';
+import { placeFor } from './placement.ts';
+import type { CheckOptions, ReadFile } from './property.ts';
+import { checkFile, endedCheck, type Checked } from './properties.ts';
 import type { CheckMessage, CheckOrder } from './worker.ts';
 
 /** The result of a job. `error`: the user must fix something before the job can run. */

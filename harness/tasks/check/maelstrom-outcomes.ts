@@ -1,6 +1,6 @@
 /** Maelstrom's rules for every workload: each function succeeds at least once, and enough operations do. */
 import { isClient, type Operation } from '../../history/operation.ts';
-import { overrule, type Answer } from './question.ts';
+import { overrule, type Answer } from './property.ts';
 
 export class Outcomes {
   readonly #hasSucceeded = new Map<string, boolean>();

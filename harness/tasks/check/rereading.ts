@@ -7,7 +7,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { Validity } from '../../history/checker.ts';
 import type { Doubts } from '../../history/formats/builder.ts';
 import { canReadTwice } from '../../history/formats/input.ts';
-import { overrule, type Answer, type CheckOptions, type ReadFile } from './question.ts';
+import { overrule, type Answer, type CheckOptions, type ReadFile } from './property.ts';
 import { withSource, type CheckSource } from './source.ts';
 
 type Found = Answer & ReadFile;

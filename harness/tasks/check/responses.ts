@@ -1,7 +1,7 @@
 /** Compares responses with their requests while a file is read, whatever the question. */
 import { REPEATS_MIN, ResponseCheck } from '../../../checkers/common/responses.ts';
 import { models } from '../../../checkers/models/index.ts';
-import { observeEntries, overrule, type Answer, type CheckOptions } from './question.ts';
+import { observeEntries, overrule, type Answer, type CheckOptions } from './property.ts';
 import type { CheckSource } from './source.ts';
 
 /** Runs the check. If it finds no violation, a response that differs from its request overrules its verdict. */

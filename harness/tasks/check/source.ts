@@ -24,8 +24,8 @@ import {
 import { canonical, defined, type Json } from '../../base/json.ts';
 import { historyAt, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
-import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './readings.ts';
-import { FailedWrites, HistoryHead } from './suspicions.ts';
+import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './transforms.ts';
+import { FailedWrites, HistoryHead } from './hints.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
 export interface SourceOptions

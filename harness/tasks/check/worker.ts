@@ -5,8 +5,8 @@ import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
 import { insideThread } from '../../base/threads/thread.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
-import type { CheckOptions, ReadFile } from './question.ts';
-import { checkFile, type Checked } from './questions.ts';
+import type { CheckOptions, ReadFile } from './property.ts';
+import { checkFile, type Checked } from './properties.ts';
 
 export type CheckOrder = Pick<CheckJob, 'path' | 'kind'>;
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { placeFor } from '../../../harness/tasks/check/place.ts';
+import { placeFor } from '../../../harness/tasks/check/placement.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const LISTING = `

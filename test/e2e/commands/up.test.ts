@@ -1,6 +1,6 @@
 /** `splitbrain up` with spares and options, on real processes. */
 import assert from 'node:assert/strict';
-import { upOptionsOf } from '../../../harness/cli/up-options.ts';
+import { upOptionsOf } from '../../../harness/tasks/up/node-options.ts';
 import { connect } from '../../../harness/client/connection.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { up } from '../../support/e2e/up.ts';

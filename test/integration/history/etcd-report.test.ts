@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRandom } from '../../../harness/base/random.ts';
-import { checkFile } from '../../../harness/tasks/check/questions.ts';
+import { checkFile } from '../../../harness/tasks/check/properties.ts';
 import { reservePort } from '../../../harness/cluster/ports.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { upCommand } from '../../../harness/cli/up.ts';
-import { upOptionsOf } from '../../../harness/cli/up-options.ts';
+import { upOptionsOf } from '../../../harness/tasks/up/node-options.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import type { Reply } from '../../../harness/cluster/cluster.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';

@@ -4,7 +4,7 @@ import { marked } from 'marked';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
 import { problemGroups, reasonsToBelieve, repeatOf, storyOf } from '../../../reports/story.ts';
-import { fold } from '../../../harness/cli/check/words.ts';
+import { fold } from '../../../harness/cli/check/output.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 import { alone, history } from '../checkers/histories.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { CheckOptions } from '../../../../../harness/tasks/check/question.ts';
-import { checkFile, consistencies } from '../../../../../harness/tasks/check/questions.ts';
-import { atLength, briefly } from '../../../../../harness/cli/check/words.ts';
+import type { CheckOptions } from '../../../../../harness/tasks/check/property.ts';
+import { checkFile, consistencies } from '../../../../../harness/tasks/check/properties.ts';
+import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
 import { formatHistory } from '../../../../../harness/history/formats/read.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { alone, history, type Entry } from '../../../checkers/histories.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkFile } from '../../../../../harness/tasks/check/questions.ts';
-import { atLength, briefly } from '../../../../../harness/cli/check/words.ts';
+import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
+import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
 
 const PAUSE = 'pause';
 const call = (process, f, request, response = request, type = 'ok') => [

@@ -8,7 +8,7 @@ import {
   faultsMarkdown,
   faultsText,
   replaceSection,
-} from '../../../../../harness/cli/faults/table.ts';
+} from '../../../../../harness/tasks/faults/table.ts';
 import { faults, runtimes } from '../../../../../harness/stock/registry.ts';
 import { kill, packets, restartStorm } from '../../../../../nemesis/index.ts';
 

@@ -33,17 +33,17 @@ import {
   type QuestionName,
   type ReadFile,
   type TimedAnswer,
-} from './question.ts';
+} from './property.ts';
 import { historyAt } from './files.ts';
 import { Outcomes } from './maelstrom-outcomes.ts';
 import { findRule } from './maelstrom-runs.ts';
 import { checkWithResponses } from './responses.ts';
-import { JEPSENS } from './readings.ts';
+import { JEPSENS } from './transforms.ts';
 import { withReadings } from './rereading.ts';
 import { nameHints, withNameHint } from './function-names.ts';
 import { modelOf, type CheckSource } from './source.ts';
-import { isolationQuestion } from './isolation-question.ts';
-import { workloadQuestions } from './workload-questions.ts';
+import { isolationQuestion } from './isolation.ts';
+import { workloadQuestions } from './workloads.ts';
 
 interface Asked {
   /** A consistency model, or one or more isolation levels. */

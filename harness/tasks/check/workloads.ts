@@ -16,7 +16,7 @@ import {
   type CheckOptions,
   type Question,
   type SpecialOption,
-} from './question.ts';
+} from './property.ts';
 import type { CheckSource } from './source.ts';
 
 function asking(

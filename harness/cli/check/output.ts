@@ -9,7 +9,7 @@ import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { Rechecked } from '../../tasks/common/recheck.ts';
 import type { Words } from '../../tasks/check/evidence.ts';
 import { files } from '../../tasks/check/files.ts';
-import { adjectiveOf, questionOf, type Checked } from '../../tasks/check/questions.ts';
+import { adjectiveOf, questionOf, type Checked } from '../../tasks/check/properties.ts';
 
 const RUN_WORDS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
 const BAD_WORDS = { true: '', false: 'NOT     ', unknown: 'unknown ', unread: 'not read' } as const;

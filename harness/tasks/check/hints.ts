@@ -11,7 +11,7 @@ import { ASKING } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
-import { hasSteps, TRANSACTIONAL, type Batches, type Reading } from './readings.ts';
+import { hasSteps, TRANSACTIONAL, type Batches, type Reading } from './transforms.ts';
 
 interface ReadAs {
   readonly format: FormatName;

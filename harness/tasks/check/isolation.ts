@@ -9,7 +9,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
 import { table, type Words } from './evidence.ts';
-import type { Answer, Question } from './question.ts';
+import type { Answer, Question } from './property.ts';
 
 /** A history of up to this many steps is also checked for the levels that the user did not name, for a short time. */
 const SMALL_STEPS = 20_000;

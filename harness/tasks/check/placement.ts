@@ -8,8 +8,8 @@ import { getHeapStatistics } from 'node:v8';
 import { MIB, memoryLeft } from '../../base/threads/memory.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { CheckJob } from './files.ts';
-import type { CheckOptions } from './question.ts';
-import { nameOf, QUESTIONS } from './questions.ts';
+import type { CheckOptions } from './property.ts';
+import { nameOf, QUESTIONS } from './properties.ts';
 
 export interface Place {
   /** How many threads to start; 0 if the calling thread does everything. */

@@ -6,7 +6,7 @@ import {
   runBriefly,
   summaryOfAll,
   type FileVerdict,
-} from '../../../../../harness/cli/check/words.ts';
+} from '../../../../../harness/cli/check/output.ts';
 import type { Validity } from '../../../../../harness/history/checker.ts';
 import type { CheckResult } from '../../../../../harness/store/results.ts';
 import { alone, history, type Entry } from '../../../checkers/histories.ts';

@@ -1,8 +1,8 @@
 /** `up --option name=value`: settings of a target's nodes. A name that the target does not list is a mistake. */
-import { didYouMean, UsageError } from '../base/errors.ts';
-import { parseJson } from '../base/json-file.ts';
-import type { Json, JsonObject } from '../base/json.ts';
-import type { Target } from '../run/target.ts';
+import { didYouMean, UsageError } from '../../base/errors.ts';
+import { parseJson } from '../../base/json-file.ts';
+import type { Json, JsonObject } from '../../base/json.ts';
+import type { Target } from '../../run/target.ts';
 
 /** The target's options for people, with these changes. */
 export function upOptionsOf(target: Target, changes: readonly string[] = []): JsonObject {
