@@ -8,7 +8,9 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { startThread, type Thread } from '../../harness/base/threads/thread.ts';
+import { MIB } from '../../harness/base/threads/memory.ts';
+import { Pool, PoolWorker } from '../../harness/base/threads/pool.ts';
+import { startThread, type Channel } from '../../harness/base/threads/thread.ts';
 import type { ModelReference } from '../models/load.ts';
 import { ABSENT, type CallColumns } from './calls.ts';
 import type { Deadline } from './deadline.ts';
@@ -17,8 +19,8 @@ import type { Part } from './split.ts';
 import { NIL, type ValueList } from '../common/values.ts';
 
 /** Milliseconds between checks of the deadline. */
-const LOOK_MS = 20;
-const BYTES_A_MIB = 1 << 20;
+const POLL_MS = 20;
+const TIMED_OUT = 'the time was up, and the search was ended because it did not stop by itself';
 /** A thread's heap in addition to the memory limit of its search. With too little to start, it kills the process. */
 const HEAP_BASE_MIB = 256;
 
@@ -52,68 +54,44 @@ export interface PoolRequest extends Omit<WorkerStart, 'deadline'> {
 
 /** Searches all parts once. Never rejects because of a part. */
 export async function searchInWorkers(request: PoolRequest): Promise<void> {
-  const threads = Math.min(request.threads, request.parts.length);
-  const waiting = request.parts.map((part, position) => ({ part, position }));
-  await Promise.all(
-    Array.from({ length: threads }, async () => {
-      let searcher: Searcher | undefined;
-      for (let item = waiting.shift(); item !== undefined; item = waiting.shift()) {
-        searcher ??= new Searcher(request);
-        const outcome = await searcher.search(item.part);
-        if (searcher.isLost) {
-          await searcher.end();
-          searcher = undefined;
-        }
-        request.onOutcome(item.position, outcome);
-        if (request.deadline.remainingMs < 0) break;
-      }
-      await searcher?.end();
-    }),
-  );
+  const { parts, deadline, steps = Infinity, onOutcome } = request;
+  const pool = new Pool(Math.min(request.threads, parts.length), () => new SearchWorker(request));
+  let waiting = parts.length;
+  const search = (part: Part, position: number): Promise<void> =>
+    pool.use(async (worker) => {
+      waiting--;
+      if (position >= pool.workers.length && deadline.remainingMs < 0) return;
+      onOutcome(position, await worker.run(taskOf(part, steps)));
+      // The searches that go on may need its memory.
+      if (waiting === 0) await worker.stop();
+    });
+  await Promise.all(parts.map(search)).finally(() => pool.close());
 }
 
-/** A thread that searches one part after another. */
-class Searcher {
-  /** The thread died or did not answer in time. */
-  isLost = false;
+class SearchWorker extends PoolWorker<WorkerTask, PartOutcome> {
   readonly #request: PoolRequest;
-  readonly #thread: Thread<WorkerTask>;
-  #answer = Promise.withResolvers<PartOutcome>();
 
   constructor(request: PoolRequest) {
+    super();
     this.#request = request;
-    const { reference, settings, deadline } = request;
-    const data: WorkerStart = { reference, settings, deadline: deadline.moment };
-    this.#thread = startThread<WorkerTask, PartOutcome>(moduleBeside(import.meta.url, './worker'), {
-      data,
-      heapMib: HEAP_BASE_MIB + Math.ceil(settings.memoryBytes / BYTES_A_MIB),
-      onMessage: (outcome) => this.#answer.resolve(outcome),
-      onEnded: (why) => this.#lose(`the search ended early: ${why}`),
+  }
+
+  override run(task: WorkerTask): Promise<PartOutcome> {
+    const { deadline, graceMs } = this.#request;
+    this.timer = setInterval(() => {
+      if (deadline.remainingMs < -graceMs) this.abandon(emptyOutcome(TIMED_OUT));
+    }, POLL_MS);
+    return super.run(task);
+  }
+
+  protected start(): Channel<WorkerTask> {
+    const { reference, settings, deadline } = this.#request;
+    return startThread<WorkerTask, PartOutcome>(moduleBeside(import.meta.url, './worker'), {
+      data: { reference, settings, deadline: deadline.moment } satisfies WorkerStart,
+      heapMib: HEAP_BASE_MIB + Math.ceil(settings.memoryBytes / MIB),
+      onMessage: (outcome) => this.pending?.resolve(outcome),
+      onEnded: (why) => this.abandon(emptyOutcome(`the search ended early: ${why}`)),
     });
-  }
-
-  async search(part: Part): Promise<PartOutcome> {
-    const { deadline, graceMs, steps = Infinity } = this.#request;
-    this.#answer = Promise.withResolvers();
-    this.#thread.post(taskOf(part, steps));
-    const look = setInterval(() => {
-      if (deadline.remainingMs >= -graceMs) return;
-      this.#lose('the time was up, and the search was ended because it did not stop by itself');
-    }, LOOK_MS);
-    try {
-      return await this.#answer.promise;
-    } finally {
-      clearInterval(look);
-    }
-  }
-
-  end(): Promise<void> {
-    return this.#thread.end();
-  }
-
-  #lose(why: string): void {
-    this.isLost = true;
-    this.#answer.resolve(emptyOutcome(why));
   }
 }
 

@@ -10,7 +10,7 @@ let thread: Thread<unknown> | undefined;
 function start({ module, ...options }: HostStart): Thread<unknown> {
   return startThread(module, {
     ...options,
-    onMessage: (answer) => send({ answer }),
+    onMessage: (response) => send({ response }),
     onEnded: (why) => send({ why }),
   });
 }

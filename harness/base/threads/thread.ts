@@ -13,7 +13,7 @@ import { onUserExit } from './exit-guard.ts';
 import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, tellsOfMemory } from './memory.ts';
 import { moduleBeside } from '../module-url.ts';
 
-export interface ThreadOptions<Answer> {
+export interface ThreadOptions<Response> {
   /** Sent to the thread by structured clone; the thread reads it as `insideThread().data`. */
   readonly data: unknown;
   /** The heap that the thread may keep, in MiB. Default: half of the memory. One that needs more may be ended. */
@@ -26,26 +26,28 @@ export interface ThreadOptions<Answer> {
   readonly parentBytes?: number;
   /** Whether the thread reads the standard input of the process. */
   readonly stdin?: boolean;
-  readonly onMessage: (message: Answer) => void;
+  readonly onMessage: (message: Response) => void;
   /** Called once if the thread ends before `end` is called; `why` completes "it ended early: …". */
   readonly onEnded: (why: string) => void;
 }
 
 /** A running thread, seen from the thread that started it. */
-export interface Thread<Question> {
+export interface Thread<Request> {
   /** The buffers in `moved` are not copied: they belong to the receiver from now on. */
-  post(message: Question, moved?: readonly ArrayBuffer[]): void;
+  post(message: Request, moved?: readonly ArrayBuffer[]): void;
   /** Ends the thread, whatever it is doing. No callback is called afterwards. */
   end(): Promise<void>;
   /** Lets the process exit while the thread still runs. */
   unref(): void;
 }
 
+export type Channel<Request> = Pick<Thread<Request>, 'post' | 'end'>;
+
 /** The only field of a thread's last message, if a user's code ends it. */
 const EXITED = 'splitbrainExited';
 
 /** Starts a thread that runs this module, given by its URL. */
-export function startThread<Question, Answer>(
+export function startThread<Request, Response>(
   module: string,
   {
     data,
@@ -56,8 +58,8 @@ export function startThread<Question, Answer>(
     stdin = false,
     onMessage,
     onEnded,
-  }: ThreadOptions<Answer>,
-): Thread<Question> {
+  }: ThreadOptions<Response>,
+): Thread<Request> {
   // Most checks start no thread, and need not load this module.
   const { Worker } = process.getBuiltinModule('node:worker_threads');
   // The thread then need not strip and compile again what this one has loaded.
@@ -68,10 +70,10 @@ export function startThread<Question, Answer>(
     stdin,
     resourceLimits: { maxOldGenerationSizeMb: hardMib, maxYoungGenerationSizeMb: youngMib },
   });
-  let over = false;
+  let hasEnded = false;
   const ended = (why: string): void => {
-    if (!over) onEnded(why);
-    over = true;
+    if (!hasEnded) onEnded(why);
+    hasEnded = true;
   };
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
   if (!isUnwatched) {
@@ -80,9 +82,9 @@ export function startThread<Question, Answer>(
       ended(OUT_OF_MEMORY);
     });
   }
-  worker.on('message', (message: Answer) => {
+  worker.on('message', (message: Response) => {
     if (typeof message === 'object' && message !== null && EXITED in message) ended(String(message[EXITED]));
-    else if (!over) onMessage(message);
+    else if (!hasEnded) onMessage(message);
   });
   worker.on('error', (error) =>
     ended(!isUnwatched && tellsOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
@@ -91,7 +93,7 @@ export function startThread<Question, Answer>(
   return {
     post: (message, moved) => worker.postMessage(message, moved),
     async end() {
-      over = true;
+      hasEnded = true;
       await worker.terminate();
     },
     unref: () => worker.unref(),
@@ -122,7 +124,7 @@ function watchMemory(worker: Worker, parentBytes: number | undefined, onShort: (
 
 /** The first message to thread-host.ts. All later ones are for its thread. */
 export type HostStart = Omit<ThreadOptions<never>, 'onMessage' | 'onEnded'> & { readonly module: string };
-export type HostMessage<Answer> = { readonly answer: Answer } | { readonly why: string };
+export type HostMessage<Response> = { readonly response: Response } | { readonly why: string };
 
 /** How V8 and C++ begin their last words. */
 const CRASH = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
@@ -133,11 +135,11 @@ const CRASH = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
  *
  * @param descriptor an open file that the thread needs under the same number
  */
-export function startThreadApart<Question extends object, Answer>(
+export function startThreadApart<Request extends object, Response>(
   module: string,
-  { onMessage, onEnded, ...options }: ThreadOptions<Answer>,
+  { onMessage, onEnded, ...options }: ThreadOptions<Response>,
   descriptor = 0,
-): Pick<Thread<Question>, 'post' | 'end'> {
+): Channel<Request> {
   const { fork } = process.getBuiltinModule('node:child_process');
   process.getBuiltinModule('node:module').flushCompileCache();
   const files = Array.from({ length: descriptor + 1 }, (_, at) => (at === descriptor ? at : 'ignore'));
@@ -148,30 +150,31 @@ export function startThreadApart<Question extends object, Answer>(
     execArgv: process.execArgv.filter((flag) => !flag.startsWith('--inspect')),
   });
   const closed = new Promise((resolve) => host.on('close', resolve));
-  let [over, lastWords] = [false, ''];
+  let hasEnded = false;
+  let crashOutput = '';
   let why: string | undefined;
   host.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    if (lastWords !== '' || CRASH.test(text)) lastWords += text;
+    if (crashOutput !== '' || CRASH.test(text)) crashOutput += text;
     else process.stderr.write(text);
   });
-  host.on('message', (message: HostMessage<Answer>) => {
+  host.on('message', (message: HostMessage<Response>) => {
     if ('why' in message) {
       why = message.why;
       host.kill('SIGKILL');
-    } else if (!over) onMessage(message.answer);
+    } else if (!hasEnded) onMessage(message.response);
   });
   host.on('error', (error) => (why ??= error.message));
   host.on('close', (code, signal) => {
-    if (signal === 'SIGKILL' || tellsOfMemory(lastWords)) why ??= OUT_OF_MEMORY;
-    if (!over) onEnded(why ?? `its process ended with ${signal ?? `code ${String(code)}`}`);
+    if (signal === 'SIGKILL' || tellsOfMemory(crashOutput)) why ??= OUT_OF_MEMORY;
+    if (!hasEnded) onEnded(why ?? `its process ended with ${signal ?? `code ${String(code)}`}`);
   });
   // The event `close` reports a process that takes no messages.
-  const post = (message: Question | HostStart): void => void host.send(message, () => undefined);
+  const post = (message: Request | HostStart): void => void host.send(message, () => undefined);
   post({ module, ...options, parentBytes: process.memoryUsage.rss() });
   return {
     post,
     async end() {
-      over = true;
+      hasEnded = true;
       host.kill('SIGKILL');
       await closed;
     },
@@ -179,15 +182,19 @@ export function startThreadApart<Question extends object, Answer>(
 }
 
 /** The other end of a thread, for the module that runs in it. */
-export interface InsideThread<Data, Question, Answer> {
+export interface InsideThread<Data, Request, Response> {
   readonly data: Data;
-  readonly post: (message: Answer, moved?: readonly ArrayBuffer[]) => void;
+  readonly post: (message: Response, moved?: readonly ArrayBuffer[]) => void;
   /** Calls this for each message from now on, and keeps the thread alive until it is ended. */
-  readonly listen: (take: (message: Question) => void) => void;
+  readonly listen: (take: (message: Request) => void) => void;
 }
 
 /** Gives the module that runs in a thread its data, and its channel to the parent. */
-export function insideThread<Data, Question = never, Answer = never>(): InsideThread<Data, Question, Answer> {
+export function insideThread<Data, Request = never, Response = never>(): InsideThread<
+  Data,
+  Request,
+  Response
+> {
   const threads = process.getBuiltinModule('node:worker_threads');
   const port = threads.parentPort;
   if (port === null) throw new Error('this module runs only in a thread that startThread started');

@@ -8,7 +8,7 @@
 import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
 import { algorithms } from '../../../checkers/linearizable/search.ts';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT, UsageError } from '../../base/errors.ts';
 import { exitNow } from '../../base/threads/exit-guard.ts';
 import { printableLines } from '../../base/words.ts';
 import { MORE_TIME, tellsOfTime } from '../../history/time-up.ts';
@@ -17,12 +17,14 @@ import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { formats } from '../../history/formats/read.ts';
 import { files, findJobs } from '../../tasks/check/files.ts';
-import { CheckProgress, runJobs, type CheckOutcome } from '../../tasks/check/jobs.ts';
+import { runJobs } from '../../tasks/check/jobs.ts';
 import { optionsOf, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from '../../tasks/check/property.ts';
 import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from '../../tasks/check/properties.ts';
 import { requireModel } from '../../tasks/check/source.ts';
 import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './output.ts';
+import type { CheckOutcome } from '../../tasks/check/job.ts';
+import { CheckProgress } from '../../tasks/check/progress.ts';
 
 const examples = (): string => `
 Examples:
@@ -188,7 +190,7 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   const progress = new CheckProgress(jobs.length, timeoutMs);
   let late = 0;
   const onOutcome = (outcome: CheckOutcome): void => {
-    if (outcome.kind === 'error' && isOne) throw outcome.error;
+    if (outcome.kind === 'error' && isOne) throw new UsageError(outcome.message);
     progress.clear();
     if (outcome.kind === 'history') adjectives.add(adjectiveOf(outcome.checked));
     const verdict = print(outcome, { isJson, isOne, witness: given.witness === true });
@@ -227,9 +229,9 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVe
   const write = (value: unknown, text: () => string): void =>
     void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {
-    const { path, error } = outcome;
-    process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);
-    if (isJson) write({ path, error: error.message }, () => '');
+    const { path, message } = outcome;
+    process.stderr.write(`splitbrain: ${printableLines(message)}\n`);
+    if (isJson) write({ path, error: message }, () => '');
     return { path, valid: undefined };
   }
   if (outcome.kind === 'ended') {

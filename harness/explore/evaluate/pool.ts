@@ -14,6 +14,8 @@ import { processorMsOf } from '../../engine/process-table.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { MIB, OUT_OF_MEMORY, memoryLimit, tellsOfMemory } from '../../base/threads/memory.ts';
+import { Pool, PoolWorker } from '../../base/threads/pool.ts';
+import type { Channel } from '../../base/threads/thread.ts';
 import { timerMs, formatDuration } from '../../base/time.ts';
 import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
 import type { TestbedModules } from '../testbed.ts';
@@ -44,7 +46,7 @@ export interface PoolOptions {
 const STALL_MS = 60_000;
 /** Time that a process gets to start: on a busy machine, a slow start must not count as a scenario that hangs. */
 const LOAD_MS = 60_000;
-/** A process that uses `usedMs` of processor time within `withinMs` is still computing, rather than blocked. */
+/** A process that uses `usedMs` of CPU time within `withinMs` is still computing, rather than blocked. */
 const BUSY = { usedMs: 20, withinMs: 2000 } as const;
 const HEAP_MIB = 2048;
 const HEAP_MIB_MIN = 128;
@@ -55,12 +57,13 @@ const NEWEST_TUNED_NODE = 24;
 /** Share of the machine's or container's memory for all processes together. */
 const MEMORY_SHARE = 0.75;
 /** Time that a process gets to exit after its channel was closed. */
-const LEAVE_MS = 500;
+const EXIT_MS = 500;
 /** Characters of a dead process's stderr that are kept. */
-const WORDS_MAX = 4000;
+const STDERR_MAX = 4000;
+const ERRORS = { usage: UsageError, harness: HarnessError };
 
 /**
- * Messages to a process: first `load`, then one scenario at a time. So an answer always belongs to the last question.
+ * Messages to a process: first `load`, then one scenario at a time. So a response always belongs to the last request.
  */
 export type Question =
   | { readonly kind: 'load'; readonly modules: TestbedModules; readonly coverage: boolean }
@@ -86,7 +89,17 @@ export type Answer =
 
 /** Starts the processes. They load target, faults and checkers from these modules. */
 export function poolEvaluator(modules: TestbedModules, options: PoolOptions = {}): Evaluator {
-  return new Pool(modules, options);
+  const { jobs = availableParallelism(), warm = jobs, stallMs = STALL_MS, coverage = false } = options;
+  const { width, heapMib } = fitIntoMemory(jobs);
+  const settings = { stallMs, coverage, heapMib: options.heapMib ?? heapMib };
+  const pool = new Pool(width, () => new SimulatorProcess(settings));
+  for (const worker of pool.workers.slice(0, warm)) worker.connect({ kind: 'load', modules, coverage });
+  return {
+    width,
+    evaluate: (scenario, extras = {}) =>
+      pool.use((worker) => worker.evaluate(extras.modules ?? modules, scenario, extras)),
+    close: () => pool.close(),
+  };
 }
 
 /** As many of the processes as fit into the memory, and the heap of each. */
@@ -97,242 +110,122 @@ function fitIntoMemory(jobs: number): { readonly width: number; readonly heapMib
   return { width, heapMib: Math.min(HEAP_MIB, heapMib) };
 }
 
-interface Task {
-  readonly modules: TestbedModules;
-  readonly scenario: Scenario;
-  readonly extras: Extras;
-  /** Whether the task has used up its retry. After a crash it gets one, in case the crash had another cause. */
-  readonly again: boolean;
-  readonly resolve: (outcome: Outcome) => void;
-  readonly reject: (error: Error) => void;
+type ProcessSettings = Required<Pick<PoolOptions, 'stallMs' | 'heapMib' | 'coverage'>>;
+
+/** A process has ended without an outcome. There is no failure if a checker is to blame. */
+interface Death {
+  readonly diedOf: Failure | undefined;
 }
 
-class Pool implements Evaluator {
-  readonly width: number;
-  readonly #modules: TestbedModules;
-  readonly #stallMs: number;
-  readonly #heapMib: number;
-  readonly #coverage: boolean;
-  readonly #members = new Set<Member>();
-  readonly #waiting: Task[] = [];
-  #closed = false;
-
-  constructor(
-    modules: TestbedModules,
-    {
-      jobs = availableParallelism(),
-      warm = jobs,
-      stallMs = STALL_MS,
-      heapMib,
-      coverage = false,
-    }: PoolOptions,
-  ) {
-    const fitting = fitIntoMemory(jobs);
-    this.width = fitting.width;
-    this.#modules = modules;
-    this.#stallMs = stallMs;
-    this.#coverage = coverage;
-    this.#heapMib = heapMib ?? fitting.heapMib;
-    for (let index = 0; index < Math.min(warm, this.width); index++) this.#start();
-  }
-
-  evaluate(scenario: Scenario, extras: Extras = {}): Promise<Outcome> {
-    if (this.#closed) return Promise.reject(closedError());
-    return new Promise((resolve, reject) => {
-      // A directory holds one run, so a run that is written gets no second try.
-      const again = extras.written !== undefined;
-      this.#waiting.push({
-        modules: extras.modules ?? this.#modules,
-        scenario,
-        extras,
-        again,
-        resolve,
-        reject,
-      });
-      this.#feed();
-    });
-  }
-
-  async close(): Promise<void> {
-    this.#closed = true;
-    for (const { reject } of this.#waiting.splice(0)) reject(closedError());
-    await Promise.all([...this.#members].map((member) => member.leave()));
-  }
-
-  #start(): void {
-    const member = new Member(this.#waiting.at(0)?.modules ?? this.#modules, this.#heapMib, this.#coverage, {
-      free: () => this.#feed(),
-      gone: (task, failure) => this.#lost(member, task, failure),
-    });
-    this.#members.add(member);
-  }
-
-  #feed(): void {
-    // Processes are replaced only when there is work. Otherwise a process that cannot start would be started for ever.
-    const idle = (): number => [...this.#members].filter(({ busy }) => !busy).length;
-    while (this.#waiting.length > idle() && this.#members.size < this.width) this.#start();
-    for (const member of this.#members) {
-      if (member.busy) continue;
-      const task = this.#waiting.shift();
-      if (task === undefined) return;
-      member.take(task, this.#stallMs + task.scenario.timeLimitMs);
-    }
-  }
-
-  /** Handles a process that has ended without answering this task. There is no failure if a checker is to blame. */
-  #lost(member: Member, task: Task | undefined, failure: Failure | undefined): void {
-    this.#members.delete(member);
-    if (this.#closed) {
-      task?.reject(closedError());
-      return;
-    }
-    // The process may have died for another reason: a crash counts when it happens twice.
-    if (task !== undefined && failure?.kind !== RUN_AWAY && !task.again)
-      this.#waiting.unshift({ ...task, again: true });
-    else task?.resolve(lostOutcome(task.scenario, failure));
-    this.#feed();
-  }
-}
-
-interface MemberEvents {
-  readonly free: () => void;
-  readonly gone: (task: Task | undefined, failure: Failure | undefined) => void;
-}
-
-class Member {
-  readonly #child: ChildProcess;
-  readonly #events: MemberEvents;
-  #task: Task | undefined;
-  #deadline: NodeJS.Timeout | undefined;
-  /** Time for the task once the process has loaded everything. */
+class SimulatorProcess extends PoolWorker<Question, Outcome | Death> {
+  readonly #settings: ProcessSettings;
+  /** Time for the current scenario once the process has loaded everything. */
   #limitMs = 0;
-  #loaded = false;
-  /** Why the process was ended or is about to end. */
-  #ranAway: string | undefined;
-  #exited: string | undefined;
-  #isChecking = false;
-  #words = '';
-  #gone = false;
 
-  constructor(modules: TestbedModules, heapMib: number, coverage: boolean, events: MemberEvents) {
-    this.#events = events;
-    this.#child = fork(fileURLToPath(moduleBeside(import.meta.url, './pool-worker')), {
-      execArgv: [...process.execArgv, ...v8Flags(heapMib)],
-      // Code from the compile cache has no counters.
-      env: coverage ? { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' } : process.env,
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+  constructor(settings: ProcessSettings) {
+    super();
+    this.#settings = settings;
+  }
+
+  async evaluate(modules: TestbedModules, scenario: Scenario, extras: Extras): Promise<Outcome> {
+    const request = { kind: 'evaluate', modules, scenario, extras } as const;
+    this.#limitMs = this.#settings.stallMs + scenario.timeLimitMs;
+    let result = await this.run(request);
+    // The process may have died for another reason, so a crash counts when it happens twice. But a directory holds one
+    // run, so a run that is written gets no second try.
+    if ('diedOf' in result && result.diedOf?.kind !== RUN_AWAY && extras.written === undefined)
+      result = await this.run(request);
+    return 'diedOf' in result ? lostOutcome(scenario, result.diedOf) : result;
+  }
+
+  protected start({ modules }: Question): Channel<Question> {
+    const child = forkWorker(this.#settings);
+    let isLoaded = false;
+    let isChecking = false;
+    /** Says why the process is about to end. */
+    let lastMessage: Extract<Answer, { kind: 'exited' | 'run-away' }> | undefined;
+    let stderr = '';
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+      stderr = (stderr + text).slice(-STDERR_MAX);
     });
-    this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.#words = (this.#words + text).slice(-WORDS_MAX);
+    child.on('message', (message: Answer) => {
+      if (message.kind === 'loaded') {
+        isLoaded = true;
+        if (this.pending !== undefined) this.#killAfter(child, this.#limitMs);
+      } else if (message.kind === 'checking') isChecking = true;
+      else if (message.kind === 'outcome') this.pending?.resolve(message.outcome);
+      else if (message.kind === 'error') this.pending?.reject(new ERRORS[message.error](message.message));
+      else lastMessage = message;
     });
-    this.#child.on('message', (answer) => this.#answered(answer as Answer));
-    this.#child.on('close', (code, signal) => this.#closed(signal ?? `exit code ${String(code)}`));
-    this.#child.on('error', (error) => this.#failed(error));
-    this.#send({ kind: 'load', modules, coverage });
-  }
-
-  get busy(): boolean {
-    return this.#task !== undefined;
-  }
-
-  take(task: Task, limitMs: number): void {
-    this.#task = task;
-    this.#isChecking = false;
-    this.#limitMs = limitMs;
-    this.#endAfter(this.#loaded ? limitMs : LOAD_MS + limitMs);
-    const { modules, scenario, extras } = task;
-    this.#send({ kind: 'evaluate', modules, scenario, extras });
-  }
-
-  /** Closes the channel, so that the process exits, and kills it if it does not. */
-  async leave(): Promise<void> {
-    const { pid, exitCode, signalCode } = this.#child;
-    if (pid !== undefined && exitCode === null && signalCode === null) {
-      const late = setTimeout(() => this.#child.kill('SIGKILL'), LEAVE_MS);
-      const left = once(this.#child, 'exit');
-      if (this.#child.connected) this.#child.disconnect();
-      await left;
-      clearTimeout(late);
-    }
-    // A channel that was closed from this side gives no 'close' event.
-    this.#closed('it was told to leave');
-  }
-
-  /**
-   * Kills the process after `ms`. If it is still computing, only its processor time counts: the machine may be busy.
-   */
-  #endAfter(ms: number): void {
-    const usedMs = (): number => processorMsOf(this.#child.pid ?? 0);
-    const begun = usedMs();
-    const lookAfter = (waitMs: number, before: number): void => {
-      this.#deadline = setTimeout(() => {
-        const now = usedMs();
-        if (now - before >= BUSY.usedMs && now - begun < ms) {
-          lookAfter(BUSY.withinMs, now);
-          return;
-        }
-        this.#ranAway = `no answer within ${formatDuration(ms)} of real time`;
-        this.#child.kill('SIGKILL');
-      }, timerMs(waitMs));
+    child.on('close', (code, signal) => {
+      if (lastMessage?.kind === 'exited') this.pending?.reject(new UsageError(lastMessage.why));
+      const crash = explainCrash(signal ?? `exit code ${String(code)}`, stderr.trim(), isChecking);
+      this.abandon({ diedOf: lastMessage?.kind === RUN_AWAY ? lastMessage : crash });
+    });
+    child.on('error', (error) => {
+      // The 'close' event reports a process that takes no messages. One that never began is a failure of the harness.
+      if (child.pid !== undefined) return;
+      this.pending?.reject(new HarnessError(`cannot start a process: ${error.message}`));
+      void this.stop();
+    });
+    const send = (request: Question): void => {
+      if (child.connected) child.send(request, () => undefined);
     };
-    clearTimeout(this.#deadline);
-    lookAfter(ms, begun);
-  }
-
-  #send(question: Question): void {
-    // Ignore errors in sending: the 'close' event reports a process that has ended.
-    if (this.#child.connected) this.#child.send(question, () => undefined);
-  }
-
-  #answered(answer: Answer): void {
-    if (answer.kind === 'loaded') {
-      this.#loaded = true;
-      if (this.#task !== undefined) this.#endAfter(this.#limitMs);
-    } else if (answer.kind === 'checking') this.#isChecking = true;
-    else if (answer.kind === 'exited') this.#exited = answer.why;
-    else if (answer.kind === 'run-away') this.#ranAway = answer.summary;
-    else this.#finish(answer);
-  }
-
-  #finish(answer: Extract<Answer, { kind: 'outcome' | 'error' }>): void {
-    const task = this.#task;
-    this.#task = undefined;
-    clearTimeout(this.#deadline);
-    if (answer.kind === 'outcome') task?.resolve(answer.outcome);
-    else
-      task?.reject(
-        answer.error === 'usage' ? new UsageError(answer.message) : new HarnessError(answer.message),
-      );
-    this.#events.free();
-  }
-
-  /** A process that could not be started is a failure of the harness, not of its scenario. */
-  #failed(error: Error): void {
-    if (this.#child.pid !== undefined) return;
-    this.#task?.reject(new HarnessError(`cannot start a process: ${error.message}`));
-    this.#task = undefined;
-    this.#closed('it never began');
-  }
-
-  #closed(how: string): void {
-    if (this.#gone) return;
-    this.#gone = true;
-    clearTimeout(this.#deadline);
-    const task = this.#task;
-    this.#task = undefined;
-    if (this.#exited !== undefined) task?.reject(new UsageError(this.#exited));
-    this.#events.gone(this.#exited === undefined ? task : undefined, this.#failure(how));
-  }
-
-  #failure(how: string): Failure | undefined {
-    if (this.#ranAway !== undefined) return { kind: RUN_AWAY, summary: this.#ranAway };
-    const words = this.#words.trim();
-    if (this.#isChecking && (how === 'SIGKILL' || tellsOfMemory(words))) return undefined;
+    send({ kind: 'load', modules, coverage: this.#settings.coverage });
     return {
-      kind: CRASH,
-      summary: `the process that ran it died (${how})${words === '' ? '' : `: ${words}`}`,
+      post: (request) => {
+        isChecking = false;
+        this.#killAfter(child, this.#limitMs + (isLoaded ? 0 : LOAD_MS));
+        send(request);
+      },
+      end: () => endProcess(child),
     };
   }
+
+  /** If the process is still computing, only its CPU time counts: the machine may be busy. */
+  #killAfter(child: ChildProcess, ms: number): void {
+    const cpuMs = (): number => processorMsOf(child.pid ?? 0);
+    const begun = cpuMs();
+    const check = (before: number): void => {
+      const now = cpuMs();
+      if (now - before >= BUSY.usedMs && now - begun < ms) {
+        this.timer = setTimeout(check, BUSY.withinMs, now);
+        return;
+      }
+      child.kill('SIGKILL');
+      const summary = `no answer within ${formatDuration(ms)} of real time`;
+      this.abandon({ diedOf: { kind: RUN_AWAY, summary } });
+    };
+    clearTimeout(this.timer);
+    this.timer = setTimeout(check, timerMs(ms), begun);
+  }
+}
+
+function forkWorker({ heapMib, coverage }: ProcessSettings): ChildProcess {
+  return fork(fileURLToPath(moduleBeside(import.meta.url, './pool-worker')), {
+    execArgv: [...process.execArgv, ...v8Flags(heapMib)],
+    // Code from the compile cache has no counters.
+    env: coverage ? { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' } : process.env,
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+  });
+}
+
+/** Closes the channel, so that the process exits, and kills it if it does not. */
+async function endProcess(child: ChildProcess): Promise<void> {
+  // A late event must not settle the task of the next process.
+  child.removeAllListeners('message').removeAllListeners('close');
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const timer = setTimeout(() => child.kill('SIGKILL'), EXIT_MS);
+  const exited = once(child, 'exit');
+  if (child.connected) child.disconnect();
+  await exited;
+  clearTimeout(timer);
+}
+
+/** Undefined if a checker ran out of memory. */
+function explainCrash(status: string, stderr: string, isChecking: boolean): Failure | undefined {
+  if (isChecking && (status === 'SIGKILL' || tellsOfMemory(stderr))) return undefined;
+  return { kind: CRASH, summary: `the process that ran it died (${status})${stderr && `: ${stderr}`}` };
 }
 
 /**
@@ -353,10 +246,6 @@ function v8Flags(heapMib: number): string[] {
     // Node.js 22 lacks this flag.
     ...(major >= 24 ? ['--no-enable-enumerated-keyed-access-bytecode'] : []),
   ];
-}
-
-function closedError(): Error {
-  return new HarnessError('the processes that evaluate scenarios were stopped');
 }
 
 /** The outcome of a scenario whose process did not survive. */

@@ -13,8 +13,8 @@ import { standStill } from '../../runtimes/sim/world.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { timerMs } from '../../base/time.ts';
-import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
+import { settledWithin } from '../../base/settle.ts';
+import { startThreadApart } from '../../base/threads/thread.ts';
 import { type Found, OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
 
@@ -88,133 +88,69 @@ export async function followHere(
 
 /** Follows in another process, where a full heap cannot abort the run. The recorder appends to `history`. */
 export function followInThread(task: FollowTask, history: History, say: Say = () => undefined): Follower {
-  return new ThreadFollower(task, history, say);
-}
-
-class ThreadFollower implements Follower {
-  readonly signal: AbortSignal;
-  readonly notes: string[] = [];
-  found: Found | undefined;
-  readonly #violated = new AbortController();
-  readonly #task: FollowTask;
-  readonly #history: History;
-  readonly #say: Say;
-  readonly #thread: Pick<Thread<readonly Operation[]>, 'post' | 'end'>;
+  const violated = new AbortController();
+  const started = Promise.withResolvers<undefined>();
+  const caughtUp = Promise.withResolvers<undefined>();
+  const notes: string[] = [];
+  const followed = `The run was followed by ${task.checkers.map((name) => `"${name}"`).join(' and ')}`;
+  let state: 'starting' | 'following' | 'finished' = 'starting';
+  let isClosing = false;
+  let found: Found | undefined;
   /** Number of entries that were sent, and of those that the thread says it has seen. */
-  #sent = 0;
-  #seen = 0;
-  /** Whether the thread waits for entries. */
-  #idle = false;
-  #timer: NodeJS.Timeout | undefined;
-  #closing = false;
-  /** Whether the thread has started, which takes long on a busy machine. */
-  #wasReady = false;
-  #limit: NodeJS.Timeout | undefined;
-  /** Ends the wait in `close`: the thread has seen everything, has ended, or has used up its time. */
-  #done: () => void = () => undefined;
-  #gone = false;
-
-  constructor(task: FollowTask, history: History, say: Say) {
-    this.#say = say;
-    this.#task = task;
-    this.#history = history;
-    this.signal = this.#violated.signal;
-    this.#thread = startThreadApart<readonly Operation[], FollowMessage>(
-      moduleBeside(import.meta.url, './follow-worker'),
-      {
-        data: task,
-        heapMib: HEAP_MIB,
-        onMessage: (message) => this.#take(message),
-        onEnded: (why) => this.#lose(why),
-      },
-    );
-  }
-
-  add(): void {
-    if (!this.#idle) return;
-    if (this.#history.length - this.#sent >= BATCH_MAX) this.#send();
-    else this.#timer ??= setTimeout(() => this.#send(), BATCH_MS);
-  }
-
-  async close(): Promise<void> {
-    this.#closing = true;
-    if (!this.#gone && !this.signal.aborted) await this.#caughtUp();
-    const lost = this.#gone;
-    this.#gone = true;
-    clearTimeout(this.#timer);
-    await this.#thread.end();
-    if (lost || this.signal.aborted || this.#seen === this.#history.length) return;
-    const { checkers } = this.#task;
-    this.notes.push(
-      `The run was followed by ${namesOf(checkers)}, which had looked at ${this.#seen} of ` +
-        `${this.#history.length} entries when it was over.`,
-    );
-  }
-
-  #take(message: FollowMessage): void {
-    if (message.kind === 'note') {
-      this.notes.push(message.note);
-      if (!this.#wasReady) this.#say(message.note);
-    } else if (message.kind === 'found') this.#find(message.found);
+  let sent = 0;
+  let seen = 0;
+  let timer: NodeJS.Timeout | undefined;
+  const finish = (note?: string): void => {
+    if (state !== 'finished' && note !== undefined) notes.push(note);
+    state = 'finished';
+    clearTimeout(timer);
+    started.resolve(undefined);
+    caughtUp.resolve(undefined);
+  };
+  const sendBatch = (lengthMin: number): void => {
+    const batch = history.slice(sent, sent + BATCH_MAX);
+    if (batch.length < lengthMin && !isClosing) timer = setTimeout(sendBatch, BATCH_MS, 1);
+    else if (batch.length === 0) finish();
     else {
-      this.#seen = this.#sent;
-      this.#idle = true;
-      if (this.#closing && !this.#wasReady) this.#allow(CATCH_UP_MS);
-      this.#wasReady = true;
-      if (this.#closing || this.#history.length - this.#sent >= BATCH_MAX) this.#send();
-      else if (this.#history.length > this.#sent) this.add();
+      sent += batch.length;
+      thread.post(batch);
     }
-  }
-
-  #find(found: Found): void {
-    this.found = found;
-    this.#violated.abort();
-    this.#done();
-  }
-
-  #lose(why: string): void {
-    if (this.#gone) return;
-    this.#gone = true;
-    this.#idle = false;
-    this.notes.push(
-      `The run was followed by ${namesOf(this.#task.checkers)} for its first ${this.#seen} entries ` +
-        `only: ${why}.`,
-    );
-    this.#done();
-  }
-
-  #send(): void {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    if (!this.#idle) return;
-    if (this.#sent === this.#history.length) {
-      if (this.#closing) this.#done();
-      return;
-    }
-    const batch = this.#history.slice(this.#sent, this.#sent + BATCH_MAX);
-    this.#sent += batch.length;
-    this.#idle = false;
-    this.#thread.post(batch);
-  }
-
-  /** Resolves when the thread has seen everything, or has used up its time. */
-  #caughtUp(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#done = () => {
-        clearTimeout(this.#limit);
-        resolve();
-      };
-      this.#allow(this.#wasReady ? CATCH_UP_MS : READY_MS);
-      this.#send();
-    });
-  }
-
-  #allow(ms: number): void {
-    clearTimeout(this.#limit);
-    this.#limit = setTimeout(() => this.#done(), timerMs(ms));
-  }
-}
-
-function namesOf(checkers: readonly string[]): string {
-  return checkers.map((name) => `"${name}"`).join(' and ');
+  };
+  const thread = startThreadApart<History, FollowMessage>(moduleBeside(import.meta.url, './follow-worker'), {
+    data: task,
+    heapMib: HEAP_MIB,
+    onMessage(message) {
+      if (message.kind === 'note') {
+        notes.push(message.note);
+        if (state === 'starting') say(message.note);
+      } else if (message.kind === 'found') {
+        found = message.found;
+        violated.abort();
+        finish();
+      } else {
+        seen = sent;
+        state = 'following';
+        started.resolve(undefined);
+        sendBatch(BATCH_MAX);
+      }
+    },
+    onEnded: (why) => finish(`${followed} for its first ${seen} entries only: ${why}.`),
+  });
+  return {
+    signal: violated.signal,
+    notes,
+    get found() {
+      return found;
+    },
+    // `sendBatch` polls the history.
+    add: () => undefined,
+    async close() {
+      isClosing = true;
+      await settledWithin(started.promise, READY_MS);
+      if (state === 'following') await settledWithin(caughtUp.promise, CATCH_UP_MS);
+      const behind = `${followed}, which had looked at ${seen} of ${history.length} entries when it was over.`;
+      finish(seen < history.length ? behind : undefined);
+      await thread.end();
+    },
+  };
 }

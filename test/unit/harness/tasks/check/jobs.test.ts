@@ -1,6 +1,6 @@
 /** The progress line of `splitbrain check`. */
 import assert from 'node:assert/strict';
-import { CheckProgress } from '../../../../../harness/tasks/check/jobs.ts';
+import { CheckProgress } from '../../../../../harness/tasks/check/progress.ts';
 
 describe('progress of checks', () => {
   const terminal = { isTTY: false, write: () => assert.fail('there is no terminal') };

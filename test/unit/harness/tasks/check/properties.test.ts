@@ -4,13 +4,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { CheckProgress, CheckThread } from '../../../../../harness/tasks/check/jobs.ts';
+import { CheckThread } from '../../../../../harness/tasks/check/jobs.ts';
 import type { CheckOptions, Consistency } from '../../../../../harness/tasks/check/property.ts';
 import { checkFile, type Checked } from '../../../../../harness/tasks/check/properties.ts';
 import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
 import { formatHistory, type FormatName } from '../../../../../harness/history/formats/read.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { alone, history, TICK, type Entry } from '../../../checkers/histories.ts';
+import { CheckProgress } from '../../../../../harness/tasks/check/progress.ts';
 
 const TIMEOUT_MS = 10_000;
 
@@ -164,19 +165,18 @@ describe('questions about a history', () => {
     const thread = new CheckThread(options, new CheckProgress(2, options.timeoutMs, terminal));
     try {
       for (const attempt of [1, 2]) {
-        const result: Checked = await thread.check(file(thenRead(attempt)));
+        const { checked: result } = await thread.run({ kind: 'history', path: file(thenRead(attempt)) });
         assert.deepEqual([result.valid, result.result], ['unknown', null]);
         assert.match(
           atLength(result),
           /history\.jsonl: unknown\n {2}Undecided: the time was up, and the check/,
         );
       }
-      await assert.rejects(thread.check(join(directory, 'none')), {
-        name: 'UsageError',
-        message: /no such file/,
-      });
+      const { kind, message } = await thread.run({ kind: 'history', path: join(directory, 'none') });
+      assert.equal(kind, 'error');
+      assert.match(message, /no such file/);
     } finally {
-      await thread.end();
+      await thread.close();
     }
   });
 });
