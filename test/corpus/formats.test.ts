@@ -6,7 +6,9 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isClient, pairCalls, type History } from '../../harness/history/operation.ts';
-import { formatHistory, parseHistory, readHistory } from '../../harness/history/formats/read.ts';
+import { readHistory } from '../../harness/history/formats/read.ts';
+import { parseHistory } from '../unit/harness/history/parse.ts';
+import { formatHistory } from '../unit/harness/history/writers.ts';
 import { describeCorpus, expectedRows } from './corpus.ts';
 
 function files(directory: string, ending: string): string[] {

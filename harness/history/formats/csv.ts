@@ -14,7 +14,6 @@ import type { HistoryBuilder } from './builder.ts';
 import { onlyForm } from './edn/reader.ts';
 import { FIELDS, plainName, rankOf } from './fields/vocabulary.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
-import { writtenValue } from './independent.ts';
 import { parseExact } from './entries/json-reader.ts';
 import type { TextBlock } from './source.ts';
 
@@ -299,25 +298,9 @@ function valueOf(cell: string): Json | undefined {
   }
 }
 
-function writeCell(value: Json | undefined): string {
-  if (value === undefined) return '';
-  const isWord = typeof value === 'string' && /^[a-z][\w-]*$/.test(value) && valueOf(value) === value;
-  const text = isWord ? value : JSON.stringify(value);
-  return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-}
-
 export const csv = {
   name: 'csv',
-  summary: 'a table with a header, and a row for each call or for each event',
   dialect: 'foreign',
   detect: (head) => (findHeader(head)?.known ?? 0) >= 2,
   parser: (builder): HistoryParser => new CsvParser(builder),
-  write(history, options) {
-    const rows = history.map((operation) => {
-      const { time, process, type, f, error, node } = operation;
-      const key = options.independent === true ? undefined : operation.key;
-      return `${[time, process, type, f, key, writtenValue(operation, options), error, node].map(writeCell).join()}\n`;
-    });
-    return `time,process,type,f,key,value,error,node\n${rows.join('')}`;
-  },
 } as const satisfies HistoryFormat;

@@ -1,12 +1,11 @@
 /**
- * The contract of a history format: detect, parse, write. A new format is one file with a `HistoryFormat` and one
+ * The contract of a history format: detect and parse. A new format is one file with a `HistoryFormat` and one
  * line in the registry (read.ts).
  *
  * Parsers work block by block, so that the same code can stream a history and read it as a whole.
  */
 import type { HistoryBuilder } from './builder.ts';
-import type { FormatOptions } from './independent.ts';
-import type { History, StepSink } from '../operation.ts';
+import type { StepSink } from '../operation.ts';
 import type { TextBlock } from './source.ts';
 
 /** Parses one history. Throws a UsageError that names the file, line and field, and says what was expected. */
@@ -20,8 +19,6 @@ export interface HistoryParser {
 export interface HistoryFormat {
   /** The name for `--format`. */
   readonly name: string;
-  /** One sentence for the help text. */
-  readonly summary: string;
   /**
    * `own` for the format of our recorder, which leaves nothing out. `foreign` for all others; see `Dialect` in
    * builder.ts.
@@ -34,6 +31,4 @@ export interface HistoryFormat {
   parser(builder: HistoryBuilder): HistoryParser;
   /** For a format that lists only steps of transactions: a parser that gives them to the sink, not to the builder. */
   readonly stepParser?: (builder: HistoryBuilder, sink: StepSink) => HistoryParser;
-  /** The text of a history file. Throws a UsageError if the format cannot express an operation. */
-  write(history: History, options: FormatOptions): string;
 }

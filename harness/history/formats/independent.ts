@@ -9,18 +9,13 @@
 import { canonical, equal, type Json } from '../../base/json.ts';
 import type { Draft, Operation, ProcessId } from '../operation.ts';
 
-/** Options for reading and writing entries in any format. */
+/** Options for reading entries in any format. */
 export interface FormatOptions {
   /**
-   * Whether clients' values are Jepsen's independent tuples. If so, reading splits each `[k, v]` into key and value,
-   * and writing joins them. By default, tuples stay values, and keys have a field of their own.
+   * Whether clients' values are Jepsen's independent tuples. If so, reading splits each `[k, v]` into key and value.
+   * By default, tuples stay values, and keys have a field of their own.
    */
   readonly independent?: boolean;
-}
-
-/** The value to write: joined with the key if independent tuples are requested. */
-export function writtenValue({ key, value }: Operation, options: FormatOptions): Operation['value'] {
-  return options.independent === true && key !== undefined ? [key, value] : value;
 }
 
 /**

@@ -140,16 +140,6 @@ function headOf(content: Buffer): string {
   }
 }
 
-/** The bytes, unpacked if they are gzip. Throws a UsageError if they are damaged. */
-export function gunzipped(bytes: Uint8Array, name: string): Buffer {
-  if (!isGzip(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  try {
-    return process.getBuiltinModule('node:zlib').gunzipSync(bytes);
-  } catch (error) {
-    throw unreadable(name, error);
-  }
-}
-
 function isGzip(bytes: Uint8Array): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b;
 }

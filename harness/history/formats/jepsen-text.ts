@@ -7,21 +7,17 @@
  * Lines without an operation are skipped and counted. A line that looks like an operation but cannot be read is an
  * error, because leaving it out could change the verdict.
  *
- * The writer uses the form that Jepsen's etcd test logged and that Porcupine and other checkers accept:
+ * This is the form that Jepsen's etcd test logged and that Porcupine and other checkers accept:
  * `INFO  jepsen.util - 0	:invoke	:read	nil`. If an operation failed or has an unknown outcome, a keyword such as
  * `:timed-out` takes the place of the value. That keyword is the error; the value is the one of the invocation. The
  * form has no times, nodes or keys, and no errors for the nemesis.
  */
-import { UsageError } from '../../base/errors.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import { EdnReader, onlyForm } from './edn/reader.ts';
-import { writeEdn, writeKeyword } from './edn/writer.ts';
 import { ValueScanner } from './entries/value-scanner.ts';
 import { isType } from './fields/vocabulary.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
-import { writtenValue, type FormatOptions } from './independent.ts';
-import type { Operation } from '../operation.ts';
 import type { SourceName, TextBlock } from './source.ts';
 
 const TYPE = ':(?:invoke|ok|fail|info)';
@@ -274,34 +270,10 @@ function shown(text: string): string {
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
 }
 
-function writeLine(operation: Operation, options: FormatOptions): string {
-  const { index, process, type, f, key, error } = operation;
-  if (key !== undefined && options.independent !== true) {
-    throw new UsageError(
-      `etcd-log has no keys, but operation ${index} has one: write independent tuples or jepsen-edn`,
-    );
-  }
-  if (!KEYWORD.test(writeKeyword(f))) {
-    throw new UsageError(
-      `etcd-log needs functions of one word, but operation ${index} is "${f}": write jepsen-edn`,
-    );
-  }
-  const value = writeEdn(writtenValue(operation, options));
-  const keyword =
-    typeof error === 'string' && (type === 'fail' || type === 'info') ? writeKeyword(error) : '';
-  const columns = [process === 'nemesis' ? ':nemesis' : process, `:${type}`, writeKeyword(f)];
-  if (error === undefined || process === 'nemesis') columns.push(value);
-  else if (keyword.startsWith(':')) columns.push(keyword);
-  else columns.push(value, writeEdn(error));
-  return `INFO  jepsen.util - ${columns.join('\t')}\n`;
-}
-
-/** Text that Jepsen printed. Named after the logs of Jepsen's etcd test, whose form the writer uses. */
+/** Text that Jepsen printed. Named after the logs of Jepsen's etcd test. */
 export const etcdLog = {
   name: 'etcd-log',
-  summary: "Jepsen's text: history.txt, jepsen.log, its console; `process :type :function value`, one a line",
   dialect: 'foreign',
   detect: holdsJepsenText,
   parser: (builder): HistoryParser => new JepsenTextParser(builder),
-  write: (history, options) => history.map((operation) => writeLine(operation, options)).join(''),
 } as const satisfies HistoryFormat;

@@ -108,9 +108,7 @@ const FIRST_LINE = /^\{"index":\d+,"time":-?\d+,"process":(\d+|"nemesis"),"type"
 
 export const jsonl = {
   name: 'jsonl',
-  summary: "splitbrain's own history.jsonl: one operation a line",
   dialect: 'own',
   detect: (head) => FIRST_LINE.test(head),
   parser: (builder): HistoryParser => new JsonlParser(builder),
-  write: (history) => history.map((operation, index) => formatLine(ordered(operation, index))).join(''),
 } as const satisfies HistoryFormat;

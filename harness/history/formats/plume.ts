@@ -15,7 +15,7 @@ import type { Json } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import { OutOfOrder } from './fields/order.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
-import { pairCalls, type Call, type History, type StepSink } from '../operation.ts';
+import type { StepSink } from '../operation.ts';
 import { ProcessNumbers } from './process-numbers.ts';
 import type { SourceName, TextBlock } from './source.ts';
 
@@ -227,50 +227,11 @@ function entryParser(builder: HistoryBuilder): HistoryParser {
   };
 }
 
-function write(history: History): string {
-  let committed = 0;
-  const lines = pairCalls(history).flatMap((call) => {
-    const aborted = call.completion?.type === 'fail';
-    return linesOf(call, aborted ? ABORTED : committed++);
-  });
-  return lines.map((line) => `${line}\n`).join('');
-}
-
-function linesOf({ invoke, completion }: Call, txn: number): string[] {
-  const { index, process, f } = invoke;
-  if (completion?.type !== 'ok' && completion?.type !== 'fail') {
-    throw refused(`the outcome of operation ${index} is unknown`);
-  }
-  const { value } = completion;
-  if (f !== 'txn' || !Array.isArray(value)) throw refused(`operation ${index} is ${f}`);
-  return (value as readonly Json[]).map((item) => {
-    const [kind, key = null, held = null] = Array.isArray(item) ? (item as readonly Json[]) : [];
-    const letter = kind === 'r' || kind === 'read' ? 'r' : kind === 'w' || kind === 'write' ? 'w' : undefined;
-    if (letter === undefined || !isInteger(key) || !(held === null || (isInteger(held) && held !== 0))) {
-      throw refused(`operation ${index} does ${JSON.stringify(item)}`);
-    }
-    return `${letter}(${key},${held ?? INITIAL},${process},${txn})`;
-  });
-}
-
-function isInteger(value: Json): value is number | string {
-  return typeof value === 'string' ? /^-?\d{16,}$/.test(value) : Number.isSafeInteger(value);
-}
-
-function refused(what: string): UsageError {
-  return new UsageError(
-    'plume holds transactions that committed or aborted, with reads and writes of integers other than 0 ' +
-      `under integer keys; ${what}: write jepsen-edn instead`,
-  );
-}
-
 export const plume = {
   name: 'plume',
-  summary: 'transactions as Plume writes them: `r|w(key,value,session,txn)`, one a line',
   dialect: 'foreign',
   timeless: true,
   detect: (head) => /^\s*[rw]\(-?\d+,\s*-?\d+,\s*\d+,\s*(-1|\d+)\)\s*(\n|$)/.test(head),
   parser: entryParser,
   stepParser: (builder, sink): HistoryParser => new StepParser(builder, sink),
-  write,
 } as const satisfies HistoryFormat;

@@ -7,17 +7,16 @@ import { HistoryBuilder, type BuildOptions, type Doubts } from './builder.ts';
 import { csv } from './csv.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { findFrame, FramedParser, unknownPrefix } from './framing.ts';
-import type { FormatOptions } from './independent.ts';
-import { canReadTwice, gunzipped, readBlocks, readHead, STANDARD_INPUT } from './input.ts';
+import { canReadTwice, readBlocks, readHead, STANDARD_INPUT } from './input.ts';
 import { jepsenEdn } from './jepsen-edn.ts';
 import { jepsenJson } from './jepsen-json.ts';
 import { etcdLog } from './jepsen-text.ts';
 import { jsonl } from './jsonl.ts';
-import type { History, Operation, StepSink } from '../operation.ts';
+import type { Operation, StepSink } from '../operation.ts';
 import { OutOfOrder } from './fields/order.ts';
 import { plume } from './plume.ts';
 import { porcupineKv } from './porcupine-kv.ts';
-import { HistorySource, SourceName, TextBlock } from './source.ts';
+import { SourceName, TextBlock } from './source.ts';
 
 /** All formats, the most specific first. The first one that recognises a file reads it. */
 export const formats = [
@@ -200,42 +199,6 @@ export function readHistory(path: string, options: ReadOptions = {}): Promise<Re
   });
 }
 
-/**
- * Parses a history from text or bytes, compressed with gzip or not. Throws like `readHistory`.
- *
- * @param name how errors refer to the history
- */
-export function parseHistory(
-  content: string | Uint8Array,
-  name: string,
-  options: ReadOptions = {},
-): ReadHistory {
-  const bytes = typeof content === 'string' ? Buffer.from(content) : gunzipped(content, name);
-  const source = new HistorySource(name, bytes);
-  const head = source.head;
-  const { format, builder, parser } = beginParsing(head, source, options);
-  const history: Operation[] = [];
-  const take = (): void => {
-    for (let batch = builder.take(); batch.length > 0; batch = builder.take()) {
-      for (const operation of batch) history.push(operation);
-    }
-  };
-  try {
-    for (const block of source.blocks()) {
-      parser.take(block);
-      take();
-    }
-    parser.end();
-    builder.end();
-    take();
-  } catch (error) {
-    if (error instanceof OutOfOrder) return parseHistory(bytes, name, { ...options, order: 'index' });
-    throw error;
-  }
-  const timeless = isTimeless(format);
-  return { history, notes: builder.notes, format: format.name, ...(timeless && { timeless }) };
-}
-
 interface Parsing {
   readonly format: Format;
   readonly builder: HistoryBuilder;
@@ -244,7 +207,7 @@ interface Parsing {
 }
 
 /** Detects the format, unless it is given, and makes the parser. */
-function beginParsing(text: string, source: SourceName, options: ReadOptions): Parsing {
+export function beginParsing(text: string, source: SourceName, options: ReadOptions): Parsing {
   const head = text.slice(0, HEAD_LENGTH);
   if (head.trim() === '') {
     throw new UsageError(`${source.name}: the file is empty; expected a history (${names()})`);
@@ -282,11 +245,6 @@ function formatOf(head: string, { format, fields }: ReadOptions): Format | undef
 
 function detect(head: string): Format | undefined {
   return formats.find((candidate) => candidate.detect(head));
-}
-
-/** The text of a history file. Throws a UsageError if the format cannot express an operation. */
-export function formatHistory(history: History, name: FormatName, options: FormatOptions = {}): string {
-  return lookUp(name).write(history, options);
 }
 
 /** Takes the general type, because only some formats in the registry declare `timeless`. */

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { formatHistory } from '../../../harness/history/formats/read.ts';
+import { formatHistory } from '../../unit/harness/history/writers.ts';
 import { alone, history, type Entry } from '../../unit/checkers/histories.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 

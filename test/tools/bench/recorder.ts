@@ -3,7 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Operation } from '../../../harness/history/operation.ts';
-import { formatHistory, parseHistory, type FormatName } from '../../../harness/history/formats/read.ts';
+import type { FormatName } from '../../../harness/history/formats/read.ts';
+import { parseHistory } from '../../unit/harness/history/parse.ts';
+import { formatHistory } from '../../unit/harness/history/writers.ts';
 import { memoryRecorder, openRecorder, type Recorder } from '../../../harness/history/recorder.ts';
 import { measure, type Benchmark, type Measurement } from './benchmark.ts';
 

@@ -2,7 +2,8 @@
 import { appendFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { formatHistory, type FormatName } from '../../../../harness/history/formats/read.ts';
+import type { FormatName } from '../../../../harness/history/formats/read.ts';
+import { formatHistory } from '../../../unit/harness/history/writers.ts';
 import type { History, Operation } from '../../../../harness/history/operation.ts';
 import { recordHistory } from '../../../unit/checkers/isolation/clients.ts';
 import type { Benchmark, Measurement } from '../benchmark.ts';

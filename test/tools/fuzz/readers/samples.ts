@@ -3,8 +3,9 @@ import { UsageError } from '../../../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import type { Random } from '../../../../harness/base/random.ts';
 import type { CheckOptions } from '../../../../harness/tasks/check/property.ts';
-import { writeEdn } from '../../../../harness/history/formats/edn/writer.ts';
-import { formatHistory, formats } from '../../../../harness/history/formats/read.ts';
+import { writeEdn } from '../../../unit/harness/history/edn-writer.ts';
+import { formats } from '../../../../harness/history/formats/read.ts';
+import { formatHistory } from '../../../unit/harness/history/writers.ts';
 import { pairCalls, type History, type Operation } from '../../../../harness/history/operation.ts';
 
 type Request = readonly [f: string, argument: Json, result: Json, key?: Json];

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { HarnessError } from '../../../../harness/base/errors.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
-import { parseHistory } from '../../../../harness/history/formats/read.ts';
+import { parseHistory } from './parse.ts';
 import { memoryRecorder, openRecorder, recordTo } from '../../../../harness/history/recorder.ts';
 import { anyJson, histories } from './histories.ts';
 

@@ -3,7 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { messageOf, UsageError } from '../../../../harness/base/errors.ts';
-import { parseHistory, type ReadOptions } from '../../../../harness/history/formats/read.ts';
+import type { ReadOptions } from '../../../../harness/history/formats/read.ts';
+import { parseHistory } from './parse.ts';
 
 export const invocation = '{"index":0,"time":5,"process":0,"type":"invoke","f":"write","value":7}';
 export const completion = '{"index":1,"time":9,"process":0,"type":"ok","f":"write","value":7}';

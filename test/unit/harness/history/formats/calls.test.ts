@@ -1,7 +1,8 @@
 /** Records of whole calls, and other names for fields: what they become, and when the user must choose. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { parseHistory, type ReadOptions } from '../../../../../harness/history/formats/read.ts';
+import type { ReadOptions } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
 import { pairCalls, precedes } from '../../../../../harness/history/operation.ts';
 import { Processes } from '../../../../../harness/history/processes.ts';
 import { refusal } from '../samples.ts';

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { readEdn } from '../../../../../harness/history/formats/edn/reader.ts';
-import { writeEdn } from '../../../../../harness/history/formats/edn/writer.ts';
+import { writeEdn } from '../edn-writer.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { split } from '../../../../tools/fuzz/readers/trials.ts';
 import { anyJson } from '../histories.ts';

@@ -1,9 +1,9 @@
 /** Entries of JSON and EDN: in a field of a map, on one long line, and beyond the limits. */
 import assert from 'node:assert/strict';
 import type { Json } from '../../../../../harness/base/json.ts';
-import { writeEdn } from '../../../../../harness/history/formats/edn/writer.ts';
+import { writeEdn } from '../edn-writer.ts';
 import { ValueScanner } from '../../../../../harness/history/formats/entries/value-scanner.ts';
-import { parseHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
 import { HistorySource, LENGTH_MAX } from '../../../../../harness/history/formats/source.ts';
 import { split } from '../../../../tools/fuzz/readers/trials.ts';
 import { completion, invocation, jsonl, refusal } from '../samples.ts';

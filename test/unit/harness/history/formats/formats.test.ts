@@ -5,13 +5,9 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import {
-  formatHistory,
-  formatNamed,
-  formats,
-  parseHistory,
-  type FormatName,
-} from '../../../../../harness/history/formats/read.ts';
+import { formatNamed, formats, type FormatName } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
+import { formatHistory } from '../writers.ts';
 import { anyJson, histories, type Expressible } from '../histories.ts';
 
 const everything: Expressible = {

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import { parseHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
 import { refusal } from '../samples.ts';
 
 const TEXT = `0	:invoke	:write	1

@@ -6,7 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import { parseHistory, withHistory, type ReadHistory } from '../../../../../harness/history/formats/read.ts';
+import { withHistory, type ReadHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { refusal } from '../samples.ts';
 

@@ -4,7 +4,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import { formatHistory, parseHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
+import { formatHistory } from '../writers.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { refusal } from '../samples.ts';
 

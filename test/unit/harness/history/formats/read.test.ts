@@ -6,7 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { holdsHistory, parseHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
+import { holdsHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
 import { HistorySource } from '../../../../../harness/history/formats/source.ts';
 import { completion, invocation, jsonl, refusal } from '../samples.ts';
 

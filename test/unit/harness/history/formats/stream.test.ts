@@ -12,13 +12,13 @@ import { HistoryBuilder } from '../../../../../harness/history/formats/builder.t
 import type { HistoryFormat } from '../../../../../harness/history/formats/format.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import {
-  formatHistory,
   formats,
   holdsHistory,
   openHistory,
-  parseHistory,
   readHistory,
 } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
+import { formatHistory } from '../writers.ts';
 import { HistorySource } from '../../../../../harness/history/formats/source.ts';
 import { alone, history } from '../../../checkers/histories.ts';
 import { anyJson, histories } from '../histories.ts';

@@ -9,12 +9,9 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { Utf8Converter } from '../../../../../harness/base/encoding.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import {
-  formatHistory,
-  holdsHistory,
-  parseHistory,
-  readHistory,
-} from '../../../../../harness/history/formats/read.ts';
+import { holdsHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
+import { formatHistory } from '../writers.ts';
 import { alone, history } from '../../../checkers/histories.ts';
 import { completion, invocation, jsonl } from '../samples.ts';
 
@@ -80,10 +77,16 @@ function operations(content: string | Uint8Array): readonly Operation[] {
 }
 
 describe('histories as people save them', () => {
+  let directory: string;
+  before(() => (directory = mkdtempSync(join(tmpdir(), 'splitbrain-saved-'))));
+  after(() => rmSync(directory, { recursive: true }));
+
   for (const [title, save] of Object.entries(saved)) {
-    it(`should be read ${title} as without, in every format`, () => {
+    it(`should be read ${title} as without, in every format`, async () => {
       for (const [name, text] of Object.entries(clean)) {
-        assert.deepEqual(operations(save(text)), operations(text), name);
+        const path = join(directory, 'h');
+        writeFileSync(path, save(text));
+        assert.deepEqual((await readHistory(path)).history, operations(text), name);
       }
     });
   }

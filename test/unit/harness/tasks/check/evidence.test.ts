@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { CheckOptions } from '../../../../../harness/tasks/check/property.ts';
 import { checkFile, consistencies } from '../../../../../harness/tasks/check/properties.ts';
 import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
-import { formatHistory } from '../../../../../harness/history/formats/read.ts';
+import { formatHistory } from '../../history/writers.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { alone, history, type Entry } from '../../../checkers/histories.ts';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { findJobs } from '../../../../../harness/tasks/check/files.ts';
-import { formatHistory } from '../../../../../harness/history/formats/read.ts';
+import { formatHistory } from '../../history/writers.ts';
 import { alone, history } from '../../../checkers/histories.ts';
 
 describe('findJobs', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readPredicate } from '../../../../../checkers/isolation/versions/predicate.ts';
 import { optionsOf } from '../../../../../harness/cli/check/options.ts';
-import { parseHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../../history/parse.ts';
 import { checkText, verdict } from './check-text.ts';
 
 type Call = readonly [f: string, argument: string, result?: string];

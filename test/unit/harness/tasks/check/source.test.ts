@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
-import { formatHistory, type FormatName } from '../../../../../harness/history/formats/read.ts';
+import type { FormatName } from '../../../../../harness/history/formats/read.ts';
+import { formatHistory } from '../../history/writers.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { alone, history, type Entry } from '../../../checkers/histories.ts';
 

@@ -2,7 +2,7 @@
  * Writes JSON as EDN, so that reader.ts reads the same JSON back. `{"$set": […]}` becomes a set, and property names
  * become keywords where EDN allows that, as Clojure programs expect.
  */
-import { isJsonObject, type Json } from '../../../base/json.ts';
+import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 
 const KEYWORD = /^[A-Za-z*!_?$%&=<>][\w*!?$%&=<>.+-]*(\/[A-Za-z*!_?$%&=<>][\w*!?$%&=<>.+-]*)?$/;
 const INTEGER = /^(0|-?[1-9]\d{0,14})$/;
