@@ -32,6 +32,16 @@ export function formatCount(count: number): string {
     : count.toLocaleString('en-US');
 }
 
+/** Aligns the cells in indented columns. The first row must have all columns. */
+export function formatTable(...rows: readonly string[][]): string[] {
+  const widths = (rows.at(0) ?? []).map((_, column) =>
+    Math.max(...rows.map((cells) => cells.at(column)?.length ?? 0)),
+  );
+  return rows.map((cells) =>
+    `  ${cells.map((cell, column) => cell.padEnd(widths[column])).join('  ')}`.trimEnd(),
+  );
+}
+
 /**
  * Escapes control characters, and those that change the direction of writing. Text from a node or from a user's file
  * must neither steer the terminal nor reverse the words around it.

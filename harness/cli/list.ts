@@ -1,6 +1,8 @@
 /** `splitbrain list`: shows every name that the command line accepts, with a summary. */
 import { Command } from 'commander';
 import { UsageError, didYouMean } from '../base/errors.ts';
+import { formatTable } from '../base/words.ts';
+import { listSections, type Section } from '../tasks/list.ts';
 
 const EXAMPLES = `
 Examples:
@@ -8,62 +10,17 @@ Examples:
   splitbrain list register  the operations of the workload and of the model with this name
   splitbrain list --json    all names as JSON`;
 
-interface Entry {
-  readonly name: string;
-  readonly summary: string;
-  /** The operations of a workload or model by name, with their arguments and results. */
-  readonly operations?: Readonly<Record<string, string>>;
-}
-
-interface Section {
-  readonly title: string;
-  readonly option: string;
-  readonly entries: readonly Entry[];
-}
-
-async function sections(): Promise<Section[]> {
-  const registry = await import('../stock/registry.ts');
-  const { models } = await import('../../checkers/models/index.ts');
-  const stock = await import('../../targets/workloads/index.ts');
-  const { loadTarget } = await import('../run/load-target.ts');
-  const targets = await Promise.all(Object.values(registry.targets).map((url) => loadTarget(url)));
-  const variants = targets.flatMap((target) =>
-    Object.entries(target.variants ?? {}).map(([name, { mistake }]) => ({
-      name: `${target.name} ${name}`,
-      summary: mistake,
-    })),
-  );
-  // Some workloads need the client of one target, so only that target lists them.
-  const workloads = Map.groupBy(
-    [stock, ...targets].flatMap((each) => each.workloads),
-    ({ name }) => name,
-  );
-  const faults = registry.faults.map(({ name, summary, kinds }) => ({
-    name,
-    summary: `${summary} (kinds: ${Object.keys(kinds).join(', ')})`,
-  }));
-  return [
-    { title: 'Targets', option: 'splitbrain test <target>', entries: targets },
-    { title: 'Broken variants', option: '--variant', entries: variants },
-    { title: 'Workloads', option: '--workload', entries: [...workloads.values()].map(([first]) => first) },
-    { title: 'Faults', option: '--nemesis', entries: faults },
-    { title: 'Runtimes', option: '--runtime', entries: registry.runtimes },
-    { title: 'Models', option: 'splitbrain check --model', entries: Object.values(models) },
-    {
-      title: 'Reports',
-      option: 'splitbrain report --format',
-      entries: registry.reporters.map(({ name, file }) => ({ name, summary: file })),
-    },
-  ];
-}
-
 function render({ title, option, entries }: Section): string {
-  return [`${title} (${option})`, ...table(entries.map(({ name, summary }) => [name, summary]))].join('\n');
+  const rows = entries.map(({ name, summary }) => [name, summary]);
+  return [`${title} (${option})`, ...formatTable(...rows)].join('\n');
 }
 
-function table(rows: readonly (readonly [name: string, what: string])[]): string[] {
-  const width = Math.max(...rows.map(([name]) => name.length));
-  return rows.map(([name, what]) => `  ${name.padEnd(width)}  ${what}`);
+function renderJson(sections: readonly Section[]): string {
+  const fields = sections.map(({ title, entries }) => [
+    title.toLowerCase().replaceAll(' ', '-'),
+    entries.map(({ name, summary }) => ({ name, summary })),
+  ]);
+  return JSON.stringify(Object.fromEntries(fields), null, 2);
 }
 
 /** Shows all items with this name, and their operations. Throws a UsageError if there is none. */
@@ -79,7 +36,7 @@ function renderNamed(name: string, all: readonly Section[]): string {
   }
   return named
     .map(({ summary, option, operations = {} }) =>
-      [`${name} (${option}): ${summary}`, ...table(Object.entries(operations))].join('\n'),
+      [`${name} (${option}): ${summary}`, ...formatTable(...Object.entries(operations))].join('\n'),
     )
     .join('\n\n');
 }
@@ -91,24 +48,9 @@ export function listCommand(): Command {
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
     .action(async (name: string | undefined, { json }: { json?: boolean }) => {
-      const all = await sections();
-      if (name !== undefined) {
-        process.stdout.write(`${renderNamed(name, all)}\n`);
-        return;
-      }
-      const text =
-        json === true
-          ? JSON.stringify(
-              Object.fromEntries(
-                all.map(({ title, entries }) => [
-                  title.toLowerCase().replaceAll(' ', '-'),
-                  entries.map(({ name, summary }) => ({ name, summary })),
-                ]),
-              ),
-              null,
-              2,
-            )
-          : all.map(render).join('\n\n');
-      process.stdout.write(`${text}\n`);
+      const sections = await listSections();
+      if (name !== undefined) process.stdout.write(`${renderNamed(name, sections)}\n`);
+      else if (json === true) process.stdout.write(`${renderJson(sections)}\n`);
+      else process.stdout.write(`${sections.map(render).join('\n\n')}\n`);
     });
 }

@@ -5,10 +5,10 @@
 import { once } from 'node:events';
 import { isIPv6, type AddressInfo } from 'node:net';
 import { Command } from 'commander';
-import { UsageError, messageOf } from '../base/errors.ts';
-import { isRunDirectory } from '../store/directory.ts';
+import { UsageError } from '../base/errors.ts';
 import { wholeNumber } from '../plan/values.ts';
 import { isLoopback } from '../tasks/serve/guard.ts';
+import { storeServer } from '../tasks/serve/server.ts';
 
 const EXAMPLES = `
 Examples:
@@ -42,16 +42,7 @@ async function serve(store: string, { host, baseline, ...options }: ServeOptions
   if (port > PORT_MAX) throw new UsageError(`--port: expected at most ${PORT_MAX}, got "${options.port}"`);
   // Node would take an empty address for all addresses.
   if (host === '') throw new UsageError('--host: expected an address such as 127.0.0.1, got ""');
-  if (isRunDirectory(store)) throw new UsageError(`${store} is a single run; name the store that holds it`);
-  const { storeServer } = await import('../tasks/serve/server.ts');
-  const server = await storeServer(store, host, baseline);
-  await once(server.listen(port, host), 'listening').catch((error: unknown) => {
-    throw new UsageError(
-      (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
-        ? `--port: ${port} is taken on ${host}; choose another, or --port 0 for any free one`
-        : `cannot listen on ${host}, port ${port}: ${messageOf(error)}; choose another --host or --port`,
-    );
-  });
+  const server = await storeServer(store, host, port, baseline);
   const bound = server.address() as AddressInfo;
   if (!isLoopback(bound.address)) {
     process.stderr.write(`warning: there is no login; anyone who reaches ${host} can read and delete runs\n`);

@@ -31,74 +31,55 @@ export interface Recorder extends Disposable {
   close(): void;
 }
 
-/** Keeps the history in memory, which is enough for a simulated run. */
-class MemoryRecorder implements Recorder {
+/** Without a sink it keeps the history only in memory, which is enough for a simulated run. */
+class HistoryRecorder implements Recorder {
   readonly operations: Operation[] = [];
-  protected readonly name: string;
+  readonly #name: string;
+  readonly #sink: RecorderSink | undefined;
   readonly #processes = new Processes('entry');
+  #unwritten: Buffer = Buffer.alloc(0);
   #closed = false;
 
-  constructor(name: string) {
-    this.name = name;
-  }
-
-  record(entry: Omit<Operation, 'index'>): Operation {
-    if (this.#closed) throw new Error(`${this.name}: recorded ${entry.f} after the recorder was closed`);
-    const operation = ordered(entry, this.operations.length);
-    const violation = this.#processes.take(operation, operation.index);
-    if (violation !== undefined)
-      throw new Error(`${this.name}: entry ${operation.index}: ${violation.message}`);
-    this.operations.push(operation);
-    return operation;
-  }
-
-  close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    this.finish();
-  }
-
-  [Symbol.dispose](): void {
-    this.close();
-  }
-
-  protected finish(): void {
-    // Nothing to write.
-  }
-}
-
-class SinkRecorder extends MemoryRecorder {
-  readonly #sink: RecorderSink;
-  #unwritten: Buffer = Buffer.alloc(0);
-
-  constructor(name: string, sink: RecorderSink) {
-    super(name);
+  constructor(name: string, sink?: RecorderSink) {
+    this.#name = name;
     this.#sink = sink;
   }
 
-  override record(entry: Omit<Operation, 'index'>): Operation {
-    const operation = super.record(entry);
+  record(entry: Omit<Operation, 'index'>): Operation {
+    if (this.#closed) throw new Error(`${this.#name}: recorded ${entry.f} after the recorder was closed`);
+    const operation = ordered(entry, this.operations.length);
+    const violation = this.#processes.take(operation, operation.index);
+    if (violation !== undefined)
+      throw new Error(`${this.#name}: entry ${operation.index}: ${violation.message}`);
+    this.operations.push(operation);
+    if (this.#sink === undefined) return operation;
     const line = Buffer.from(formatLine(operation));
     this.#unwritten = this.#unwritten.length === 0 ? line : Buffer.concat([this.#unwritten, line]);
     this.#drain();
     return operation;
   }
 
-  protected override finish(): void {
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
     try {
       this.#drain();
     } finally {
-      this.#sink.close();
+      this.#sink?.close();
     }
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   #drain(): void {
     try {
-      while (this.#unwritten.length > 0) {
+      while (this.#sink !== undefined && this.#unwritten.length > 0) {
         this.#unwritten = this.#unwritten.subarray(this.#sink.write(this.#unwritten));
       }
     } catch (error) {
-      throw new HarnessError(`cannot write ${this.name}: ${explain(error)}`, { cause: error });
+      throw new HarnessError(`cannot write ${this.#name}: ${explain(error)}`, { cause: error });
     }
   }
 }
@@ -127,11 +108,11 @@ export function openRecorder(path: string): Recorder {
  * @param name how errors refer to the sink
  */
 export function recordTo(name: string, sink: RecorderSink): Recorder {
-  return new SinkRecorder(name, sink);
+  return new HistoryRecorder(name, sink);
 }
 
 export function memoryRecorder(): Recorder {
-  return new MemoryRecorder('history in memory');
+  return new HistoryRecorder('history in memory');
 }
 
 const ADVICE: Readonly<Record<string, string | undefined>> = {

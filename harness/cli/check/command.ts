@@ -10,21 +10,21 @@ import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts
 import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { exitNow } from '../../base/threads/exit-guard.ts';
-import { printableLines } from '../../base/words.ts';
+import { printableLines, formatTable } from '../../base/words.ts';
 import { MORE_TIME, tellsOfTime } from '../../history/time-up.ts';
 import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
-import { formats } from '../../history/formats/read.ts';
-import { files, findJobs } from '../../tasks/check/files.ts';
-import { runJobs } from '../../tasks/check/jobs.ts';
+import { FORMAT_NAMES } from '../../history/formats/read.ts';
+import { files } from '../../tasks/check/files.ts';
+import { planJobs, runJobs } from '../../tasks/check/jobs.ts';
 import { optionsOf, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from '../../tasks/check/property.ts';
-import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from '../../tasks/check/properties.ts';
-import { requireModel } from '../../tasks/check/source.ts';
+import { adjectiveOf, checkers, consistencies, QUESTIONS } from '../../tasks/check/properties.ts';
 import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './output.ts';
 import type { CheckOutcome } from '../../tasks/check/job.ts';
 import { CheckProgress } from '../../tasks/check/progress.ts';
+import { collect } from '../common/repeatable.ts';
 
 const examples = (): string => `
 Examples:
@@ -78,14 +78,11 @@ Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecid
             (the other files are checked nevertheless), 255 the harness failed.`;
 
 function meaningsOf(names: readonly (Consistency | CheckerName)[]): string {
-  const width = Math.max(...names.map(({ length }) => length));
-  return names.map((name) => `  ${name.padEnd(width)}  ${QUESTIONS[name].meaning}`).join('\n');
+  return formatTable(...names.map((name) => [name, QUESTIONS[name].meaning])).join('\n');
 }
 
-const collect = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
-
 export function checkCommand(): Command {
-  const names = formats.map(({ name }) => name).join(', ');
+  const names = FORMAT_NAMES.join(', ');
   return new Command('check')
     .description('check recorded histories for linearizability, or for a weaker promise')
     .argument('<history...>', 'history files, directories, patterns, or - for standard input')
@@ -93,12 +90,10 @@ export function checkCommand(): Command {
       '--model <name>',
       "the kind of object: a model's name (see splitbrain list), or ./module.ts[#export]",
     )
-    .addOption(
-      new Option(
-        '--consistency <name>',
-        'the promise or the isolation level to check, or several levels (default: linearizable, or for ' +
-          'transactions strict-serializable)',
-      ),
+    .option(
+      '--consistency <name>',
+      'the promise or the isolation level to check, or several levels (default: linearizable, or for ' +
+        'transactions strict-serializable)',
     )
     .addOption(
       new Option(
@@ -172,14 +167,7 @@ export function checkCommand(): Command {
 
 async function check(paths: readonly string[], given: CheckArguments): Promise<void> {
   const options = optionsOf(given);
-  const { model, rename, ignore, fields, timeoutMs } = options;
-  const question = nameOf(options);
-  if (model !== undefined) await requireModel(model);
-  // Unless the user asks for something else, a run is checked by its own checkers.
-  const asRuns =
-    (model ?? rename ?? ignore ?? fields) === undefined &&
-    (question === undefined || question === 'linearizable');
-  const { jobs, skipped } = await findJobs(paths, asRuns, fields);
+  const { jobs, skipped } = await planJobs(paths, options);
   if (skipped > 0) process.stderr.write(`splitbrain: ${files(skipped)} without a history skipped\n`);
   const isJson = given.json === true;
   const isOne = jobs.length === 1;
@@ -187,7 +175,7 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   const adjectives = new Set<string>();
   // A reader such as `head` may close the output early. The command must then not exit with success.
   process.stdout.once('error', () => exitNow(EXIT.harness));
-  const progress = new CheckProgress(jobs.length, timeoutMs);
+  const progress = new CheckProgress(jobs.length, options.timeoutMs);
   let late = 0;
   const onOutcome = (outcome: CheckOutcome): void => {
     if (outcome.kind === 'error' && isOne) throw new UsageError(outcome.message);

@@ -1,7 +1,8 @@
 /** Reads the options of `splitbrain check`, and refuses those that have no effect. */
+import { Option } from 'commander';
 import { exactNumber, type Decimal } from '../../base/decimal.ts';
 import { defined } from '../../base/json.ts';
-import type { Algorithm, Assumptions } from '../../../checkers/index.ts';
+import type { Assumptions } from '../../../checkers/index.ts';
 import { anomalyNames } from '../../../checkers/isolation/anomalies.ts';
 import { levelNamed } from '../../../checkers/isolation/level-names.ts';
 import { levels as isolationLevels, type Level } from '../../../checkers/isolation/levels.ts';
@@ -9,26 +10,15 @@ import { listWords } from '../../base/words.ts';
 import { didYouMean, UsageError } from '../../base/errors.ts';
 import { LIMITS, within } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
-import { formatNamed } from '../../history/formats/read.ts';
+import { findFormat } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
 import { nameIn, nameOptionsOf } from '../../tasks/check/function-names.ts';
 import type { CheckOptions, QuestionName, SpecialOption } from '../../tasks/check/property.ts';
 import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from '../../tasks/check/properties.ts';
 import { requireWhole } from '../../tasks/check/source.ts';
 
-type PlainOptions =
-  | 'model'
-  | 'init'
-  | 'key'
-  | 'onlyKey'
-  | 'order'
-  | 'checker'
-  | 'negativeBalances'
-  | 'unordered'
-  | 'siblings'
-  | 'atLeastOnce';
-
-export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
+/** The options that need parsing, as typed. */
+interface TextOptions {
   readonly consistency?: string;
   readonly anomalies?: string;
   readonly field?: readonly string[];
@@ -41,52 +31,40 @@ export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
   readonly total?: string;
   readonly group?: string;
   readonly format?: string;
-  readonly algorithm?: Algorithm;
   readonly memory?: string;
-  readonly witness?: boolean;
   readonly maxStaleness?: string;
   readonly timeout: string;
   readonly json?: boolean;
 }
 
+export type CheckArguments = TextOptions & Omit<Partial<CheckOptions>, keyof TextOptions>;
+
 /** Reads the options. Throws a UsageError that names the option at fault, before any file is read. */
 export function optionsOf(given: CheckArguments): CheckOptions {
-  const { model, init, key, onlyKey, order, checker, negativeBalances, unordered, siblings } = given;
-  const { format, algorithm, memory, witness, timeout, total, group, atLeastOnce } = given;
-  const asked = { ...questionIn(given), ...(checker !== undefined && { checker }) };
-  refuseMisplaced(given, nameOf(asked) ?? 'linearizable');
+  const property = defined({ ...questionIn(given), checker: given.checker });
+  refuseMisplaced(given, nameOf(property) ?? 'linearizable');
   const maxStaleness = given.maxStaleness ?? (given.checker === undefined ? '0' : undefined);
-  const timeoutMs = durationOf('--timeout', timeout);
+  const timeoutMs = durationOf('--timeout', given.timeout);
   if (timeoutMs === 0) throw new UsageError('--timeout: expected a time longer than 0');
-  if (init !== undefined) requireWhole('--init', init);
-  return {
-    ...asked,
-    ...nameOptionsOf(given.rename, given.ignore),
-    ...defined({
-      model,
-      init,
-      key,
-      onlyKey,
-      order,
-      negativeBalances,
-      unordered,
-      siblings,
-      atLeastOnce,
-      algorithm,
-      witness,
-    }),
-    ...(given.field !== undefined && { fields: fieldsIn(given.field) }),
-    ...(format !== undefined && { format: formatNamed(format) }),
-    ...(memory !== undefined && { memoryBytes: parseMemory(memory) }),
-    ...(maxStaleness !== undefined && {
-      maxStalenessNs: NANOS_PER_MS * durationOf('--max-staleness', maxStaleness),
-    }),
-    ...(total !== undefined && { total: parseTotal(total) }),
-    ...(group !== undefined && {
-      group: numberOf('--group', group, 'the number of keys in a read, such as 2'),
-    }),
-    timeoutMs,
-  };
+  if (given.init !== undefined) requireWhole('--init', given.init);
+  const { consistency: _consistency, anomalies: _anomalies, rename, ignore, ...rest } = given;
+  const options = defined({
+    ...rest,
+    ...nameOptionsOf(rename, ignore),
+    fields: given.field && fieldsIn(given.field),
+    format: ifGiven(given.format, findFormat)?.name,
+    memoryBytes: ifGiven(given.memory, parseMemory),
+    maxStalenessNs: ifGiven(maxStaleness, (text) => NANOS_PER_MS * durationOf('--max-staleness', text)),
+    total: ifGiven(given.total, parseTotal),
+    group: ifGiven(given.group, (text) =>
+      numberOf('--group', text, 'the number of keys in a read, such as 2'),
+    ),
+  });
+  return { ...options, ...property, timeoutMs };
+}
+
+function ifGiven<T>(text: string | undefined, parse: (text: string) => T): T | undefined {
+  return text === undefined ? undefined : parse(text);
 }
 
 /** Reads `--field`, which may be repeated and may be a list. */
@@ -118,26 +96,20 @@ function questionIn(
   given: CheckArguments,
 ): Pick<CheckOptions, 'anomalies' | 'assume' | 'consistency' | 'levels'> {
   const { consistency, anomalies } = given;
-  const assume = assumptionsIn(given);
-  const about = {
-    ...(anomalies !== undefined && { anomalies: anomaliesIn(anomalies) }),
-    ...(assume !== undefined && { assume }),
-  };
+  const about = defined({ assume: assumptionsIn(given), anomalies: ifGiven(anomalies, anomaliesIn) });
   if (consistency === undefined) return about;
   if (anomalies !== undefined) {
     throw new UsageError('--anomalies asks for anomalies instead of a level: leave out --consistency');
   }
-  const promise = consistencies.find((name) => name === consistency);
-  return promise === undefined
-    ? { ...about, levels: levelsIn(consistency) }
-    : { ...about, consistency: promise };
+  const model = consistencies.find((name) => name === consistency);
+  return model === undefined ? { ...about, levels: levelsIn(consistency) } : { ...about, consistency: model };
 }
 
 function levelsIn(text: string): readonly Level[] {
   return text.split(',').map((name) => {
     const level = levelNamed(name.trim());
     if (level !== undefined) return level;
-    if (consistencies.some((promise) => promise === name.trim())) {
+    if (consistencies.some((model) => model === name.trim())) {
       throw new UsageError(`--consistency: ${name.trim()} is no isolation level, so it must stand alone`);
     }
     const all = [...consistencies, ...isolationLevels];
@@ -164,7 +136,7 @@ function assumptionsIn(given: CheckArguments): Assumptions | undefined {
     writesFollowReads: wfrKeys,
     sequentialKeys,
     linearizableKeys,
-    transactionOrder: transactionOrder === undefined ? undefined : orderIn(transactionOrder),
+    transactionOrder: ifGiven(transactionOrder, orderIn),
   });
   return Object.keys(assumptions).length === 0 ? undefined : assumptions;
 }
@@ -179,27 +151,10 @@ function orderIn(text: string): readonly number[] {
   );
 }
 
-/** Whether the user gave an option that only some questions accept. */
-const IS_GIVEN: Readonly<Record<SpecialOption, (given: CheckArguments) => boolean>> = {
-  '--algorithm': ({ algorithm }) => algorithm !== undefined,
-  '--anomalies': ({ anomalies }) => anomalies !== undefined,
-  '--at-least-once': ({ atLeastOnce }) => atLeastOnce !== undefined,
-  '--group': ({ group }) => group !== undefined,
-  '--init': ({ init }) => init !== undefined,
-  '--key none': ({ key }) => key === 'none',
-  '--linearizable-keys': ({ linearizableKeys }) => linearizableKeys !== undefined,
-  '--max-staleness': ({ maxStaleness }) => maxStaleness !== undefined,
-  '--memory': ({ memory }) => memory !== undefined,
-  '--model': ({ model }) => model !== undefined,
-  '--negative-balances': ({ negativeBalances }) => negativeBalances !== undefined,
-  '--sequential-keys': ({ sequentialKeys }) => sequentialKeys !== undefined,
-  '--total': ({ total }) => total !== undefined,
-  '--transaction-order': ({ transactionOrder }) => transactionOrder !== undefined,
-  '--unordered': ({ unordered }) => unordered !== undefined,
-  '--siblings': ({ siblings }) => siblings !== undefined,
-  '--wfr-keys': ({ wfrKeys }) => wfrKeys !== undefined,
-  '--witness': ({ witness }) => witness !== undefined,
-};
+function isGiven(option: SpecialOption, given: CheckArguments): boolean {
+  if (option === '--key none') return given.key === 'none';
+  return Reflect.get(given, new Option(option).attributeName()) !== undefined;
+}
 
 function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
   const { consistency, checker, model, key, onlyKey } = given;
@@ -209,8 +164,9 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
       `--checker ${checker} has rules of its own, so it excludes ${other}: leave out one of the two`,
     );
   }
-  for (const option of Object.keys(IS_GIVEN) as SpecialOption[]) {
-    if (!IS_GIVEN[option](given) || QUESTIONS[question].accepts.includes(option)) continue;
+  const special = Object.values(QUESTIONS).flatMap(({ accepts }) => accepts);
+  for (const option of special.sort()) {
+    if (!isGiven(option, given) || QUESTIONS[question].accepts.includes(option)) continue;
     const accepts = (name: QuestionName): boolean => QUESTIONS[name].accepts.includes(option);
     const others = [
       ...consistencies.filter(accepts),

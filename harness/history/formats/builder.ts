@@ -14,7 +14,15 @@ import { Translation, type TranslationOptions } from './fields/translation.ts';
 import { EntryFields, isTransaction, withoutAnswers, type Entry } from './fields/entry-fields.ts';
 import { splitTuples, TupleSearch, type FormatOptions } from './independent.ts';
 import { isClient, type Draft, type Operation } from '../operation.ts';
-import { Disorder, indexIn, OutOfOrder, sorted, type EntryOrder, type PlacedEntry } from './fields/order.ts';
+import {
+  Disorder,
+  indexIn,
+  OutOfOrder,
+  sortByIndex,
+  sortByTime,
+  type EntryOrder,
+  type PlacedEntry,
+} from './fields/order.ts';
 import { ProcessNumbers } from './process-numbers.ts';
 import { Processes, type Violation } from '../processes.ts';
 import type { SourceName } from './source.ts';
@@ -34,7 +42,7 @@ export interface BuildOptions extends FormatOptions, TranslationOptions {
   /** Whether to find out from the entries if their values are independent tuples. */
   readonly findTuples?: boolean;
   /** The field to sort entries by. Without it, entries keep the file's order. */
-  readonly order?: EntryOrder;
+  readonly order?: EntryOrder | undefined;
   /**
    * Whether a history of transactions may consist of completions only, as in tests of Elle. Each then gets an
    * invocation just before it. So the order of the entries tells nothing about different processes.
@@ -119,7 +127,7 @@ export class HistoryBuilder {
       numbers: this.#numbers,
       processes: this.#processes,
       timeless: options.timeless === true,
-      note: (sentence) => this.note(sentence),
+      note: this.note,
     });
   }
 
@@ -176,14 +184,17 @@ export class HistoryBuilder {
     return this.#fields.areTimed;
   }
 
+  /** Whether only the order within each process counts. Known after the first operation. */
+  get timeless(): boolean {
+    return this.options.timeless === true || this.lacksInvocations;
+  }
+
   get lacksInvocations(): boolean {
     return this.#lacksInvocations === true;
   }
 
   /** Adds a note for the user. A repeated note appears once. */
-  note(sentence: string): void {
-    this.#notes.add(sentence);
-  }
+  readonly note = (sentence: string): void => void this.#notes.add(sentence);
 
   /** Notes that the last line is incomplete. */
   noteTorn(line: number): void {
@@ -246,7 +257,8 @@ export class HistoryBuilder {
     if (unused.length > 0)
       this.note(`fields without a known meaning: ${unused.join(', ')}; --field gives them one`);
     if (this.#order !== undefined) {
-      const entries = sorted(this.#unsorted, this.#order, (sentence) => this.note(sentence));
+      const entries =
+        this.#order === 'time' ? sortByTime(this.#unsorted) : sortByIndex(this.#unsorted, this.note);
       this.#unsorted = [];
       for (const { entry, line } of entries) this.#read(entry, line);
     }
@@ -280,7 +292,7 @@ export class HistoryBuilder {
       source: this.source,
       layout: this.#translation.layout,
       needsClients: this.#settleClients(call.argument, line),
-      note: (sentence) => this.note(sentence),
+      note: this.note,
     });
     this.#calls.add(call, line);
   }

@@ -15,7 +15,7 @@ export interface FormatOptions {
    * Whether clients' values are Jepsen's independent tuples. If so, reading splits each `[k, v]` into key and value.
    * By default, tuples stay values, and keys have a field of their own.
    */
-  readonly independent?: boolean;
+  readonly independent?: boolean | undefined;
 }
 
 /**

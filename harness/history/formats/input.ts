@@ -5,6 +5,7 @@
  * The pieces of a file share two buffers: the garbage collector lets tens of megabytes of dead buffers pile up. Node's
  * zlib and streams take milliseconds to load, so only compressed files load them.
  */
+import { closeSync, openSync, readSync, type Stats } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { BlockCutter, HistorySource, UncountedLine, type TextBlock } from './source.ts';
@@ -24,7 +25,7 @@ export async function* readBlocks(
   name: string,
   parts: readonly string[] = [path],
 ): AsyncGenerator<TextBlock, void> {
-  const canReadAgain = path !== STANDARD_INPUT && (await isFile(path));
+  const canReadAgain = await canReadTwice(path);
   async function* pieces(): Pieces {
     for (const part of parts) yield* readPieces(part, part === path ? name : part, canReadAgain);
   }
@@ -48,15 +49,13 @@ async function* cutBlocks(pieces: Pieces, name: string, counts: boolean): AsyncG
 
 /** False for standard input and other pipes. */
 export async function canReadTwice(path: string): Promise<boolean> {
-  const found = path === STANDARD_INPUT ? undefined : await stat(path).catch(() => undefined);
+  const found = await tryStat(path);
   return found !== undefined && (found.isFile() || found.isDirectory());
 }
 
-function isFile(path: string): Promise<boolean> {
-  return stat(path).then(
-    (found) => found.isFile(),
-    () => false,
-  );
+/** Undefined for standard input, and for a path that cannot be read. The reader then says why. */
+export async function tryStat(path: string): Promise<Stats | undefined> {
+  return path === STANDARD_INPUT ? undefined : stat(path).catch(() => undefined);
 }
 
 async function* readPieces(path: string, name: string, readsAhead: boolean): Pieces {
@@ -114,20 +113,24 @@ async function* following<T>(first: T, rest: AsyncIterable<T>): AsyncGenerator<T
 }
 
 /** The beginning of a file as text, unpacked. Reads at most this many bytes. Throws a UsageError if that fails. */
-export async function readHead(path: string, bytes: number): Promise<string> {
+export function readHead(path: string, length: number): string {
   try {
-    const file = await open(path);
-    try {
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes), 0, bytes, 0);
-      const head = buffer.subarray(0, bytesRead);
-      if (!isGzip(head)) return headOf(head);
-      const { gunzipSync, constants } = process.getBuiltinModule('node:zlib');
-      return headOf(gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH }));
-    } finally {
-      await file.close();
-    }
+    const head = readFirstBytes(path, length);
+    if (!isGzip(head)) return headOf(head);
+    const { gunzipSync, constants } = process.getBuiltinModule('node:zlib');
+    return headOf(gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH }));
   } catch (error) {
     throw unreadable(path, error);
+  }
+}
+
+export function readFirstBytes(path: string, length: number): Buffer {
+  const file = openSync(path, 'r');
+  try {
+    const bytes = Buffer.alloc(length);
+    return bytes.subarray(0, readSync(file, bytes, { position: 0 }));
+  } finally {
+    closeSync(file);
   }
 }
 
@@ -140,7 +143,7 @@ function headOf(content: Buffer): string {
   }
 }
 
-function isGzip(bytes: Uint8Array): boolean {
+export function isGzip(bytes: Uint8Array): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b;
 }
 

@@ -29,7 +29,7 @@ export const porcupineKv = {
     new EntriesParser(EdnReader, {
       source: builder.source,
       add: (entry, line) => add(entry, line, builder),
-      note: (sentence) => builder.note(sentence),
+      note: builder.note,
       noteTorn: (line) => builder.noteTorn(line),
     }),
 } as const satisfies HistoryFormat;

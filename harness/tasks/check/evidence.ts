@@ -2,7 +2,7 @@
  * The result of each check in words: a summary, and its evidence in tables that fit on a terminal. `--json` has all of
  * the evidence.
  */
-import { plural } from '../../base/words.ts';
+import { plural, formatTable } from '../../base/words.ts';
 import type {
   Guarantee,
   KeyResult,
@@ -62,8 +62,8 @@ function work({ keys, algorithm, configurations, tookMs }: LinearizableResult): 
 
 /** The first key with a violation, and the names of some others. */
 function firstOf(wrong: readonly KeyResult[]): string[] {
-  const [first, ...others] = wrong;
   if (wrong.length === 0) return [];
+  const [first, ...others] = wrong;
   const lines = [...told(problemOf(first)), ...searched(first)];
   if (others.length === 0) return lines;
   const named = others.slice(0, KEYS_NAMED).map(({ key }) => show(key));
@@ -89,10 +89,12 @@ function searched({ explained, last, stuck, state, core, diagnosis }: KeyResult)
     ...stuck.map((operation) => row('✗', operation, operation.why)),
   ];
   return [
-    ...(few.length === 0 ? [] : ['', '  Impossible by themselves:', ...table(OPERATION_COLUMNS, ...few)]),
+    ...(few.length === 0
+      ? []
+      : ['', '  Impossible by themselves:', ...formatTable(OPERATION_COLUMNS, ...few)]),
     ...(end.length === 0 || isCutShort
       ? []
-      : ['', '  Where the longest order ends:', ...table(OPERATION_COLUMNS, ...end)]),
+      : ['', '  Where the longest order ends:', ...formatTable(OPERATION_COLUMNS, ...end)]),
   ];
 }
 
@@ -140,7 +142,7 @@ export function sessions(result: SessionResult): readonly string[] {
   });
   return [
     '',
-    ...table(...names.map((name) => [name, keptOrNot(name, result)])),
+    ...formatTable(...names.map((name) => [name, keptOrNot(name, result)])),
     ...operations(rows ?? []),
     ...(others > 0 ? [`  … and ${others} more conflicts`] : []),
     ...unwritten(result.garbage),
@@ -182,7 +184,7 @@ export function staleness({ keys }: StalenessResult): readonly string[] {
   if (stale.length > 1) {
     lines.push(
       '',
-      ...table(['key', 'stale by'], ...shortened(stale.map((key) => [show(key.key), span(key)]))),
+      ...formatTable(['key', 'stale by'], ...shortened(stale.map((key) => [show(key.key), span(key)]))),
     );
   }
   return [...lines, ...unwritten(keys.flatMap(({ garbage }) => garbage))];
@@ -203,7 +205,7 @@ function zones(versions: readonly ZoneEvidence[]): string[] {
     firstToReturn === null ? '–' : inWords(firstToReturn),
     lastRead === null ? '–' : inWords(lastRead),
   ]);
-  return table(['value', 'written by', 'first to return', 'read last by'], ...shortened(rows));
+  return formatTable(['value', 'written by', 'first to return', 'read last by'], ...shortened(rows));
 }
 
 function unwritten(reads: readonly OperationEvidence[]): string[] {
@@ -229,20 +231,12 @@ function told(problem: Problem): string[] {
 
 /** A table of operations after a blank line. Empty if there are no rows. */
 function operations(rows: readonly string[][]): string[] {
-  return rows.length === 0 ? [] : ['', ...table(OPERATION_COLUMNS, ...shortened(rows))];
+  return rows.length === 0 ? [] : ['', ...formatTable(OPERATION_COLUMNS, ...shortened(rows))];
 }
 
 function shortened(rows: readonly string[][]): readonly string[][] {
   const more = rows.length - ROWS_SHOWN;
   return more <= 0 ? rows : [...rows.slice(0, ROWS_SHOWN), ['…', `${more} more`]];
-}
-
-/** Aligns the cells in columns. The first row must have all columns. */
-export function table(...rows: readonly string[][]): string[] {
-  const widths = rows[0].map((_, column) => Math.max(...rows.map((cells) => cells.at(column)?.length ?? 0)));
-  return rows.map((cells) =>
-    `  ${cells.map((cell, column) => cell.padEnd(widths[column])).join('  ')}`.trimEnd(),
-  );
 }
 
 /** Mark, process, operation, indices and a remark. */

@@ -6,15 +6,15 @@
  * counted, because logs, verdicts and notes lie beside histories everywhere. A run of Jepsen or Maelstrom keeps its
  * history several times: as EDN, as text, in its log, and once more for each key. Only one of these is checked.
  */
-import { existsSync, type Dirent, type Stats } from 'node:fs';
-import { glob, readdir, stat } from 'node:fs/promises';
+import { existsSync, type Dirent } from 'node:fs';
+import { glob, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
 import type { FieldNames } from '../../history/formats/fields/vocabulary.ts';
-import { STANDARD_INPUT } from '../../history/formats/input.ts';
-import { formats, holdsHistory } from '../../history/formats/read.ts';
+import { tryStat } from '../../history/formats/input.ts';
+import { holdsHistory, FORMAT_NAMES } from '../../history/formats/read.ts';
 import { findWorkload } from './maelstrom-runs.ts';
+import { isRunDirectory, RUN_FILES } from '../../store/directory.ts';
 
 export interface CheckJob {
   readonly path: string;
@@ -41,81 +41,73 @@ export async function findJobs(
   asRuns: boolean,
   fields?: FieldNames,
 ): Promise<FoundJobs> {
-  const finder = new JobFinder(asRuns, fields);
-  for (const path of paths) await finder.add(path);
-  return finder;
-}
-
-class JobFinder implements FoundJobs {
-  readonly jobs: CheckJob[] = [];
-  skipped = 0;
-  readonly #asRuns: boolean;
-  readonly #fields: FieldNames | undefined;
-
-  constructor(asRuns: boolean, fields: FieldNames | undefined) {
-    this.#fields = fields;
-    this.#asRuns = asRuns;
-  }
-
-  async add(path: string): Promise<void> {
-    const found = path === STANDARD_INPUT ? undefined : await statOf(path);
-    if (found?.isDirectory() === true) await this.#addSome(path, () => this.#addDirectory(path));
-    else if (found === undefined && PATTERN.test(path)) {
-      await this.#addSome(path, () => this.#addMatches(path));
-    } else this.jobs.push({ path, kind: 'history', bytes: found?.size ?? 0 });
-  }
-
-  async #addSome(path: string, add: () => Promise<void>): Promise<void> {
-    const before = { jobs: this.jobs.length, skipped: this.skipped };
-    await add();
-    if (this.jobs.length > before.jobs) return;
-    const looked = files(this.skipped - before.skipped);
+  const jobs: CheckJob[] = [];
+  let skipped = 0;
+  for (const path of paths) {
+    const stats = await tryStat(path);
+    if (!(stats?.isDirectory() ?? PATTERN.test(path))) {
+      jobs.push({ path, kind: 'history', bytes: stats?.size ?? 0 });
+      continue;
+    }
+    const before = { jobs: jobs.length, skipped };
+    for await (const { isCertain, ...job } of stats === undefined ? expandPattern(path) : walk(path)) {
+      if (isCertain || mayHoldHistory(job.path, fields))
+        jobs.push(asRuns ? job : { ...job, kind: 'history' });
+      else skipped++;
+    }
+    if (jobs.length > before.jobs) continue;
+    const count = files(skipped - before.skipped);
     throw new UsageError(
-      `${path}: no history found (${looked} looked at); expected one of ${formats.map(({ name }) => name).join(', ')}`,
+      `${path}: no history found (${count} looked at); expected one of ${FORMAT_NAMES.join(', ')}`,
     );
   }
+  return { jobs, skipped };
+}
 
-  async #addDirectory(directory: string): Promise<void> {
-    const run = await runIn(directory);
-    if (run !== undefined) {
-      const parts = await Promise.all((run.parts ?? [run.file]).map(statOf));
-      this.jobs.push({
-        path: directory,
-        kind: this.#asRuns && run.of === 'splitbrain' ? 'run' : 'history',
-        bytes: parts.reduce((sum, part) => sum + (part?.size ?? 0), 0),
-      });
-      return;
-    }
-    for (const entry of await entriesOf(directory)) {
-      const path = join(directory, entry.name);
-      // Links to directories are not followed: store/latest leads to a run that is in the store anyway.
-      if (entry.isDirectory()) await this.#addDirectory(path);
-      else if (entry.isFile() || (await statOf(path))?.isFile() === true) await this.#addFile(path);
-    }
+/** `isCertain`: it is a run, so its content need not be sniffed. */
+type Candidates = AsyncGenerator<CheckJob & { readonly isCertain: boolean }>;
+
+async function* walk(directory: string): Candidates {
+  const run = await runIn(directory);
+  if (run !== undefined) {
+    const parts = await Promise.all((run.parts ?? [run.file]).map(tryStat));
+    const bytes = parts.reduce((sum, part) => sum + (part?.size ?? 0), 0);
+    yield { path: directory, kind: run.of === 'splitbrain' ? 'run' : 'history', bytes, isCertain: true };
+    return;
   }
-
-  async #addMatches(pattern: string): Promise<void> {
-    const matches: string[] = [];
-    for await (const match of glob(pattern)) matches.push(match);
-    for (const path of matches.sort()) {
-      const found = await statOf(path);
-      if (found?.isDirectory() === true) await this.#addDirectory(path);
-      else if (isJepsenTest(path)) await this.add(path);
-      else if (found?.isFile() === true) await this.#addFile(path);
-    }
+  for (const entry of await entriesOf(directory)) {
+    const path = join(directory, entry.name);
+    const stats = await tryStat(path);
+    // Links to directories are not followed: store/latest leads to a run that is in the store anyway.
+    if (entry.isDirectory()) yield* walk(path);
+    else if (stats?.isFile() ?? entry.isFile())
+      yield { path, kind: 'history', bytes: stats?.size ?? 0, isCertain: false };
   }
+}
 
-  async #addFile(path: string): Promise<void> {
+async function* expandPattern(pattern: string): Candidates {
+  const matches: string[] = [];
+  for await (const match of glob(pattern)) matches.push(match);
+  for (const path of matches.sort()) {
+    const stats = await tryStat(path);
+    const isCertain = isJepsenTest(path);
+    if (stats?.isDirectory() === true) yield* walk(path);
+    else if (isCertain || stats?.isFile() === true)
+      yield { path, kind: 'history', bytes: stats?.size ?? 0, isCertain };
+  }
+}
+
+function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
+  try {
+    return holdsHistory(path, { fields });
+  } catch {
     // An unreadable file may be a history. Keep it as a job, so that the check reports the error.
-    const holds = await holdsHistory(path, defined({ fields: this.#fields })).catch(() => true);
-    if (holds) this.jobs.push({ path, kind: 'history', bytes: (await statOf(path))?.size ?? 0 });
-    else this.skipped += 1;
+    return true;
   }
 }
 
 /** The path of the history, if this is the directory of one of our runs. */
-async function ownHistoryIn(directory: string): Promise<string | undefined> {
-  const { isRunDirectory, RUN_FILES } = await import('../../store/directory.ts');
+function ownHistoryIn(directory: string): string | undefined {
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
 
@@ -137,7 +129,7 @@ const isJepsenTest = (path: string): boolean => JEPSEN_TESTS.includes(basename(p
 
 /** The history of the run in this directory. Undefined if the directory is no run. */
 async function runIn(directory: string): Promise<HistoryFile | undefined> {
-  const own = await ownHistoryIn(directory);
+  const own = ownHistoryIn(directory);
   if (own !== undefined) return { file: own, of: 'splitbrain' };
   const names = (await entriesOf(directory)).map(({ name }) => name);
   const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
@@ -155,7 +147,7 @@ async function runIn(directory: string): Promise<HistoryFile | undefined> {
 
 /** The file that a job's path stands for. Throws a UsageError if the path is a run without one such file. */
 export async function historyAt(path: string): Promise<HistoryFile> {
-  const found = await statOf(path);
+  const found = await tryStat(path);
   if (found?.isDirectory() === true) return (await runIn(path)) ?? { file: join(path, 'history.jsonl') };
   if (found !== undefined && isJepsenTest(path)) {
     const run = await runIn(dirname(path));
@@ -164,7 +156,7 @@ export async function historyAt(path: string): Promise<HistoryFile> {
       `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run beside it`,
     );
   }
-  const isOwn = basename(path).startsWith('history.') && (await ownHistoryIn(dirname(path))) === join(path);
+  const isOwn = basename(path).startsWith('history.') && ownHistoryIn(dirname(path)) === join(path);
   return { file: path, ...(isOwn && { of: 'splitbrain' }) };
 }
 
@@ -180,8 +172,4 @@ async function entriesOf(directory: string): Promise<Dirent[]> {
   } catch (error) {
     throw new UsageError(`cannot look into ${directory}: ${messageOf(error)}`, { cause: error });
   }
-}
-
-function statOf(path: string): Promise<Stats | undefined> {
-  return stat(path).catch(() => undefined);
 }

@@ -130,7 +130,8 @@ const otherInitialState: Suspicion = (calls, { model, init = null, isInitGiven }
   for (const call of calls) {
     const left = leftBy(call);
     if (left === undefined || call.completion?.type === 'fail') continue;
-    const [key, done] = [keyOf(call), call.completion?.type === 'ok' ? call.completion.index : Infinity];
+    const key = keyOf(call);
+    const done = call.completion?.type === 'ok' ? call.completion.index : Infinity;
     overwritten.set(key, Math.min(overwritten.get(key) ?? Infinity, done));
     const name = `${key} ${canonical(left)}`;
     if (!written.has(name)) written.set(name, call.invoke.index);

@@ -3,12 +3,12 @@
  * like turn it into a yes or no, `--anomalies` asks for anomalies instead. Without either, a history of transactions is
  * recognised by its steps, and the question is strict serializability.
  */
-import { formatCount, plural } from '../../base/words.ts';
+import { formatCount, plural, formatTable } from '../../base/words.ts';
 import type { IsolationResult } from '../../../checkers/isolation/index.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Json } from '../../base/json.ts';
+import { defined, type Json } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
-import { table, type Words } from './evidence.ts';
+import type { Words } from './evidence.ts';
 import type { Answer, Question } from './property.ts';
 
 /** A history of up to this many steps is also checked for the levels that the user did not name, for a short time. */
@@ -42,10 +42,9 @@ export const isolationQuestion: Question = {
     requireTransactions(assume?.transactionOrder ?? [], recorded.transactions.length);
     const result = judgeTransactions(recorded, {
       ...(levels !== undefined && { consistency: levels, othersMs }),
-      ...(anomalies !== undefined && { anomalies }),
-      ...(assume !== undefined && { assume }),
+      ...defined({ anomalies, assume }),
       // Known only after the first operation was read.
-      isTimed: !source.timeless,
+      isTimed: !source.info.timeless,
       init: init ?? null,
       timeoutMs,
     });
@@ -102,8 +101,8 @@ function reasonsFor({ valid, anomalies, violated }: IsolationResult): readonly R
     example,
   }));
   const all = valid === false && reasons.length > 0 ? reasons : others;
-  const told = new Set<string>();
-  return all.filter(({ example: { explanation } }) => !told.has(explanation) && told.add(explanation));
+  const seen = new Set<string>();
+  return all.filter(({ example: { explanation } }) => !seen.has(explanation) && seen.add(explanation));
 }
 
 const titlesOf = (reasons: readonly Reason[]): string => reasons.map(({ title }) => title).join('; ');
@@ -131,6 +130,6 @@ function explained({ title, example: { explanation, cycle, transactions } }: Rea
     '',
     cycle.length === 0 ? `  ${title}:` : `  ${title}: these transactions have no possible order`,
     ...reasons.map((reason) => `    ${reason}`),
-    ...(rows.length === 0 ? [] : table(['', 'process', 'index', ''], ...rows)),
+    ...(rows.length === 0 ? [] : formatTable(['', 'process', 'index', ''], ...rows)),
   ];
 }

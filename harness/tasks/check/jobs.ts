@@ -8,14 +8,24 @@ import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, startThreadApart, type Channel } from '../../base/threads/thread.ts';
 import { timerMs } from '../../base/time.ts';
-import type { CheckJob } from './files.ts';
+import { findJobs, type CheckJob, type FoundJobs } from './files.ts';
 import { placeFor } from './placement.ts';
 import type { CheckOptions, ReadFile } from './property.ts';
-import { endedCheck } from './properties.ts';
+import { endedCheck, nameOf } from './properties.ts';
 import type { CheckMessage } from './worker.ts';
 import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import { errorToOutcome, runJob, type CheckOutcome } from './job.ts';
 import type { CheckProgress } from './progress.ts';
+import { requireModel } from './source.ts';
+
+/** Throws a UsageError for an unknown model, or for a directory or pattern without any history. */
+export async function planJobs(paths: readonly string[], options: CheckOptions): Promise<FoundJobs> {
+  const { model, rename, ignore, fields } = options;
+  if (model !== undefined) await requireModel(model);
+  // Unless the user asks for something else, a run is checked by its own checkers.
+  const isDefault = (nameOf(options) ?? 'linearizable') === 'linearizable';
+  return findJobs(paths, isDefault && (model ?? rename ?? ignore ?? fields) === undefined, fields);
+}
 
 export interface JobOptions {
   readonly options: CheckOptions;

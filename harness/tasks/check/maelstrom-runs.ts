@@ -2,10 +2,11 @@
  * Chooses the rule for a run of Maelstrom. Its history does not name the workload, but the top of `jepsen.log` does. If
  * the log was not kept, the path tells: Maelstrom stores a run in `store/<workload>/<time>`.
  */
-import { closeSync, openSync, readSync, realpathSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { requireLevel } from '../../../checkers/isolation/level-names.ts';
 import type { Assumptions, Level } from '../../../checkers/index.ts';
+import { readFirstBytes } from '../../history/formats/input.ts';
 
 /** The workloads that have a `--checker` of their name. */
 const CHECKERS = ['broadcast', 'echo', 'g-counter', 'g-set', 'kafka', 'pn-counter', 'unique-ids'] as const;
@@ -29,15 +30,10 @@ const HEAD_BYTES = 1 << 16;
 
 /** Empty if there is no log to read. */
 function readLogHead(directory: string): string {
-  let file: number | undefined;
   try {
-    file = openSync(join(directory, 'jepsen.log'), 'r');
-    const head = Buffer.alloc(HEAD_BYTES);
-    return head.toString('utf8', 0, readSync(file, head));
+    return readFirstBytes(join(directory, 'jepsen.log'), HEAD_BYTES).toString();
   } catch {
     return '';
-  } finally {
-    if (file !== undefined) closeSync(file);
   }
 }
 
@@ -62,13 +58,13 @@ interface RunRule {
 export function findRule(directory: string): RunRule | undefined {
   const log = readLogHead(directory);
   const workload = findWorkload(directory, log);
-  const usual = RULES.get(workload ?? '');
-  if (workload === undefined || usual === undefined) return undefined;
+  const defaults = RULES.get(workload ?? '');
+  if (workload === undefined || defaults === undefined) return undefined;
   const named = /^[ {]:consistency-models\s+[[(]([^\])]*)/m.exec(log)?.[1].match(/[^\s:,]+/g) ?? undefined;
   const levels =
-    usual.levels &&
+    defaults.levels &&
     named?.map((name) => requireLevel(name, `${join(directory, 'jepsen.log')}: :consistency-models`));
-  const rule = levels === undefined ? usual : { ...usual, levels };
+  const rule = levels === undefined ? defaults : { ...defaults, levels };
   const flags = [
     rule.checker && `--checker ${rule.checker}`,
     rule.model && `--model ${rule.model}`,

@@ -2,11 +2,11 @@
  * Decides where `splitbrain check` works. The calling thread costs nothing, but it cannot be ended, shows no progress
  * while it computes, and takes the command with it if its heap runs out. So it gets only jobs that surely fit.
  */
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { MIB, memoryLeft } from '../../base/threads/memory.ts';
-import { STANDARD_INPUT } from '../../history/formats/input.ts';
+import { STANDARD_INPUT, isGzip, readFirstBytes } from '../../history/formats/input.ts';
 import type { CheckJob } from './files.ts';
 import type { CheckOptions } from './property.ts';
 import { nameOf, QUESTIONS } from './properties.ts';
@@ -47,19 +47,9 @@ function textBytesOf(path: string): number {
   try {
     const found = statSync(path);
     if (found.isDirectory()) return textBytesOf(`${path}/history.jsonl`);
-    return found.isFile() ? found.size * (isGzip(path) ? GROWTH.gzip : 1) : Infinity;
+    return found.isFile() ? found.size * (isGzip(readFirstBytes(path, 2)) ? GROWTH.gzip : 1) : Infinity;
   } catch {
     // The reader says what is wrong with the file.
     return 0;
-  }
-}
-
-function isGzip(path: string): boolean {
-  const [file, head] = [openSync(path, 'r'), Buffer.alloc(2)];
-  try {
-    readSync(file, head, { position: 0 });
-    return head.readUInt16BE() === 0x1f8b;
-  } finally {
-    closeSync(file);
   }
 }

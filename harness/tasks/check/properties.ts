@@ -9,7 +9,6 @@
  *
  * Each question imports its checker when it is asked. Loading all checkers takes longer than most checks do.
  */
-import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
@@ -20,7 +19,6 @@ import type { History } from '../../history/operation.ts';
 import { linearizability, sequential, sessions, staleness, twoAtomicity } from './evidence.ts';
 import {
   checkWhole,
-  notesOnTimes,
   observeEntries,
   overrule,
   timedWords,
@@ -44,6 +42,7 @@ import { nameHints, withNameHint } from './function-names.ts';
 import { modelOf, type CheckSource } from './source.ts';
 import { isolationQuestion } from './isolation.ts';
 import { workloadQuestions } from './workloads.ts';
+import { canReadTwice } from '../../history/formats/input.ts';
 
 interface Asked {
   /** A consistency model, or one or more isolation levels. */
@@ -128,15 +127,9 @@ const promises: Readonly<Record<Consistency, Question>> = {
     models: REGISTERS,
     async check(source, { maxStalenessNs = 0 }, listener) {
       const { freshness, measureStaleness } = await import('../../../checkers/weaker/staleness.ts');
-      let notes: readonly string[] = [];
-      const measure = (history: History): StalenessResult => {
-        if (maxStalenessNs > 0) notes = notesOnTimes(source, history);
-        return measureStaleness(history, source);
-      };
-      const answer = await checkWhole(source, listener, measure, (result) =>
-        freshness(result, maxStalenessNs),
-      );
-      return { ...answer, notes };
+      const measure = (history: History): StalenessResult => measureStaleness(history, source);
+      const answer = await checkWhole(source, listener, measure, maxStalenessNs > 0);
+      return { ...answer, valid: freshness(answer.result, maxStalenessNs) };
     },
     words: timedWords(staleness),
   },
@@ -160,8 +153,7 @@ async function knossosNotes(
     (key) => key.valid !== false || [...key.core, ...key.stuck].some(({ text }) => text === 'read → nil'),
   );
   const timeoutMs = Math.min(options.timeoutMs - tookMs, Math.max(RECHECK_MS_MIN, 2 * tookMs));
-  const file = statSync(path, { throwIfNoEntry: false });
-  if (!blamesNil || timeoutMs <= 0 || file === undefined || !(file.isFile() || file.isDirectory())) return [];
+  if (!blamesNil || timeoutMs <= 0 || !(await canReadTwice(path))) return [];
   const { result } = await checkFile(path, { ...options, timeoutMs, skipsNilReads: true, explain: false });
   if ((result as LinearizableResult).valid !== true) return [];
   return [
@@ -182,13 +174,8 @@ export const checkers = Object.keys(workloadQuestions) as CheckerName[];
 type QuestionOptions = Pick<CheckOptions, 'anomalies' | 'assume' | 'checker' | 'consistency' | 'levels'>;
 
 /** The name of the question that was asked. Undefined if it depends on the history. */
-export function nameOf({
-  checker,
-  consistency,
-  levels,
-  anomalies,
-  assume,
-}: QuestionOptions): QuestionName | undefined {
+export function nameOf(options: QuestionOptions): QuestionName | undefined {
+  const { checker, consistency, levels, anomalies, assume } = options;
   const isAboutTransactions = levels !== undefined || anomalies !== undefined || assume !== undefined;
   return checker ?? consistency ?? (isAboutTransactions ? 'isolation' : undefined);
 }
@@ -249,7 +236,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
     const name = isTransactional ? 'isolation' : (asked ?? 'linearizable');
     const question = QUESTIONS[name];
     const { format } = source;
-    if (source.timeless && question.isTimeless === undefined) {
+    if (source.info.timeless && question.isTimeless === undefined) {
       throw new UsageError(
         `${path}: a ${format} history has no times, and ${optionFor(name)} needs them; ` +
           'use --consistency sequential',
@@ -264,7 +251,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
     const answer = weighedAnswer(found, source.leftOut());
     const hints = 'summary' in answer ? nameHints(String(answer.summary)) : [];
     const all = [...notes, ...hints, ...source.notes(answer, question.isAboutTransactions)];
-    return { path, format, notes: all, ...askedBy(name, options, source.timeless), ...answer };
+    return { path, format, notes: all, ...askedBy(name, options, source.info.timeless), ...answer };
   });
 }
 

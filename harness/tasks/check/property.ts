@@ -166,24 +166,24 @@ export function observeEntries(source: CheckSource, onBatch: CheckListener['onBa
       yield batch;
     }
   };
-  // A copy would freeze the source's getters.
-  return Object.create(source, { operations: { value: observe() } }) as CheckSource;
+  return { ...source, operations: observe() };
 }
 
-/** Reads the whole history, reports that, and checks it. `judge` says what the result means for the question. */
+/** Reads the whole history, reports that, and checks it. `measuresTime`: the unit of its times matters. */
 export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary' | 'examined'>>(
   source: CheckSource,
   { onRead }: CheckListener,
   check: (history: History) => Result | Promise<Result>,
-  judge = ({ valid }: Result): Validity => valid,
-): Promise<TimedAnswer<Result>> {
+  measuresTime = false,
+): Promise<TimedAnswer<Result> & Answer<Result> & Pick<ReadFile, 'notes'>> {
   const history: Operation[] = [];
   for await (const batch of source.operations) for (const operation of batch) history.push(operation);
   onRead?.({ format: source.format, notes: source.notes() });
+  const notes = measuresTime ? notesOnTimes(source, history) : [];
   const begun = performance.now();
   const result = await check(history);
   const tookMs = performance.now() - begun;
-  return { valid: judge(result), examined: result.examined, result, summary: result.summary, tookMs };
+  return { valid: result.valid, examined: result.examined, result, summary: result.summary, tookMs, notes };
 }
 
 /** The smallest plausible mean time between two entries, in nanoseconds. */
@@ -194,8 +194,8 @@ const GAP_MIN = 10_000;
  * for nanoseconds make reads look a million times fresher. Throws a UsageError if the history has no times, because
  * positions in the file cannot measure staleness.
  */
-export function notesOnTimes(source: CheckSource, history: History): readonly string[] {
-  if (!source.isTimed()) {
+function notesOnTimes(source: CheckSource, history: History): readonly string[] {
+  if (!source.info.isTimed) {
     throw new UsageError(
       `${source.path}: the entries have no times, so staleness cannot be measured; ` +
         'with --max-staleness 0, the order of the entries decides, and any stale read counts',

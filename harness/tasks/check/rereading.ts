@@ -30,7 +30,7 @@ export async function withReadings<Result extends Found>(
   const [first, doubts] = await withSource(
     path,
     options,
-    async (source) => [await check(source, options), source.doubts()] as const,
+    async (source) => [await check(source, options), source.info.doubts] as const,
   );
   const recheckWithin =
     (limitMs: number): Recheck<Result> =>

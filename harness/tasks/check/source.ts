@@ -21,7 +21,7 @@ import {
   type HistoryStream,
   type ReadOptions,
 } from '../../history/formats/read.ts';
-import { canonical, defined, type Json } from '../../base/json.ts';
+import { canonical, type Json } from '../../base/json.ts';
 import { historyAt, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './transforms.ts';
@@ -52,8 +52,7 @@ export interface SourceOptions
 export interface CheckSource {
   readonly path: string;
   readonly format: FormatName;
-  /** Whether the history tells nothing about real time. Known once the first entry is read. */
-  readonly timeless: boolean;
+  readonly info: HistoryStream['info'];
   /** Undefined if neither the user nor the format names one. */
   readonly model: string | undefined;
   /** The initial state. Absent if the model's default applies. */
@@ -62,10 +61,6 @@ export interface CheckSource {
   readonly operations: Batches;
   /** A faster way to read transactions, in place of `operations`. Undefined if format or options rule it out. */
   readonly readSteps: HistoryStream['readSteps'];
-  /** Whether the entries have times of their own. */
-  isTimed(): boolean;
-  /** Complete after the last entry. */
-  doubts(): HistoryStream['doubts'];
   holdsTransactions(): Promise<boolean>;
   /** The operations that were read but left out of the check. Complete after the last entry. */
   leftOut(): readonly LeftOut[];
@@ -107,16 +102,15 @@ export async function withSource<T>(
 
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
 function readOptions({ of, parts }: HistoryFile, options: SourceOptions): ReadOptions {
-  const { format, key, model, order, fields, rename, needsClients, mayLackInvocations = false } = options;
-  const { isCut, keptProcess } = options;
-  const found = format ?? (of === 'splitbrain' ? 'jsonl' : undefined);
+  const { format = of === 'splitbrain' ? 'jsonl' : undefined, key, model, order } = options;
   return {
-    ...defined({ format: found, parts, fields, rename, needsClients, isCut, keptProcess }),
-    ...(order === 'time' && { order }),
-    mayLackInvocations,
-    ...(key !== undefined && { independent: key === 'tuple' }),
+    ...options,
+    format,
+    parts,
+    order: order === 'time' ? order : undefined,
+    independent: key && key === 'tuple',
     // Our format has a field for keys, and a user's own model may take tuples as they are.
-    findTuples: found !== 'jsonl' && (model === undefined || Object.hasOwn(models, model)),
+    findTuples: format !== 'jsonl' && (model === undefined || Object.hasOwn(models, model)),
   };
 }
 
@@ -129,12 +123,13 @@ function sourceOf(
   const { format } = stream;
   const { checker } = options;
   // A run of Jepsen gets the same model, whichever copy of its history is read.
-  const usual = FORMAT_DEFAULTS[format] ?? (of === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
-  const defaults = checker === undefined ? usual : undefined;
+  const formatDefaults =
+    FORMAT_DEFAULTS[format] ?? (of === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
+  const defaults = checker === undefined ? formatDefaults : undefined;
   const model = options.model ?? defaults?.model;
   const given = options.init === undefined ? undefined : typedValue(options.init, format);
   const init = given === undefined && model === defaults?.model ? defaults?.init : given;
-  const beginning = new HistoryHead({
+  const head = new HistoryHead({
     format,
     model,
     checker,
@@ -147,7 +142,7 @@ function sourceOf(
     ...(checker === undefined ? [new SilentReads(stream, model, init, options.skipsNilReads)] : []),
     new Transactions(model, checker),
     new Drains(model),
-    beginning,
+    head,
   ];
   const all = readings.reduce<Batches>((batches, reading) => reading.of(batches), stream.operations);
   const writes = new FailedWrites();
@@ -161,23 +156,19 @@ function sourceOf(
     path,
     readSteps,
     format,
-    get timeless() {
-      return stream.timeless;
-    },
+    info: stream.info,
     model,
     ...(init !== undefined && { init }),
     operations,
-    doubts: () => stream.doubts,
-    isTimed: () => stream.isTimed,
     holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
     leftOut: () => readings.flatMap(({ leftOut = [] }) => leftOut),
     notes: (outcome, areTransactions = false) => [
-      ...(outcome?.valid === false && !areTransactions ? beginning.suspicions() : []),
+      ...(outcome?.valid === false && !areTransactions ? head.suspicions() : []),
       ...writes.notes,
       ...(of === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
       ...(model === 'etcd' ? ['watches, and the keys in reads of past revisions, were not checked'] : []),
-      ...stream.notes,
-      ...clientNotes(stream.clients, outcome),
+      ...stream.info.notes,
+      ...clientNotes(stream.info.clients, outcome),
       ...readings.flatMap((reading) => reading.notes),
     ],
   };
@@ -207,6 +198,7 @@ export async function requireModel(text: string): Promise<void> {
 /** `./model.ts#export` names a module, everything else a built-in model. */
 async function modelSource(text: string): Promise<ModelSource> {
   if (Object.hasOwn(models, text)) return text;
+  // This loads zod and much of the harness, which a built-in model does not need.
   const { isPath } = await import('../../run/load-target.ts');
   const [path, name] = text.split('#') as [string, string?];
   if (!isPath(path)) return text;

@@ -14,8 +14,8 @@ export type Batches = AsyncIterable<readonly Operation[]>;
 
 /** A stream of entries whose beginning can be inspected without consuming it. */
 export class Preview implements Batches {
-  readonly #rest: AsyncIterator<readonly Operation[], undefined>;
-  #looked: (readonly Operation[])[] = [];
+  readonly #rest: AsyncGenerator<readonly Operation[], undefined>;
+  readonly #peeked: (readonly Operation[])[] = [];
 
   constructor(batches: Batches) {
     this.#rest = iterate(batches);
@@ -24,25 +24,19 @@ export class Preview implements Batches {
   /** Whether the first operation of a client is a transaction, or the `init` before transactions. */
   async beginsWithTransaction(): Promise<boolean> {
     for (let place = 0; ; place++) {
-      if (place === this.#looked.length) {
+      if (place === this.#peeked.length) {
         const { value: batch } = await this.#rest.next();
         if (batch === undefined) return false;
-        this.#looked.push(batch);
+        this.#peeked.push(batch);
       }
-      const first = this.#looked[place].find(isClient);
+      const first = this.#peeked[place].find(isClient);
       if (first !== undefined) return first.f === 'init' || isTransaction(first.value);
     }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<readonly Operation[], void> {
-    const looked = this.#looked;
-    this.#looked = [];
-    yield* looked;
-    for (;;) {
-      const { value: batch } = await this.#rest.next();
-      if (batch === undefined) return;
-      yield batch;
-    }
+    yield* this.#peeked.splice(0);
+    yield* this.#rest;
   }
 }
 
@@ -88,11 +82,11 @@ export class SilentReads implements Reading {
 
   async *#filter(batches: Batches): Batches {
     for await (const batch of batches) {
-      const telling = this.#stream.areJepsens
+      const kept = this.#stream.info.areJepsens
         ? batch.filter(({ type, f, value }) => type !== 'ok' || f !== 'read' || value !== null)
         : batch;
-      this.#count += batch.length - telling.length;
-      yield telling;
+      this.#count += batch.length - kept.length;
+      yield kept;
     }
   }
 

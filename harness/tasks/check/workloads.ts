@@ -10,7 +10,6 @@ import type { History } from '../../history/operation.ts';
 import { problems } from './evidence.ts';
 import {
   checkWhole,
-  notesOnTimes,
   timedWords,
   type CheckerName,
   type CheckOptions,
@@ -30,15 +29,11 @@ function asking(
     accepts,
     keepsTime: true,
     async check(source, options, listener) {
-      let notes: readonly string[] = [];
       const { maxStalenessNs = 0, timeoutMs } = options;
       const checker = await make(options, source);
-      const check = async (history: History): Promise<Verdict> => {
-        if (maxStalenessNs > 0) notes = notesOnTimes(source, history);
-        return checker.check(history, { logs: {}, timeoutMs });
-      };
-      const answer = await checkWhole(source, listener, check);
-      return { ...answer, notes };
+      const check = async (history: History): Promise<Verdict> =>
+        checker.check(history, { logs: {}, timeoutMs });
+      return checkWhole(source, listener, check, maxStalenessNs > 0);
     },
     words: timedWords(problems),
   };

@@ -30,9 +30,11 @@ export async function firstLine(
   { run, timeouts }: Rehearsal,
   testbed: Testbed,
 ): Promise<Stop | undefined> {
-  const [inTurn, found] = [sharedFlag(), sharedFlag()];
+  const inTurn = sharedFlag();
+  const found = sharedFlag();
   const over = new AbortController();
-  let [number, passed] = [0, 0];
+  let number = 0;
+  let passed = 0;
   let turn = turns[0];
   const stepping: Supervisor = {
     isInteractive: false,
@@ -64,18 +66,18 @@ function sharedFlag(): Int32Array {
 }
 
 async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<FirstFrame> {
-  const heard = new EventEmitter();
+  const events = new EventEmitter();
   const thread = startThread(moduleBeside(import.meta.url, './stepper-main'), {
     data: plan,
     isUnwatched: true,
-    onMessage: (frame) => heard.emit('answer', frame),
-    onEnded: (why) => heard.emit('error', new HarnessError(`cannot find the line to stop at: ${why}`)),
+    onMessage: (frame) => events.emit('message', frame),
+    onEnded: (why) => events.emit('error', new HarnessError(`cannot find the line to stop at: ${why}`)),
   });
   try {
-    await once(heard, 'answer');
+    await once(events, 'message');
     await work();
     thread.post(undefined);
-    const [frame] = (await once(heard, 'answer')) as [FirstFrame];
+    const [frame] = (await once(events, 'message')) as [FirstFrame];
     return frame;
   } finally {
     await thread.end();

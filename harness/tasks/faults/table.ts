@@ -2,8 +2,10 @@
  * The table of faults and runtimes. It follows only from the abilities that fault families need and runtimes have, so
  * it is always true.
  */
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Abilities, Ability, Runtime, Way } from '../../cluster/cluster.ts';
 import { needsOf, wayOf, type FaultFamily } from '../../cluster/fault.ts';
+import { messageOf, UsageError } from '../../base/errors.ts';
 
 export interface FaultRow {
   readonly family: string;
@@ -35,12 +37,7 @@ export function faultRows(families: readonly FaultFamily[], runtimes: readonly A
 }
 
 function groupsOf<T>(items: readonly T[], keyOf: (item: T) => unknown): T[][] {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = JSON.stringify(keyOf(item));
-    groups.set(key, [...(groups.get(key) ?? []), item]);
-  }
-  return [...groups.values()];
+  return [...Map.groupBy(items, (item) => JSON.stringify(keyOf(item))).values()];
 }
 
 const kindsOf = (rows: readonly FaultRow[]): string => rows.map(({ kind }) => kind).join(', ');
@@ -156,3 +153,15 @@ export function replaceSection(text: string, section: string): string | undefine
 }
 
 export const SECTION_MARKS: readonly string[] = [BEGIN, END];
+
+export function writeSection(file: string, section: string): void {
+  let text: string | undefined;
+  try {
+    text = replaceSection(readFileSync(file, 'utf8'), section);
+  } catch (error) {
+    throw new UsageError(`--markdown: cannot read ${file}: ${messageOf(error)}`, { cause: error });
+  }
+  if (text === undefined)
+    throw new UsageError(`--markdown: ${file} has no lines ${SECTION_MARKS.join(' and ')} to write between`);
+  writeFileSync(file, text);
+}

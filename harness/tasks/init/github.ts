@@ -3,9 +3,10 @@
  * them. Expressions reach the shell only through the environment, so no name of a branch can become a command.
  */
 import { posix } from 'node:path';
-import { INSTALL, type Pipeline, type Place, SPLITBRAIN } from './project.ts';
+import { INSTALL, type Pipeline, type Place, SPLITBRAIN, placeOf } from './project.ts';
 
-export function github(place: Place): Pipeline {
+export function github(project: string): Pipeline {
+  const place = placeOf(project);
   return {
     files: [{ path: posix.join(place.top, `.github/workflows/${place.name}.yml`), text: workflow(place) }],
     steps: [

@@ -3,9 +3,10 @@
  * needs only an `include`. The reasons for its parts are comments in the text, where the people who edit it see them.
  */
 import { posix } from 'node:path';
-import { INSTALL, type Pipeline, type Place, SPLITBRAIN } from './project.ts';
+import { INSTALL, type Pipeline, type Place, SPLITBRAIN, placeOf } from './project.ts';
 
-export function gitlab(place: Place): Pipeline {
+export function gitlab(project: string): Pipeline {
+  const place = placeOf(project);
   const file = `.gitlab/${place.name}.yml`;
   return {
     files: [

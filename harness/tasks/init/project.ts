@@ -1,7 +1,7 @@
 /**
  * The user's project, as `init` sees it: where it lies in its repository, and whether a pipeline could install it.
  * splitbrain comes as an archive, and npm records only the archive's path. So an installation that works on the user's
- * machine often fails on every other one, and `init` tells the commands that mend it.
+ * machine often fails on every other one, and `init` prints the commands that fix it.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

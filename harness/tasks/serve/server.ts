@@ -2,6 +2,7 @@
  * The routes of `splitbrain serve`. A request names a run and a file, and both must be on the store's own listing. So
  * neither `..`, an encoding nor a link leads out of the store.
  */
+import { once } from 'node:events';
 import { createReadStream, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -18,21 +19,28 @@ import { deleteView, goneView, runView, type StoredFile } from '../../../reports
 import type { SuiteRun } from '../../../reports/suite/runs.ts';
 import { suiteView } from '../../../reports/suite/suite-view.ts';
 import { errorView, viewPage, type View } from '../../../reports/suite/view.ts';
-import { UsageError } from '../../base/errors.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
 import { listFiles, removeFromStore } from '../../store/list.ts';
 import { isRunning } from '../../store/load.ts';
 import { Catalogue } from '../pages/catalogue.ts';
 import { slowProgress } from '../pages/suite-page.ts';
 import { SAFE_HEADERS, STORED_FILE_POLICY, refusalOf } from './guard.ts';
 import { ProgressReader } from './progress.ts';
+import { isRunDirectory } from '../../store/directory.ts';
 
 /** The pause between two polls of the store. It grows with a large store, to leave the processor to the tests. */
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 5000;
 const PAUSE_PER_WORK = 10;
 
-/** Reads the store, and returns a server that does not listen yet. */
-export async function storeServer(store: string, host: string, baseline?: string): Promise<ServerType> {
+/** Reads the store, and returns a server that listens. Throws a UsageError if it cannot. */
+export async function storeServer(
+  store: string,
+  host: string,
+  port: number,
+  baseline?: string,
+): Promise<ServerType> {
+  if (isRunDirectory(store)) throw new UsageError(`${store} is a single run; name the store that holds it`);
   const catalogue = new Catalogue(store, { baseline, served: true });
   await catalogue.suite(slowProgress());
   const app = new Hono();
@@ -57,7 +65,15 @@ export async function storeServer(store: string, host: string, baseline?: string
     const status = error instanceof HTTPException ? error.status : error instanceof UsageError ? 422 : 500;
     return context.html(viewPage(errorView(error.message), 'served'), status);
   });
-  return createAdaptorServer({ fetch: app.fetch });
+  const server = createAdaptorServer({ fetch: app.fetch });
+  await once(server.listen(port, host), 'listening').catch((error: unknown) => {
+    throw new UsageError(
+      (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
+        ? `--port: ${port} is taken on ${host}; choose another, or --port 0 for any free one`
+        : `cannot listen on ${host}, port ${port}: ${messageOf(error)}; choose another --host or --port`,
+    );
+  });
+  return server;
 }
 
 function listedRun(catalogue: Catalogue, path = ''): SuiteRun {
@@ -76,16 +92,16 @@ function endedRun(context: Context, catalogue: Catalogue): SuiteRun {
  * Answers with the page, or with a stream of its changed regions if the page's script asks. The server polls the store,
  * because no file system event tells that a harness was killed.
  */
-async function live(context: Context, look: () => Promise<View>): Promise<Response> {
+async function live(context: Context, render: () => Promise<View>): Promise<Response> {
   if (context.req.method !== 'GET' || context.req.header('accept') !== 'text/event-stream') {
-    return context.html(viewPage(await look(), 'live'));
+    return context.html(viewPage(await render(), 'live'));
   }
   context.header('Vary', 'Accept');
   return streamSSE(context, async (stream) => {
     const sent = new Map<string, string>();
     while (!stream.aborted) {
       const begun = performance.now();
-      const changed = Object.entries((await look()).regions)
+      const changed = Object.entries((await render()).regions)
         .map(([name, part]) => ({ name, hash: hashOf(part.html), ...part }))
         .filter(({ name, hash }) => sent.get(name) !== hash);
       const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_WORK * (performance.now() - begun));

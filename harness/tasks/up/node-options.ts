@@ -6,26 +6,26 @@ import type { Target } from '../../run/target.ts';
 
 /** The target's options for people, with these changes. */
 export function upOptionsOf(target: Target, changes: readonly string[] = []): JsonObject {
-  const usual = { ...target.options, ...target.upOptions };
-  const names = Object.keys(usual);
+  const defaults = { ...target.options, ...target.upOptions };
+  const names = Object.keys(defaults);
   const changed = changes.map((change): [string, Json] => {
     const [name, text] = change.split(/=(.*)/s) as [string, string?];
     if (text === undefined) throw new UsageError(`--option: expected name=value, got "${change}"`);
-    if (Object.hasOwn(usual, name)) return [name, valueOf(name, text, usual[name])];
+    if (Object.hasOwn(defaults, name)) return [name, valueOf(name, text, defaults[name])];
     const known = names.length === 0 ? 'list its options in its upOptions' : `it has ${names.join(', ')}`;
     throw new UsageError(
       `--option: ${target.name} has no option "${name}"${didYouMean(name, names)}; ${known}`,
     );
   });
-  return { ...usual, ...Object.fromEntries(changed) };
+  return { ...defaults, ...Object.fromEntries(changed) };
 }
 
-/** The value has the type of the usual one. A text needs no quotes, and all else is JSON. */
-function valueOf(name: string, text: string, usual: Json): Json {
-  if (typeof usual === 'string') return text;
+/** The value has the type of the default. A text needs no quotes, and all else is JSON. */
+function valueOf(name: string, text: string, standard: Json): Json {
+  if (typeof standard === 'string') return text;
   const value = parseJson(text, `--option ${name}`, () => text);
-  if (usual === null || typeOf(value) === typeOf(usual)) return value;
-  throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(usual)}, got "${text}"`);
+  if (standard === null || typeOf(value) === typeOf(standard)) return value;
+  throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(standard)}, got "${text}"`);
 }
 
 function typeOf(value: Json): string {

@@ -1,10 +1,14 @@
 /**
  * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels (cancel.ts) the jobs of a running
- * cluster. Each is loaded only when it is called, because it brings the engines with it.
+ * cluster.
  */
 import { Command, Option } from 'commander';
 import { clusterOptions } from '../../../harness/plan/values.ts';
 import type { JobOptions } from './plan.ts';
+import { runJob } from './run.ts';
+import { cancelJob } from './cancel.ts';
+import { watchJobs } from './watch.ts';
+import { collect } from '../../../harness/cli/common/repeatable.ts';
 
 const RUN_EXAMPLES = `
 Examples:
@@ -43,11 +47,7 @@ function runCommand(): Command {
     )
     .option('--module <file>', 'a module whose exports are jobs')
     .option('--output <file>', 'file for the result (default: standard output)')
-    .option(
-      '--set <name=value>',
-      'a parameter of the job, as JSON or text; can be repeated',
-      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
-    )
+    .option('--set <name=value>', 'a parameter of the job, as JSON or text; can be repeated', collect)
     .option('--partitions <number>', "number of tasks after a shuffle (default: the engine's own)")
     .option(
       '--deadline <duration>',
@@ -59,7 +59,6 @@ function runCommand(): Command {
     .addOption(at.conflicts(['engine', 'module', 'runtime', 'workers', 'memory']))
     .addHelpText('after', RUN_EXAMPLES)
     .action(async (name: string, inputs: string[], options: JobOptions) => {
-      const { runJob } = await import('./run.ts');
       process.exitCode = await runJob(name, inputs, options);
     });
 }
@@ -74,7 +73,6 @@ function cancelCommand(): Command {
       '\nExit codes: 0 the job is cancelled, 1 it had ended before, 254 there is no such job.',
     )
     .action(async (id: string, { at }: { readonly at: string }) => {
-      const { cancelJob } = await import('./cancel.ts');
       process.exitCode = await cancelJob(id, at);
     });
 }
@@ -84,8 +82,5 @@ function watchCommand(): Command {
     .description('follow the jobs of a running cluster: stages, tasks, attempts, and which worker committed')
     .requiredOption('--at <address>', "the master's address")
     .addHelpText('after', WATCH_EXAMPLES)
-    .action(async ({ at }: { readonly at: string }) => {
-      const { watchJobs } = await import('./watch.ts');
-      await watchJobs(at);
-    });
+    .action(({ at }: { readonly at: string }) => watchJobs(at));
 }

@@ -11,12 +11,12 @@ import type { Reply } from '../../../harness/cluster/cluster.ts';
 import { HarnessError, UsageError } from '../../../harness/base/errors.ts';
 import type { LogEntry } from '../../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
-import { sleep } from '../../../harness/base/time.ts';
+import { poll } from '../../../harness/base/polling.ts';
 
 export const POLL_MS = 200;
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 /** Timeout of the first request. A wrong address shows soon, yet a master that was just killed can restart. */
-const FIRST_PATIENCE_MS = 8000;
+const FIRST_TIMEOUT_MS = 8000;
 const REMEDY = 'give the address of n1 in a cluster of mapreduce or dataflow, as splitbrain up prints it';
 
 const entryShape = z
@@ -51,7 +51,7 @@ export class Master {
     if (url?.protocol !== 'http:' || url.port === '')
       throw new UsageError(`--at: expected an address such as http://127.0.0.1:41001, got "${text}"`);
     const master = new Master(url.origin, signal);
-    const reply = await master.#repeat('events', {}, FIRST_PATIENCE_MS);
+    const reply = await master.#retry('events', {}, FIRST_TIMEOUT_MS);
     if (reply.kind === 'answer' && eventsShape.safeParse(reply.body).success) return master;
     const why = reply.kind === 'answer' ? 'its answer has no events' : printable(reply.error);
     throw new UsageError(`--at: no master answers at ${url.origin} (${why}); ${REMEDY}`);
@@ -65,14 +65,14 @@ export class Master {
   /** Returns how the job has ended. Throws a UsageError if the master does not know the job. */
   async cancel(id: string): Promise<Job['state']> {
     for (;;) {
-      const { state } = statusShape.parse(await this.#ask('cancel', { id }));
+      const { state } = statusShape.parse(await this.#request('cancel', { id }));
       if (state !== 'running') return state;
     }
   }
 
   /** The events of all jobs since the last call. */
   async events(): Promise<LogEntry[]> {
-    const { events, cursor } = eventsShape.parse(await this.#ask('events', this.#cursor));
+    const { events, cursor } = eventsShape.parse(await this.#request('events', this.#cursor));
     this.#cursor = { after: cursor };
     return events;
   }
@@ -85,10 +85,10 @@ export class Master {
       const change = entry['job'] === id ? book.take(entry) : undefined;
       if (change !== undefined) onChange?.(change);
     };
-    const { accepted: since } = z.object({ accepted: z.number() }).parse(await this.#ask('_/status', {}));
-    await this.#ask('submit', { ...submission, since });
+    const { accepted: since } = z.object({ accepted: z.number() }).parse(await this.#request('_/status', {}));
+    await this.#request('submit', { ...submission, since });
     for (;;) {
-      const status = statusShape.parse(await this.#ask('job', { id, waitMs: POLL_MS }));
+      const status = statusShape.parse(await this.#request('job', { id, waitMs: POLL_MS }));
       (await this.events()).forEach(take);
       const job = book.jobs.get(id);
       if (status.state === 'running') continue;
@@ -104,28 +104,23 @@ export class Master {
     for (const { path } of await this.files.list(folder)) yield* this.files.get(path);
   }
 
-  async #ask(path: string, body: JsonObject): Promise<Json> {
-    const reply = await this.#repeat(path, body, PATIENCE_MS);
+  async #request(path: string, body: JsonObject): Promise<Json> {
+    const reply = await this.#retry(path, body, TIMEOUT_MS);
     if (reply.kind === 'answer') return reply.body;
     const error = printable(reply.error);
     if (isFinal(reply)) throw new UsageError(`the master refused the request "${path}": ${error}`);
     throw new MasterGone(
-      `the master at ${this.#address} has not answered for ${PATIENCE_MS / 1000} s: ${error}`,
+      `the master at ${this.#address} has not answered for ${TIMEOUT_MS / 1000} s: ${error}`,
     );
   }
 
-  async #repeat(path: string, body: JsonObject, patienceMs: number): Promise<Reply> {
-    const deadline = performance.now() + patienceMs;
-    for (;;) {
-      const reply = await this.#call(path, body);
-      if (isFinal(reply) || performance.now() > deadline) return reply;
-      await sleep(POLL_MS, this.#signal);
-    }
+  #retry(path: string, body: JsonObject, withinMs: number): Promise<Reply> {
+    return poll(() => this.#call(path, body), isFinal, { withinMs, everyMs: POLL_MS });
   }
 
   async #call(path: string, body: JsonObject): Promise<Reply> {
     this.#signal?.throwIfAborted();
-    return callNode(this.#address, path, body, PATIENCE_MS);
+    return callNode(this.#address, path, body, TIMEOUT_MS);
   }
 }
 

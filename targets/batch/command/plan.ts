@@ -76,7 +76,8 @@ export async function planJob(
 function parameterOf(text: string): [name: string, value: Json] {
   const equals = text.indexOf('=');
   if (equals < 1) throw new UsageError(`--set: expected name=value, such as iterations=10, got "${text}"`);
-  const [name, value] = [text.slice(0, equals), text.slice(equals + 1)];
+  const name = text.slice(0, equals);
+  const value = text.slice(equals + 1);
   return [name, parseJson(value, `--set ${name}`, () => value)];
 }
 

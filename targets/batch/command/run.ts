@@ -82,7 +82,8 @@ async function runSupervised(cluster: Cluster, plan: JobPlan, watch: Watch): Pro
 /** Runs the job, or returns undefined if it is aborted first. Writes the page of any job that has begun. */
 async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch): Promise<Job | undefined> {
   const id = `job-${randomUUID().slice(0, 8)}`;
-  const [input, output] = [`/${id}/input`, `/${id}/output`];
+  const input = `/${id}/input`;
+  const output = `/${id}/output`;
   const say = (line: string): void => observer.phase(printable(line));
   const uploads = uploadsOf(plan.inputs, input);
   const local = (text: string): string =>

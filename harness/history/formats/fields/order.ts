@@ -29,20 +29,11 @@ export function indexIn(index: Json | undefined): number | undefined {
   return Number.isSafeInteger(number) ? (number as number) : undefined;
 }
 
-/**
- * Sorts the entries. Keeps the file's order if entries lack indices or share them.
- *
- * @param note adds a note for the user
- */
-export function sorted(
+/** Keeps the file's order if entries lack indices or share them. `note` adds a note for the user. */
+export function sortByIndex(
   entries: readonly PlacedEntry[],
-  order: EntryOrder,
   note: (sentence: string) => void,
 ): readonly PlacedEntry[] {
-  return order === 'time' ? byTime(entries) : byIndex(entries, note);
-}
-
-function byIndex(entries: readonly PlacedEntry[], note: (sentence: string) => void): readonly PlacedEntry[] {
   const indices = entries.map(({ entry }) => indexIn(entry['index']) ?? NaN);
   if (indices.includes(NaN)) return entries;
   const places = sortedPlaces(indices);
@@ -54,7 +45,7 @@ function byIndex(entries: readonly PlacedEntry[], note: (sentence: string) => vo
 }
 
 /** An invalid time is reported later, with its line. */
-function byTime(entries: readonly PlacedEntry[]): readonly PlacedEntry[] {
+export function sortByTime(entries: readonly PlacedEntry[]): readonly PlacedEntry[] {
   const reader = new Times();
   const times = entries.map(({ entry }) => reader.read(entry['time'] ?? null) ?? 0);
   return sortedPlaces(times).map((place) => entries[place]);

@@ -17,9 +17,9 @@ import { UnusedFields } from './unused-fields.ts';
 import { isType, meaningOf, plainName, rankOf, WRITING, type Field, type FieldNames } from './vocabulary.ts';
 
 export interface TranslationOptions {
-  readonly fields?: FieldNames;
+  readonly fields?: FieldNames | undefined;
   /** The names under which the check will know the file's functions. They tell which calls are reads. */
-  readonly rename?: ReadonlyMap<string, string>;
+  readonly rename?: ReadonlyMap<string, string> | undefined;
 }
 
 /** A function of the file: its name in the history, and the name that tells what it does. */

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../../../base/errors.ts';
+import { isJsonObject } from '../../../base/json.ts';
 
 export const CONTAINER = 'shard';
 /** The label that the job and its pods carry. Its value is the job's name. */
@@ -173,16 +174,12 @@ function overlay(ours: unknown, theirs: unknown): unknown {
       ...theirs.filter((item) => named(ours, item.name) === undefined),
     ];
   }
-  if (!isMap(ours) || !isMap(theirs)) return theirs;
+  if (!isJsonObject(ours) || !isJsonObject(theirs)) return theirs;
   return Object.fromEntries(
     Object.keys({ ...ours, ...theirs }).map((key) => [key, overlay(ours[key], theirs[key])]),
   );
 }
 
-function isMap(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isNamedList(value: unknown): value is Fields[] {
-  return Array.isArray(value) && value.every((item) => isMap(item) && 'name' in item);
+  return Array.isArray(value) && value.every((item) => isJsonObject(item) && 'name' in item);
 }

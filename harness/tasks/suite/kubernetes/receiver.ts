@@ -4,9 +4,9 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { HarnessError, messageOf } from '../../../base/errors.ts';
 import { makeDirectory } from '../../../store/directory.ts';
 import { type End, FRAME_MARK, type Frame, type JournalLine, decodeFrame, linesIn } from './frames.ts';
+import { noRoom } from '../../../base/run-file.ts';
 
 const WORDS_LINES_MAX = 12;
 
@@ -97,9 +97,7 @@ export class Receiver {
       makeDirectory(dirname(file));
       write(file, bytes);
     } catch (error) {
-      throw new HarnessError(
-        `cannot write ${file}: ${messageOf(error)}. Make room there, or choose another place with --out`,
-      );
+      throw noRoom('write', file, error);
     }
   }
 }

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import { formatNamed, formats, type FormatName } from '../../../../../harness/history/formats/read.ts';
+import { findFormat, formats, type FormatName } from '../../../../../harness/history/formats/read.ts';
 import { parseHistory } from '../parse.ts';
 import { formatHistory } from '../writers.ts';
 import { anyJson, histories, type Expressible } from '../histories.ts';
@@ -132,9 +132,9 @@ describe('history formats', () => {
   });
 
   it('should know its formats by name, and list them for a wrong one', () => {
-    assert.equal(formatNamed('jepsen-edn'), 'jepsen-edn');
+    assert.equal(findFormat('jepsen-edn').name, 'jepsen-edn');
     assert.throws(
-      () => formatNamed('edn'),
+      () => findFormat('edn'),
       new UsageError(
         'unknown history format "edn": ' +
           'expected one of jsonl, porcupine-kv, jepsen-edn, jepsen-json, etcd-log, plume, csv',

@@ -152,7 +152,7 @@ describe('independent tuples', () => {
     return withHistory(path, { findTuples: true }, async (stream) => {
       const operations: Operation[] = [];
       for await (const batch of stream.operations) operations.push(...batch);
-      return { operations, notes: stream.notes };
+      return { operations, notes: stream.info.notes };
     });
   }
 

@@ -151,7 +151,7 @@ describe('history files', () => {
       writeFileSync(path, content);
       assert.equal((await readHistory(path)).history.length, 2, name);
       assert.equal(parseHistory(Buffer.from(content), name).history.length, 2, name);
-      assert.equal(await holdsHistory(path), true, name);
+      assert.equal(holdsHistory(path), true, name);
     }
   });
 

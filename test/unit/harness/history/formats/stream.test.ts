@@ -14,7 +14,7 @@ import type { Operation } from '../../../../../harness/history/operation.ts';
 import {
   formats,
   holdsHistory,
-  openHistory,
+  withHistory,
   readHistory,
 } from '../../../../../harness/history/formats/read.ts';
 import { parseHistory } from '../parse.ts';
@@ -71,16 +71,17 @@ describe('streaming histories', () => {
     it(`should give the operations of ${name} in order and some thousand at a time`, async () => {
       const made = long(10_000);
       const path = file('long', formatHistory(made, name));
-      const stream = await openHistory(path);
-      assert.equal(stream.format, name);
-      const sizes: number[] = [];
-      const all: Operation[] = [];
-      for await (const batch of stream.operations) {
-        sizes.push(batch.length);
-        all.push(...batch);
-      }
-      assert.deepEqual(all, parseHistory(formatHistory(made, name), 'h').history);
-      assert.ok(Math.max(...sizes) < 15_000, String(sizes));
+      await withHistory(path, {}, async (stream) => {
+        assert.equal(stream.format, name);
+        const sizes: number[] = [];
+        const all: Operation[] = [];
+        for await (const batch of stream.operations) {
+          sizes.push(batch.length);
+          all.push(...batch);
+        }
+        assert.deepEqual(all, parseHistory(formatHistory(made, name), 'h').history);
+        assert.ok(Math.max(...sizes) < 15_000, String(sizes));
+      });
     });
   }
 
@@ -95,16 +96,18 @@ describe('streaming histories', () => {
 
   it('should report an error when it reaches the line, and have all notes at the end', async () => {
     const lines = formatHistory(long(10_000), 'jsonl');
-    const stream = await openHistory(file('torn', lines.slice(0, -5)));
-    let count = 0;
-    for await (const batch of stream.operations) count += batch.length;
-    assert.equal(count, 19_999);
-    assert.match(stream.notes.join(), /^line 20000 is torn/);
+    await withHistory(file('torn', lines.slice(0, -5)), {}, async (stream) => {
+      let count = 0;
+      for await (const batch of stream.operations) count += batch.length;
+      assert.equal(count, 19_999);
+      assert.match(stream.info.notes.join(), /^line 20000 is torn/);
+    });
     let before = 0;
-    const bad = await openHistory(file('bad', lines.replace('"index":15000', '"index":15001')));
-    await assert.rejects(async () => {
-      for await (const batch of bad.operations) before += batch.length;
-    }, /bad:15001: field "index": expected 15000, the next in order .*, got 15001$/);
+    await withHistory(file('bad', lines.replace('"index":15000', '"index":15001')), {}, async (bad) => {
+      await assert.rejects(async () => {
+        for await (const batch of bad.operations) before += batch.length;
+      }, /bad:15001: field "index": expected 15000, the next in order .*, got 15001$/);
+    });
     assert.ok(before > 0 && before <= 15_000, 'what came before was read');
   });
 
@@ -117,7 +120,7 @@ describe('streaming histories', () => {
     assert.deepEqual([timed.history.map(({ time }) => time), timed.notes], [[7, 9], []]); // prettier-ignore
   });
 
-  it('should know histories from other files by content', async () => {
+  it('should know histories from other files by content', () => {
     const json = '{"process":0,"type":"invoke","f":"read"}';
     const found: readonly [content: string, holds: boolean][] = [
       [jsonl(invocation, completion), true],
@@ -133,8 +136,8 @@ describe('streaming histories', () => {
       ['', false],
     ];
     for (const [content, holds] of found) {
-      assert.equal(await holdsHistory(file('some', content)), holds, content);
-      assert.equal(await holdsHistory(file('some.gz', gzipSync(content))), holds, `${content}, packed`);
+      assert.equal(holdsHistory(file('some', content)), holds, content);
+      assert.equal(holdsHistory(file('some.gz', gzipSync(content))), holds, `${content}, packed`);
     }
   });
 });

@@ -225,7 +225,7 @@ describe('text files', () => {
     const text = clean['EDN, a map a line'] ?? '';
     for (const content of [text, Buffer.from(`\ufeff${text}`, 'utf16le'), prefixed('c | ')(text)]) {
       const path = file(content);
-      assert.equal(await holdsHistory(path), true);
+      assert.equal(holdsHistory(path), true);
       assert.deepEqual((await readHistory(path)).history, operations(content));
     }
   });
@@ -239,12 +239,12 @@ describe('text files', () => {
 
   it('should be known as histories where they must be converted first, unlike binary files', async () => {
     const codePage = Buffer.from(clean['EDN, a map a line'] ?? '', 'latin1');
-    assert.equal(await holdsHistory(file(codePage)), true);
+    assert.equal(holdsHistory(file(codePage)), true);
     await assert.rejects(readHistory(file(codePage)), /some:1: expected UTF-8/);
     const binary = Buffer.concat([
       Buffer.from([0xff, 0xfe, 0, 0xdc, 0x89]),
       Buffer.from('PNG\r\n\x1a\n\0\0'),
     ]);
-    assert.equal(await holdsHistory(file(binary)), false);
+    assert.equal(holdsHistory(file(binary)), false);
   });
 });

@@ -1,14 +1,8 @@
 /** The findings of `splitbrain doctor` and their output. */
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
-import {
-  diagnose,
-  diagnoseDisk,
-  diagnoseMemory,
-  diagnoseNode,
-  exitCodeOf,
-  render,
-} from '../../../../../harness/cli/doctor.ts';
+import { diagnose, diagnoseDisk, diagnoseMemory, diagnoseNode } from '../../../../../harness/tasks/doctor.ts';
+import { exitCodeOf, render } from '../../../../../harness/cli/doctor.ts';
 
 const OK = { name: 'Docker engine', status: 'ok', detail: '20.10' } as const;
 const LIMITED = {

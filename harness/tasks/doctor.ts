@@ -1,0 +1,109 @@
+/** Finds what this machine lacks for runs, and installs it where that is possible. */
+import { statfs } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { messageOf } from '../base/errors.ts';
+import { diagnoseDocker, type Finding } from '../runtimes/docker/diagnose.ts';
+import { tryLoopDisk } from '../engine/process/loop-disk.ts';
+import { findEngine } from '../engine/docker/engine.ts';
+import { ensureImage, hasImage, imageName } from '../engine/image/image.ts';
+import { reapLeftovers } from '../engine/docker/reap.ts';
+import * as setup from '../runtimes/docker/setup.ts';
+
+const NODE_MIN: readonly [number, number] = [22, 22];
+const DISK_MIN_GIB = 2;
+const MEMORY_MIN_GIB = 1;
+const GIB = 1024 ** 3;
+
+export const NODE_FINDING = 'Node';
+
+/** Examines everything that runs need. Never rejects. */
+export async function diagnose(): Promise<Finding[]> {
+  const [disk, docker] = await Promise.all([diagnoseDisk([process.cwd(), tmpdir()]), diagnoseDocker()]);
+  // Unlike the machine's free memory, this respects the limit of a container in which the harness runs.
+  const memory = diagnoseMemory(process.availableMemory());
+  return [diagnoseNode(process.versions.node), disk, memory, ...docker, diagnoseLoopDevices()];
+}
+
+function diagnoseLoopDevices(): Finding {
+  const name = 'Loop devices';
+  const obstacle = tryLoopDisk();
+  if (obstacle === undefined) return { name, status: 'ok', detail: 'ext4 can be mounted' };
+  return { name, status: 'limited', detail: obstacle, cost: 'outside systems cannot suffer the fault power' };
+}
+
+export function diagnoseNode(version: string): Finding {
+  const [major, minor] = version.split('.').map(Number);
+  const [majorMin, minorMin] = NODE_MIN;
+  if (major > majorMin || (major === majorMin && minor >= minorMin)) {
+    return { name: NODE_FINDING, status: 'ok', detail: version };
+  }
+  return {
+    name: NODE_FINDING,
+    status: 'missing',
+    detail: `${version}, older than ${NODE_MIN.join('.')}`,
+    cost: 'nothing runs',
+    remedy:
+      'start through npm (npm start, npm test, npx splitbrain), which brings Node 24 along, or install it',
+  };
+}
+
+export function diagnoseMemory(bytesFree: number): Finding {
+  const detail = `${(bytesFree / GIB).toFixed(1)} GiB free`;
+  if (bytesFree >= MEMORY_MIN_GIB * GIB) return { name: 'Memory', status: 'ok', detail };
+  return {
+    name: 'Memory',
+    status: 'limited',
+    detail,
+    cost: 'nodes may be ended by the system, which looks like a crash of theirs',
+    remedy: `free some (at least ${MEMORY_MIN_GIB} GiB), or use fewer nodes (--nodes)`,
+  };
+}
+
+export async function diagnoseDisk(paths: readonly string[], gibMin = DISK_MIN_GIB): Promise<Finding> {
+  const missing = {
+    name: 'Disk',
+    status: 'missing',
+    cost: 'the base image cannot be built, and histories may be cut short',
+  } as const;
+  const places = await Promise.all(paths.map(freeSpace)).catch(messageOf);
+  if (typeof places === 'string')
+    return { ...missing, detail: places, remedy: 'create the directory, or name another in TMPDIR' };
+  const least = places.reduce((a, b) => (b.gibFree < a.gibFree ? b : a));
+  const detail = `${least.gibFree.toFixed(1)} GiB free in ${least.path}`;
+  if (least.gibFree >= gibMin) return { name: 'Disk', status: 'ok', detail };
+  return {
+    ...missing,
+    detail,
+    remedy: `free some (at least ${gibMin} GiB), or write runs elsewhere (--out DIR)`,
+  };
+}
+
+async function freeSpace(path: string): Promise<{ path: string; gibFree: number }> {
+  const { bavail, bsize } = await statfs(path);
+  return { path, gibFree: (bavail * bsize) / GIB };
+}
+
+/** Repairs what it can. Returns a line for each problem that is left. */
+export async function fix(progress: (line: string) => void): Promise<string[]> {
+  try {
+    const engine = findEngine();
+    const obstacle = setup.setupObstacle();
+    if (!(await setup.answers(engine))) {
+      if (obstacle !== undefined) return [obstacle];
+      await setup.installPackages([...setup.ENGINE_PROGRAMS, ...setup.BUILDER_PROGRAMS], progress);
+      // On machines with an init system, the package starts the engine.
+      if (!(await setup.answers(engine))) await setup.startEngine(progress);
+    }
+    if (!(await hasImage(engine, await imageName(engine)))) {
+      if (obstacle === undefined) await setup.installPackages(setup.BUILDER_PROGRAMS, progress);
+      const interrupted = new AbortController();
+      process.once('SIGINT', () => interrupted.abort());
+      await ensureImage(engine, { progress, signal: interrupted.signal });
+    }
+    const { removed, failed } = await reapLeftovers(engine);
+    for (const line of removed) progress(`removed ${line} of a dead run`);
+    return [...failed];
+  } catch (error) {
+    return [messageOf(error)];
+  }
+}

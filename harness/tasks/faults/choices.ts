@@ -1,0 +1,40 @@
+/** Finds the faults and runtimes that `splitbrain faults` shows. */
+import type { Runtime } from '../../cluster/cluster.ts';
+import type { FaultFamily } from '../../cluster/fault.ts';
+import { UsageError } from '../../base/errors.ts';
+import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
+import { ableFamilies } from '../../run/faults/nemesis-spec.ts';
+import { runtimeNames } from '../../outside/runtimes.ts';
+import * as registry from '../../stock/registry.ts';
+
+interface Choices {
+  readonly faults: readonly FaultFamily[];
+  readonly runtimes: readonly Runtime[];
+  /** A line for each of the target's runtimes that cannot be used on this machine. */
+  readonly obstacles?: readonly string[];
+}
+
+/** The families that a target allows, and the runtimes on which it runs. Throws a UsageError if it runs on none. */
+export async function findChoices(reference: string | undefined): Promise<Choices> {
+  if (reference === undefined) return registry;
+  const module = targetModuleOf(reference, registry.targets);
+  const target = await loadTarget(module);
+  const names =
+    target.system === undefined ? registry.runtimes.map(({ name }) => name) : runtimeNames(target.system);
+  const runtimes: Runtime[] = [];
+  const obstacles: string[] = [];
+  for (const name of names) {
+    try {
+      const runtime = await registry.runtimeFor(target, module, { runtime: name });
+      runtimes.push(runtime);
+      const found = await runtime.probe();
+      if (!found.available) obstacles.push(`${name} is not available here: ${found.detail}; ${found.remedy}`);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      obstacles.push(`${name} is not available here: ${error.message}`);
+    }
+  }
+  if (runtimes.length === 0) throw new UsageError(obstacles.join('\n'));
+  const able = runtimes.flatMap((runtime) => ableFamilies(registry.faults, runtime, target));
+  return { faults: registry.faults.filter((family) => able.includes(family)), runtimes, obstacles };
+}

@@ -1,0 +1,37 @@
+/** Checks the options of `splitbrain up` before anything starts, and makes the cluster's directory. */
+import { UsageError } from '../../base/errors.ts';
+import { createRunDirectory } from '../../store/directory.ts';
+import { type ClusterOptions, outDirectory, wholeNumber } from '../../plan/values.ts';
+import { nodesOf, requireVariant } from '../../plan/test.ts';
+import { upOptionsOf } from './node-options.ts';
+import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
+import { hostOf, type OwnCluster } from '../common/own-cluster.ts';
+import { runtimeFor, targets } from '../../stock/registry.ts';
+
+export interface UpOptions extends ClusterOptions {
+  readonly nodes?: string;
+  readonly spares?: string;
+  readonly option?: readonly string[];
+  readonly variant?: string;
+}
+
+export async function planCluster(reference: string, options: UpOptions): Promise<OwnCluster> {
+  const targetModule = targetModuleOf(reference, targets);
+  const target = await loadTarget(targetModule);
+  const { system } = target;
+  requireVariant(target, options.variant);
+  if (system !== undefined && system.kind !== 'service' && system.kind !== 'compose')
+    throw new UsageError(`up starts nodes that have addresses, which ${system.kind}(…) does not; use test`);
+  if (system !== undefined && options.memory !== undefined)
+    throw new UsageError(
+      '--memory: an outside system sets its own limit, by memoryMiB or in its compose file',
+    );
+  const host = hostOf(options, await runtimeFor(target, targetModule, options));
+  const nodes = nodesOf(options.nodes, target, host.runtime).length;
+  const spares = wholeNumber('--spares', options.spares ?? '0', 0);
+  if (spares > 0 && target.membership === undefined)
+    throw new UsageError(`--spares: the members of ${target.name} cannot change; use --nodes`);
+  const configured = { ...target, options: upOptionsOf(target, options.option) };
+  const directory = createRunDirectory(outDirectory(options.out), target.name, new Date(), 'up');
+  return { ...options, ...host, target: configured, nodes, spares, directory };
+}
