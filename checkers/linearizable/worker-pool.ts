@@ -61,7 +61,7 @@ export async function searchInWorkers(request: PoolRequest): Promise<void> {
     pool.use(async (worker) => {
       waiting--;
       if (position >= pool.workers.length && deadline.remainingMs < 0) return;
-      onOutcome(position, await worker.run(taskOf(part, steps)));
+      onOutcome(position, await worker.run(createTask(part, steps)));
       // The searches that go on may need its memory.
       if (waiting === 0) await worker.stop();
     });
@@ -95,7 +95,7 @@ class SearchWorker extends PoolWorker<WorkerTask, PartOutcome> {
   }
 }
 
-export function taskOf({ key, calls }: Part, steps: number): WorkerTask {
+export function createTask({ key, calls }: Part, steps: number): WorkerTask {
   const { columns, functions, values } = calls;
   const named = values.list([columns.argument, columns.result, columns.key]);
   const numbers = new Map(named.ids.map((id, place) => [id, place + 1]));

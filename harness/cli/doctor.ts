@@ -16,7 +16,7 @@ Examples:
 
 Exit codes: 0 nothing is missing, 2 something is missing for containers but --runtime process works, 255 nothing runs.`;
 
-export function exitCodeOf(findings: readonly Finding[]): number {
+export function chooseExitCode(findings: readonly Finding[]): number {
   const missing = findings.filter(({ status }) => status === 'missing');
   if (missing.some(({ name }) => name === NODE_FINDING)) return EXIT.harness;
   return missing.length === 0 ? EXIT.valid : EXIT.unknown;
@@ -40,7 +40,7 @@ async function runDoctor(options: { readonly fix?: boolean; readonly json?: bool
     for (const problem of await fix(say)) say(`could not fix: ${problem}`);
   }
   const findings = await diagnose();
-  process.exitCode = exitCodeOf(findings);
+  process.exitCode = chooseExitCode(findings);
   process.stdout.write(`${options.json === true ? JSON.stringify(findings, null, 2) : render(findings)}\n`);
 }
 

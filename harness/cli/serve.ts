@@ -8,7 +8,7 @@ import { Command } from 'commander';
 import { UsageError } from '../base/errors.ts';
 import { wholeNumber } from '../plan/values.ts';
 import { isLoopback } from '../tasks/serve/guard.ts';
-import { storeServer } from '../tasks/serve/server.ts';
+import { startServer } from '../tasks/serve/server.ts';
 
 const EXAMPLES = `
 Examples:
@@ -42,7 +42,7 @@ async function serve(store: string, { host, baseline, ...options }: ServeOptions
   if (port > PORT_MAX) throw new UsageError(`--port: expected at most ${PORT_MAX}, got "${options.port}"`);
   // Node would take an empty address for all addresses.
   if (host === '') throw new UsageError('--host: expected an address such as 127.0.0.1, got ""');
-  const server = await storeServer(store, host, port, baseline);
+  const server = await startServer(store, host, port, baseline);
   const bound = server.address() as AddressInfo;
   if (!isLoopback(bound.address)) {
     process.stderr.write(`warning: there is no login; anyone who reaches ${host} can read and delete runs\n`);

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { checkLinearizable } from '../../checkers/index.ts';
-import { atLength } from '../../harness/cli/check/output.ts';
+import { formatDetails } from '../../harness/cli/check/output.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { createRandom } from '../../harness/base/random.ts';
 import { readCorpus, type Recorded } from '../tools/bench/checkers/recorded.ts';
@@ -36,7 +36,7 @@ async function told(recorded: Recorded): Promise<readonly [string, string]> {
   const result = { ...(await check(recorded, recorded.history, true)), tookMs: 0 };
   const { valid } = result;
   const file = { path: recorded.file, format: 'jsonl', notes: [], consistency: 'linearizable' } as const;
-  return [atLength({ ...file, valid, result }), JSON.stringify(result)];
+  return [formatDetails({ ...file, valid, result }), JSON.stringify(result)];
 }
 
 /** Keeps the operations for which `isKept` is true of the index of the invocation. */

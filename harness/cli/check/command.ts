@@ -2,8 +2,8 @@
  * `splitbrain check`: checks recorded histories, which may come from any tool.
  *
  * To follow a check from here: files.ts finds the histories, and jobs.ts checks them in this thread or in others. For
- * each history, source.ts decides how to read the file, questions.ts runs the requested check, and words.ts prints the
- * result.
+ * each history, source.ts decides how to read the file, properties.ts runs the requested check, and output.ts prints
+ * the result.
  */
 import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
@@ -16,12 +16,20 @@ import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { FORMAT_NAMES } from '../../history/formats/read.ts';
-import { files } from '../../tasks/check/files.ts';
+import { formatFileCount } from '../../tasks/check/files.ts';
 import { planJobs, runJobs } from '../../tasks/check/jobs.ts';
-import { optionsOf, type CheckArguments } from './options.ts';
+import { parseCheckOptions, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from '../../tasks/check/property.ts';
-import { adjectiveOf, checkers, consistencies, QUESTIONS } from '../../tasks/check/properties.ts';
-import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './output.ts';
+import { getAdjective, checkers, consistencies, PROPERTIES } from '../../tasks/check/properties.ts';
+import {
+  formatDetails,
+  formatBrief,
+  formatEnded,
+  fold,
+  formatRunBrief,
+  formatTotals,
+  type FileVerdict,
+} from './output.ts';
 import type { CheckOutcome } from '../../tasks/check/job.ts';
 import { CheckProgress } from '../../tasks/check/progress.ts';
 import { collect } from '../common/repeatable.ts';
@@ -53,7 +61,7 @@ Examples:
                                                               a history with its own names for the functions
 
 Promises for --consistency:
-${meaningsOf(consistencies)}
+${describeProperties(consistencies)}
 The last three work for registers (read and write, get and put) if no value is written twice. staleness also prints how
 stale the reads were.
 
@@ -63,7 +71,7 @@ A history of transactions is recognised. Without --consistency, the question is 
 the answer names the strongest level that holds.
 
 Checkers for workloads, for --checker:
-${meaningsOf(checkers)}
+${describeProperties(checkers)}
 
 Fields for --field; their usual names are recognised without it:
 ${fold(`  ${FIELDS.join(', ')}`, 118)}
@@ -77,8 +85,8 @@ The directory of a run of Jepsen or Maelstrom is one history. Maelstrom's is che
 Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecided, 254 bad usage or an unreadable file
             (the other files are checked nevertheless), 255 the harness failed.`;
 
-function meaningsOf(names: readonly (Consistency | CheckerName)[]): string {
-  return formatTable(...names.map((name) => [name, QUESTIONS[name].meaning])).join('\n');
+function describeProperties(names: readonly (Consistency | CheckerName)[]): string {
+  return formatTable(...names.map((name) => [name, PROPERTIES[name].meaning])).join('\n');
 }
 
 export function checkCommand(): Command {
@@ -166,9 +174,10 @@ export function checkCommand(): Command {
 }
 
 async function check(paths: readonly string[], given: CheckArguments): Promise<void> {
-  const options = optionsOf(given);
+  const options = parseCheckOptions(given);
   const { jobs, skipped } = await planJobs(paths, options);
-  if (skipped > 0) process.stderr.write(`splitbrain: ${files(skipped)} without a history skipped\n`);
+  if (skipped > 0)
+    process.stderr.write(`splitbrain: ${formatFileCount(skipped)} without a history skipped\n`);
   const isJson = given.json === true;
   const isOne = jobs.length === 1;
   const all: FileVerdict[] = [];
@@ -176,15 +185,15 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   // A reader such as `head` may close the output early. The command must then not exit with success.
   process.stdout.once('error', () => exitNow(EXIT.harness));
   const progress = new CheckProgress(jobs.length, options.timeoutMs);
-  let late = 0;
+  let timedOut = 0;
   const onOutcome = (outcome: CheckOutcome): void => {
     if (outcome.kind === 'error' && isOne) throw new UsageError(outcome.message);
     progress.clear();
-    if (outcome.kind === 'history') adjectives.add(adjectiveOf(outcome.checked));
+    if (outcome.kind === 'history') adjectives.add(getAdjective(outcome.checked));
     const verdict = print(outcome, { isJson, isOne, witness: given.witness === true });
     all.push(verdict);
     // Each kind of check has its reason in another field.
-    if (verdict.valid === 'unknown' && tellsOfTime(JSON.stringify(outcome))) late++;
+    if (verdict.valid === 'unknown' && tellsOfTime(JSON.stringify(outcome))) timedOut++;
   };
   // With several files, each gets one line, which has no room for an explanation.
   const explain = isOne || isJson;
@@ -195,13 +204,13 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   }
   if (!isOne && !isJson)
     process.stdout.write(
-      `${printableLines(summaryOfAll(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0)))}\n`,
+      `${printableLines(formatTotals(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0)))}\n`,
     );
-  if (late > 0 && !isJson)
+  if (timedOut > 0 && !isJson)
     process.stderr.write(
-      `splitbrain: the time was up${isOne ? '' : ` for ${files(late)}`}. ${MORE_TIME.check}\n`,
+      `splitbrain: the time was up${isOne ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
     );
-  process.exitCode = exitCodeOf(all);
+  process.exitCode = chooseExitCode(all);
 }
 
 /** How to print an outcome. `witness`: the user asked for an order of the operations. */
@@ -224,21 +233,21 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVe
   }
   if (outcome.kind === 'ended') {
     const { path, summary } = outcome;
-    write({ path, valid: 'unknown', summary }, () => endedWords(path, summary, isOne));
+    write({ path, valid: 'unknown', summary }, () => formatEnded(path, summary, isOne));
     return { path, valid: 'unknown' };
   }
   if (outcome.kind === 'run') {
     const { rechecked, text } = outcome;
-    write(rechecked, () => (isOne ? text : runBriefly(rechecked)));
+    write(rechecked, () => (isOne ? text : formatRunBrief(rechecked)));
     return { path: rechecked.directory, valid: rechecked.valid };
   }
   const { checked } = outcome;
-  write(checked, () => (isOne ? atLength(checked, witness) : briefly(checked)));
+  write(checked, () => (isOne ? formatDetails(checked, witness) : formatBrief(checked)));
   return { path: checked.path, valid: checked.valid };
 }
 
 /** A violation outranks everything else. A file that could not be read must not count as success. */
-function exitCodeOf(all: readonly FileVerdict[]): number {
+function chooseExitCode(all: readonly FileVerdict[]): number {
   const validity = worst(all.flatMap(({ valid }) => valid ?? []));
   if (validity === false) return EXIT.invalid;
   if (all.some(({ valid }) => valid === undefined)) return EXIT.usage;

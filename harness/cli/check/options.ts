@@ -12,10 +12,16 @@ import { LIMITS, within } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { findFormat } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
-import { nameIn, nameOptionsOf } from '../../tasks/check/function-names.ts';
-import type { CheckOptions, QuestionName, SpecialOption } from '../../tasks/check/property.ts';
-import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from '../../tasks/check/properties.ts';
-import { requireWhole } from '../../tasks/check/source.ts';
+import { parseName, parseNameOptions } from '../../tasks/check/function-names.ts';
+import type { CheckOptions, PropertyName, SpecialOption } from '../../tasks/check/property.ts';
+import {
+  checkers,
+  consistencies,
+  getPropertyName,
+  formatPropertyOption,
+  PROPERTIES,
+} from '../../tasks/check/properties.ts';
+import { assertCompleteValue } from '../../tasks/check/source.ts';
 
 /** The options that need parsing, as typed. */
 interface TextOptions {
@@ -40,24 +46,27 @@ interface TextOptions {
 export type CheckArguments = TextOptions & Omit<Partial<CheckOptions>, keyof TextOptions>;
 
 /** Reads the options. Throws a UsageError that names the option at fault, before any file is read. */
-export function optionsOf(given: CheckArguments): CheckOptions {
-  const property = defined({ ...questionIn(given), checker: given.checker });
-  refuseMisplaced(given, nameOf(property) ?? 'linearizable');
+export function parseCheckOptions(given: CheckArguments): CheckOptions {
+  const property = defined({ ...parseProperty(given), checker: given.checker });
+  rejectIneffectiveOptions(given, getPropertyName(property) ?? 'linearizable');
   const maxStaleness = given.maxStaleness ?? (given.checker === undefined ? '0' : undefined);
-  const timeoutMs = durationOf('--timeout', given.timeout);
+  const timeoutMs = parseDurationOption('--timeout', given.timeout);
   if (timeoutMs === 0) throw new UsageError('--timeout: expected a time longer than 0');
-  if (given.init !== undefined) requireWhole('--init', given.init);
+  if (given.init !== undefined) assertCompleteValue('--init', given.init);
   const { consistency: _consistency, anomalies: _anomalies, rename, ignore, ...rest } = given;
   const options = defined({
     ...rest,
-    ...nameOptionsOf(rename, ignore),
-    fields: given.field && fieldsIn(given.field),
+    ...parseNameOptions(rename, ignore),
+    fields: given.field && parseFields(given.field),
     format: ifGiven(given.format, findFormat)?.name,
     memoryBytes: ifGiven(given.memory, parseMemory),
-    maxStalenessNs: ifGiven(maxStaleness, (text) => NANOS_PER_MS * durationOf('--max-staleness', text)),
+    maxStalenessNs: ifGiven(
+      maxStaleness,
+      (text) => NANOS_PER_MS * parseDurationOption('--max-staleness', text),
+    ),
     total: ifGiven(given.total, parseTotal),
     group: ifGiven(given.group, (text) =>
-      numberOf('--group', text, 'the number of keys in a read, such as 2'),
+      parseNumber('--group', text, 'the number of keys in a read, such as 2'),
     ),
   });
   return { ...options, ...property, timeoutMs };
@@ -68,10 +77,10 @@ function ifGiven<T>(text: string | undefined, parse: (text: string) => T): T | u
 }
 
 /** Reads `--field`, which may be repeated and may be a list. */
-function fieldsIn(texts: readonly string[]): FieldNames {
+function parseFields(texts: readonly string[]): FieldNames {
   const fields: Partial<Record<Field, string>> = {};
   for (const item of texts.flatMap((text) => text.split(','))) {
-    const parts = item.split('=').map(nameIn);
+    const parts = item.split('=').map(parseName);
     if (parts.length !== 2) {
       throw new UsageError(
         `--field: "${item}" is no pair of names; expected a field and its name in the file, such as process=worker`,
@@ -92,20 +101,22 @@ function fieldsIn(texts: readonly string[]): FieldNames {
 }
 
 /** The requested check: a consistency model, isolation levels, or anomalies. Empty if it depends on the history. */
-function questionIn(
+function parseProperty(
   given: CheckArguments,
 ): Pick<CheckOptions, 'anomalies' | 'assume' | 'consistency' | 'levels'> {
   const { consistency, anomalies } = given;
-  const about = defined({ assume: assumptionsIn(given), anomalies: ifGiven(anomalies, anomaliesIn) });
+  const about = defined({ assume: parseAssumptions(given), anomalies: ifGiven(anomalies, parseAnomalies) });
   if (consistency === undefined) return about;
   if (anomalies !== undefined) {
     throw new UsageError('--anomalies asks for anomalies instead of a level: leave out --consistency');
   }
   const model = consistencies.find((name) => name === consistency);
-  return model === undefined ? { ...about, levels: levelsIn(consistency) } : { ...about, consistency: model };
+  return model === undefined
+    ? { ...about, levels: parseLevels(consistency) }
+    : { ...about, consistency: model };
 }
 
-function levelsIn(text: string): readonly Level[] {
+function parseLevels(text: string): readonly Level[] {
   return text.split(',').map((name) => {
     const level = levelNamed(name.trim());
     if (level !== undefined) return level;
@@ -120,7 +131,7 @@ function levelsIn(text: string): readonly Level[] {
   });
 }
 
-function anomaliesIn(text: string): readonly string[] {
+function parseAnomalies(text: string): readonly string[] {
   return text.split(',').map((name) => {
     if (anomalyNames.includes(name.trim())) return name.trim();
     const hint = didYouMean(name.trim(), anomalyNames);
@@ -130,19 +141,19 @@ function anomaliesIn(text: string): readonly string[] {
   });
 }
 
-function assumptionsIn(given: CheckArguments): Assumptions | undefined {
+function parseAssumptions(given: CheckArguments): Assumptions | undefined {
   const { wfrKeys, sequentialKeys, linearizableKeys, transactionOrder } = given;
   const assumptions = defined({
     writesFollowReads: wfrKeys,
     sequentialKeys,
     linearizableKeys,
-    transactionOrder: ifGiven(transactionOrder, orderIn),
+    transactionOrder: ifGiven(transactionOrder, parseOrder),
   });
   return Object.keys(assumptions).length === 0 ? undefined : assumptions;
 }
 
 /** `1,3,2`, or as in the notation of papers `T1 < T3 < T2`. */
-function orderIn(text: string): readonly number[] {
+function parseOrder(text: string): readonly number[] {
   const numbers = text.split(/[,<\s]+/).map((item) => Number(item.replace(/^T/i, '') || NaN));
   const areNumbers = numbers.every((number) => Number.isSafeInteger(number) && number > 0);
   if (areNumbers && new Set(numbers).size === numbers.length) return numbers;
@@ -156,7 +167,7 @@ function isGiven(option: SpecialOption, given: CheckArguments): boolean {
   return Reflect.get(given, new Option(option).attributeName()) !== undefined;
 }
 
-function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
+function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyName): void {
   const { consistency, checker, model, key, onlyKey } = given;
   if (checker !== undefined && (consistency !== undefined || model !== undefined)) {
     const other = consistency === undefined ? '--model' : '--consistency';
@@ -164,22 +175,22 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
       `--checker ${checker} has rules of its own, so it excludes ${other}: leave out one of the two`,
     );
   }
-  const special = Object.values(QUESTIONS).flatMap(({ accepts }) => accepts);
+  const special = Object.values(PROPERTIES).flatMap(({ accepts }) => accepts);
   for (const option of special.sort()) {
-    if (!isGiven(option, given) || QUESTIONS[question].accepts.includes(option)) continue;
-    const accepts = (name: QuestionName): boolean => QUESTIONS[name].accepts.includes(option);
+    if (!isGiven(option, given) || PROPERTIES[propertyName].accepts.includes(option)) continue;
+    const accepts = (name: PropertyName): boolean => PROPERTIES[name].accepts.includes(option);
     const others = [
       ...consistencies.filter(accepts),
-      ...[...checkers, 'isolation' as const].filter(accepts).map(optionFor),
+      ...[...checkers, 'isolation' as const].filter(accepts).map(formatPropertyOption),
     ];
     throw new UsageError(
-      `${option} has no effect with ${optionFor(question)}, only with ${listWords(others)}`,
+      `${option} has no effect with ${formatPropertyOption(propertyName)}, only with ${listWords(others)}`,
     );
   }
-  const { models } = QUESTIONS[question];
+  const { models } = PROPERTIES[propertyName];
   if (model !== undefined && models?.includes(model) === false) {
     throw new UsageError(
-      `--model: ${optionFor(question)} works with ${models.join(', ')}, not with ${model}; ` +
+      `--model: ${formatPropertyOption(propertyName)} works with ${models.join(', ')}, not with ${model}; ` +
         'leave --model out, or use --consistency sequential',
     );
   }
@@ -188,20 +199,20 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
   }
 }
 
-function durationOf(flag: string, text: string): number {
+function parseDurationOption(flag: string, text: string): number {
   const ms = parseDuration(text);
   if (ms !== undefined) return within(LIMITS.duration, flag, ms, text);
   throw new UsageError(`${flag}: "${text}" is not a duration; expected for example 500ms, 30s or 2m`);
 }
 
-function numberOf(flag: string, text: string, expected: string): number {
+function parseNumber(flag: string, text: string, expected: string): number {
   const number = text.trim() === '' ? NaN : Number(text);
   if (Number.isFinite(number)) return number;
   throw new UsageError(`${flag}: "${text}" is not a number; expected ${expected}`);
 }
 
 function parseTotal(text: string): Decimal {
-  const number = numberOf('--total', text, 'the sum of all balances, such as 100');
+  const number = parseNumber('--total', text, 'the sum of all balances, such as 100');
   return /^-?\d+(?:\.\d+)?$/.test(text) ? exactNumber(text) : number;
 }
 

@@ -7,29 +7,34 @@ import type { Validity } from '../../history/checker.ts';
 import { judgedWords, leftOutWords } from '../../history/examined.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { Rechecked } from '../../tasks/common/recheck.ts';
-import type { Words } from '../../tasks/check/evidence.ts';
-import { files } from '../../tasks/check/files.ts';
-import { adjectiveOf, questionOf, type Checked } from '../../tasks/check/properties.ts';
+import type { Description } from '../../tasks/check/evidence.ts';
+import { formatFileCount } from '../../tasks/check/files.ts';
+import { getAdjective, getProperty, type Checked } from '../../tasks/check/properties.ts';
 
-const RUN_WORDS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
-const BAD_WORDS = { true: '', false: 'NOT     ', unknown: 'unknown ', unread: 'not read' } as const;
+const RUN_LABELS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
+const BAD_LABELS = { true: '', false: 'NOT     ', unknown: 'unknown ', unread: 'not read' } as const;
 /** Lines that surely fit on a screen. */
 const SCREEN = 20;
 const BAD_NAMED = 8;
 /** Text from a file must not steer the terminal. */
 const CONTROL = /[^ -~\u00a0-\uffff]/g;
 
-function verdict(adjective: string, valid: Validity): string {
+function formatVerdict(adjective: string, valid: Validity): string {
   if (valid === 'unknown') return valid;
   return `${valid ? '' : 'NOT '}${adjective}`;
 }
 
 /** A result that is withheld is replaced by the reason. */
-function wordsOf(checked: Checked, witness: boolean): Words {
+function describeResult(checked: Checked, witness: boolean): Description {
   const { withheld } = checked;
-  const words = questionOf(checked).words(checked, witness);
-  if (withheld === undefined) return words;
-  return { ...words, summary: withheld, brief: `(${words.measured})  ${withheld}`, evidence: () => [] };
+  const description = getProperty(checked).describe(checked, witness);
+  if (withheld === undefined) return description;
+  return {
+    ...description,
+    summary: withheld,
+    brief: `(${description.measured})  ${withheld}`,
+    evidence: () => [],
+  };
 }
 
 /** The evidence for a pass: `Judged: 12 reads. Left out: ping (3).` Empty for other verdicts. */
@@ -39,46 +44,46 @@ function examinedLines({ valid, examined }: Checked): readonly string[] {
   return [`Judged: ${judgedWords(examined)}. Left out: ${leftOutWords(leftOut) || 'nothing'}.`];
 }
 
-const titleOf = (path: string): string => (path === STANDARD_INPUT ? 'standard input' : path);
+const displayPath = (path: string): string => (path === STANDARD_INPUT ? 'standard input' : path);
 
 /** One history with its evidence. `witness`: the user asked for an order of the operations. */
-export function atLength(checked: Checked, witness = false): string {
+export function formatDetails(checked: Checked, witness = false): string {
   const { valid, notes } = checked;
-  const words = wordsOf(checked, witness);
+  const description = describeResult(checked, witness);
   return [
-    `${titleOf(checked.path)}: ${verdict(adjectiveOf(checked), valid)}`,
-    `  ${words.summary}`,
-    `  ${words.measured}`,
+    `${displayPath(checked.path)}: ${formatVerdict(getAdjective(checked), valid)}`,
+    `  ${description.summary}`,
+    `  ${description.measured}`,
     ...examinedLines(checked).map((line) => `  ${line}`),
     ...notes.map((note) => `  Note: ${note}`),
-    ...words.evidence(),
+    ...description.evidence(),
   ].join('\n');
 }
 
 /** The line for one history, when several files are checked. */
-export function briefly(checked: Checked): string {
+export function formatBrief(checked: Checked): string {
   const { path, valid } = checked;
-  const adjective = adjectiveOf(checked);
+  const adjective = getAdjective(checked);
   const rule = checked.workload === undefined ? [] : [`Rule: Maelstrom's ${checked.workload}.`];
-  const what = [wordsOf(checked, false).brief, ...examinedLines(checked), ...rule].join('  ');
-  return line(verdict(adjective, valid), path, what, adjective);
+  const what = [describeResult(checked, false).brief, ...examinedLines(checked), ...rule].join('  ');
+  return line(formatVerdict(adjective, valid), path, what, adjective);
 }
 
 /** The line for one run, when several files are checked. */
-export function runBriefly({ directory, valid, checks }: Rechecked): string {
+export function formatRunBrief({ directory, valid, checks }: Rechecked): string {
   const wrong = checks.filter((check) => check.valid !== true).map(({ checker }) => checker);
   const what = wrong.length === 0 ? `${checks.length} checkers` : wrong.join(', ');
-  return line(RUN_WORDS[`${valid}`], directory, `(${what})`);
+  return line(RUN_LABELS[`${valid}`], directory, `(${what})`);
 }
 
 /** A check that ended without a result. `isOne`: no other file is checked. */
-export function endedWords(path: string, summary: string, isOne: boolean): string {
-  return isOne ? `${titleOf(path)}: unknown\n  ${summary}` : line('unknown', path, summary);
+export function formatEnded(path: string, summary: string, isOne: boolean): string {
+  return isOne ? `${displayPath(path)}: unknown\n  ${summary}` : line('unknown', path, summary);
 }
 
 /** Aligns the lines of runs with those of histories that were checked for linearizability. */
 function line(word: string, path: string, what: string, adjective = 'linearizable'): string {
-  return `${word.padEnd(verdict(adjective, false).length)}  ${path}  ${what}`;
+  return `${word.padEnd(formatVerdict(adjective, false).length)}  ${path}  ${what}`;
 }
 
 export interface FileVerdict {
@@ -93,7 +98,7 @@ export interface FileVerdict {
  *
  * @param adjective what a history is called that passes
  */
-export function summaryOfAll(all: readonly FileVerdict[], adjective = 'linearizable'): string {
+export function formatTotals(all: readonly FileVerdict[], adjective = 'linearizable'): string {
   const counted = (valid: Validity | undefined, word: string): string[] => {
     const count = all.filter((one) => one.valid === valid).length;
     return count === 0 && valid !== true ? [] : [`${count} ${word}`];
@@ -107,8 +112,8 @@ export function summaryOfAll(all: readonly FileVerdict[], adjective = 'lineariza
   const bad = all.length <= SCREEN ? [] : all.filter(({ valid }) => valid !== true);
   const more = bad.length - BAD_NAMED;
   return [
-    `${files(all.length)}: ${counts.join(', ')}`,
-    ...bad.slice(0, BAD_NAMED).map(({ path, valid }) => `  ${BAD_WORDS[`${valid ?? 'unread'}`]}  ${path}`),
+    `${formatFileCount(all.length)}: ${counts.join(', ')}`,
+    ...bad.slice(0, BAD_NAMED).map(({ path, valid }) => `  ${BAD_LABELS[`${valid ?? 'unread'}`]}  ${path}`),
     ...(more > 0 ? [`  … and ${more} more`] : []),
   ].join('\n');
 }

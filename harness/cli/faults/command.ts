@@ -1,6 +1,6 @@
 /** `splitbrain faults`: shows which runtime can do which fault, and whether the fault is native or emulated. */
 import { Command } from 'commander';
-import { faultRows, faultsMarkdown, faultsText, writeSection } from '../../tasks/faults/table.ts';
+import { faultRows, formatFaultsMarkdown, formatFaultsText, writeSection } from '../../tasks/faults/table.ts';
 import { findChoices } from '../../tasks/faults/choices.ts';
 
 const EXAMPLES = `
@@ -24,10 +24,10 @@ interface FaultsOptions {
 async function show(target: string | undefined, { json, markdown }: FaultsOptions): Promise<void> {
   const { faults, runtimes, obstacles = [] } = await findChoices(target);
   const rows = faultRows(faults, runtimes);
-  if (typeof markdown === 'string') writeSection(markdown, faultsMarkdown(rows, runtimes));
-  else if (markdown === true) process.stdout.write(`${faultsMarkdown(rows, runtimes)}\n`);
+  if (typeof markdown === 'string') writeSection(markdown, formatFaultsMarkdown(rows, runtimes));
+  else if (markdown === true) process.stdout.write(`${formatFaultsMarkdown(rows, runtimes)}\n`);
   else if (json === true) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
-  else process.stdout.write(`${[faultsText(rows, runtimes), ...obstacles].join('\n\n')}\n`);
+  else process.stdout.write(`${[formatFaultsText(rows, runtimes), ...obstacles].join('\n\n')}\n`);
   if (markdown !== undefined || json === true)
     for (const line of obstacles) process.stderr.write(`note: ${line}\n`);
 }

@@ -9,7 +9,7 @@ import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
-import type { Answer, Question } from './pool.ts';
+import type { WorkerResponse, WorkerRequest } from './pool.ts';
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
 process.on('SIGINT', () => undefined);
@@ -24,52 +24,52 @@ const { loadTestbed } = await import('../testbed.ts');
 const testbeds = new Map<string, Promise<Testbed>>();
 let counting: Promise<Counters> | undefined;
 
-function testbedOf(modules: TestbedModules): Promise<Testbed> {
+function getTestbed(modules: TestbedModules): Promise<Testbed> {
   const testbed = testbeds.get(modules.targetModule) ?? loadTestbed(modules);
   testbeds.set(modules.targetModule, testbed);
   return testbed;
 }
 
-async function answerTo(question: Question): Promise<Answer> {
-  if (question.kind === 'load' && question.coverage)
+async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
+  if (request.kind === 'load' && request.coverage)
     counting = import('../coverage/counters.ts').then(({ Counters }) => new Counters().start());
   const counters = await counting;
-  const testbed = testbedOf(question.modules);
-  if (question.kind === 'load') {
+  const testbed = getTestbed(request.modules);
+  if (request.kind === 'load') {
     await testbed.catch(() => undefined);
     return { kind: 'loaded' };
   }
   try {
-    const { scenario, extras } = question;
-    const evaluator = await evaluatorFor(await testbed, extras);
+    const { scenario, extras } = request;
+    const evaluator = await createEvaluator(await testbed, extras);
     const run = (): Promise<Outcome> => evaluator.evaluate(scenario, extras);
     const outcome = await (counters && extras.counted ? counters.during(extras.counted, run) : run());
     return { kind: 'outcome', outcome };
   } catch (error) {
     const kind = error instanceof UsageError ? 'usage' : 'harness';
-    return { kind: 'error', error: kind, message: wordsFor(error) };
+    return { kind: 'error', error: kind, message: describeError(error) };
   }
 }
 
-async function evaluatorFor(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
+async function createEvaluator(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
   if (written === undefined) return evaluatorHere(loaded, () => send({ kind: 'checking' }));
   const { evaluatorOn } = await import('./real-evaluator.ts');
   return evaluatorOn(loaded, { ...written, reporters: [] });
 }
 
 /** The message of an error. An unexpected error also gets its place in the code. */
-function wordsFor(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error) || error instanceof UsageError || error instanceof HarnessError)
     return messageOf(error);
   const [, place = ''] = /\n\s+(at .*)/.exec(error.stack ?? '') ?? [];
   return `${error.name}: ${error.message} ${place}`.trimEnd();
 }
 
-function send(answer: Answer): void {
-  if (process.connected) process.send?.(answer);
+function send(response: WorkerResponse): void {
+  if (process.connected) process.send?.(response);
 }
 
-process.on('message', (question) => {
-  void answerTo(question as Question).then(send);
+process.on('message', (request) => {
+  void handleRequest(request as WorkerRequest).then(send);
 });
 onRunAway(({ summary }) => send({ kind: 'run-away', summary }));

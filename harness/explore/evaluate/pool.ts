@@ -65,7 +65,7 @@ const ERRORS = { usage: UsageError, harness: HarnessError };
 /**
  * Messages to a process: first `load`, then one scenario at a time. So a response always belongs to the last request.
  */
-export type Question =
+export type WorkerRequest =
   | { readonly kind: 'load'; readonly modules: TestbedModules; readonly coverage: boolean }
   | {
       readonly kind: 'evaluate';
@@ -74,7 +74,7 @@ export type Question =
       readonly extras: Extras;
     };
 
-export type Answer =
+export type WorkerResponse =
   /** Also sent when something could not be loaded: the first scenario then gets the error. */
   | { readonly kind: 'loaded' }
   | { readonly kind: 'outcome'; readonly outcome: Outcome }
@@ -117,7 +117,7 @@ interface Death {
   readonly diedOf: Failure | undefined;
 }
 
-class SimulatorProcess extends PoolWorker<Question, Outcome | Death> {
+class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
   readonly #settings: ProcessSettings;
   /** Time for the current scenario once the process has loaded everything. */
   #limitMs = 0;
@@ -138,17 +138,17 @@ class SimulatorProcess extends PoolWorker<Question, Outcome | Death> {
     return 'diedOf' in result ? lostOutcome(scenario, result.diedOf) : result;
   }
 
-  protected start({ modules }: Question): Channel<Question> {
+  protected start({ modules }: WorkerRequest): Channel<WorkerRequest> {
     const child = forkWorker(this.#settings);
     let isLoaded = false;
     let isChecking = false;
     /** Says why the process is about to end. */
-    let lastMessage: Extract<Answer, { kind: 'exited' | 'run-away' }> | undefined;
+    let lastMessage: Extract<WorkerResponse, { kind: 'exited' | 'run-away' }> | undefined;
     let stderr = '';
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       stderr = (stderr + text).slice(-STDERR_MAX);
     });
-    child.on('message', (message: Answer) => {
+    child.on('message', (message: WorkerResponse) => {
       if (message.kind === 'loaded') {
         isLoaded = true;
         if (this.pending !== undefined) this.#killAfter(child, this.#limitMs);
@@ -168,7 +168,7 @@ class SimulatorProcess extends PoolWorker<Question, Outcome | Death> {
       this.pending?.reject(new HarnessError(`cannot start a process: ${error.message}`));
       void this.stop();
     });
-    const send = (request: Question): void => {
+    const send = (request: WorkerRequest): void => {
       if (child.connected) child.send(request, () => undefined);
     };
     send({ kind: 'load', modules, coverage: this.#settings.coverage });

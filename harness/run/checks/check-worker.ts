@@ -53,26 +53,26 @@ async function flushOutput(): Promise<void> {
 /** The checker's result, or `unknown` if a gap in the record may have caused it. */
 async function check(checker: Checker): Promise<CheckResult> {
   const read = new Set<string>();
-  const noting = new Proxy(work.logs, {
+  const trackedLogs = new Proxy(work.logs, {
     get(logs, node: string) {
       read.add(node);
       return logs[node];
     },
   });
-  const logs = gaps.includes('logs') ? noting : work.logs;
+  const logs = gaps.includes('logs') ? trackedLogs : work.logs;
   const timeoutMs = Math.max(1, deadline - performance.now());
   const result = await checkPastKnown(checker, work, timeoutMs, (entries) =>
     runChecker(checker, entries, { logs, timeoutMs, startedMs, watched }),
   );
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
-  if (read.size > 0) return doubted(result, "the nodes' logs are incomplete");
+  if (read.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
   const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;
   return lacksFinal && !result.valid
-    ? doubted(result, "the workload's final operations are missing")
+    ? markUnknown(result, "the workload's final operations are missing")
     : result;
 }
 
-function doubted(result: CheckResult, why: string): CheckResult {
+function markUnknown(result: CheckResult, why: string): CheckResult {
   return { ...result, valid: 'unknown', summary: `Not certain, because ${why}. ${result.summary}` };
 }
 

@@ -19,12 +19,12 @@ const checks = await OnlineChecks.start(followed);
 const prefixes = await PrefixChecks.start(followed);
 
 /** Sends new notes first, so that none is lost when the thread is ended after the message. */
-function answer(message: FollowMessage): void {
+function respond(message: FollowMessage): void {
   for (const note of [...checks.notes.splice(0), ...prefixes.notes.splice(0)]) post({ kind: 'note', note });
   post(message);
 }
 
-async function look(entries: readonly Operation[]): Promise<FollowMessage> {
+async function checkEntries(entries: readonly Operation[]): Promise<FollowMessage> {
   for (const entry of entries) {
     const found = checks.add(entry) ?? (prefixes.add(entry) ? await prefixes.check() : undefined);
     // The first violation stops the run, so the thread asks for no more entries.
@@ -33,5 +33,5 @@ async function look(entries: readonly Operation[]): Promise<FollowMessage> {
   return { kind: 'ready' };
 }
 
-listen((entries) => void look(entries).then(answer));
-answer({ kind: 'ready' });
+listen((entries) => void checkEntries(entries).then(respond));
+respond({ kind: 'ready' });

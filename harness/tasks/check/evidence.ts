@@ -27,7 +27,7 @@ const ALGORITHMS_NAMED = 3;
 const OPERATION_COLUMNS = ['', 'process', 'operation', 'index', ''];
 
 /** What there is to print about one history. */
-export interface Words {
+export interface Description {
   /** One sentence: what was checked, and the result. */
   readonly summary: string;
   /** What the check cost, such as its running time. */
@@ -37,21 +37,21 @@ export interface Words {
   evidence(): readonly string[];
 }
 
-export function linearizability(result: LinearizableResult): Words {
+export function describeLinearizability(result: LinearizableResult): Description {
   const wrong = wrongKeys(result);
-  const measured = work(result);
+  const measured = describeCost(result);
   return {
     summary: summaryOf(result),
     measured,
     brief: `(model ${result.model}, ${result.operations} operations, ${measured})`,
     evidence: () => [
-      ...(result.why === null ? firstOf(wrong) : ['', `${result.why}.`]),
-      ...(result.valid === true ? witnesses(result.keys) : []),
+      ...(result.why === null ? describeFirstViolation(wrong) : ['', `${result.why}.`]),
+      ...(result.valid === true ? describeWitness(result.keys) : []),
     ],
   };
 }
 
-function work({ keys, algorithm, configurations, tookMs }: LinearizableResult): string {
+function describeCost({ keys, algorithm, configurations, tookMs }: LinearizableResult): string {
   const isKeyed = keys.length > 1 || keys.at(0)?.key !== null;
   const parts = isKeyed ? `${keys.length} ${keys.length === 1 ? 'key' : 'keys'}, ` : '';
   const by = [...new Set(keys.map((key) => key.by))].filter((name) => name !== '');
@@ -61,10 +61,10 @@ function work({ keys, algorithm, configurations, tookMs }: LinearizableResult): 
 }
 
 /** The first key with a violation, and the names of some others. */
-function firstOf(wrong: readonly KeyResult[]): string[] {
+function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
   if (wrong.length === 0) return [];
   const [first, ...others] = wrong;
-  const lines = [...told(problemOf(first)), ...searched(first)];
+  const lines = [...formatProblem(problemOf(first)), ...describeSearch(first)];
   if (others.length === 0) return lines;
   const named = others.slice(0, KEYS_NAMED).map(({ key }) => show(key));
   const more = others.length > named.length ? `, … (${others.length} in all)` : '';
@@ -76,7 +76,7 @@ function firstOf(wrong: readonly KeyResult[]): string[] {
 }
 
 /** A minimal set of operations that cannot be ordered, if it is small, and where the longest valid order ends. */
-function searched({ explained, last, stuck, state, core, diagnosis }: KeyResult): string[] {
+function describeSearch({ explained, last, stuck, state, core, diagnosis }: KeyResult): string[] {
   // If the step budget cut the order short, its end tells us nothing about the culprit.
   const isCutShort =
     diagnosis !== undefined && !stuck.some(({ invoked }) => invoked === diagnosis.culprit.invoked);
@@ -99,7 +99,7 @@ function searched({ explained, last, stuck, state, core, diagnosis }: KeyResult)
 }
 
 /** Shows a valid order of the first key that has one. Results hold orders only if the user asked for them. */
-function witnesses(keys: readonly KeyResult[]): string[] {
+function describeWitness(keys: readonly KeyResult[]): string[] {
   const first = keys.find(({ linearization }) => linearization.length > 0);
   if (first === undefined) return [];
   const of = first.key === null ? '' : ` of key ${show(first.key)}`;
@@ -113,26 +113,26 @@ function orderLine(of: string, order: readonly number[], isOneOfSeveral: boolean
 }
 
 /** Evidence of a check for sequential consistency. `witness`: the user asked for an order. */
-export function sequential(
+export function describeSequential(
   { cycle, garbage, stuck, valid, order }: SequentialResult,
   witness: boolean,
 ): readonly string[] {
   if (valid === true) return witness && order.length > 0 ? [orderLine('', order, false)] : [];
   if (valid === 'unknown') return ['', `The longest order that was found has ${order.length} operations.`];
-  if (garbage !== null) return operations([row('✗', garbage, 'no operation wrote this value')]);
+  if (garbage !== null) return formatOperations([row('✗', garbage, 'no operation wrote this value')]);
   if (cycle.length === 0)
-    return operations(stuck.map((operation) => row('✗', operation, 'cannot come next')));
-  return operations(
+    return formatOperations(stuck.map((operation) => row('✗', operation, 'cannot come next')));
+  return formatOperations(
     cycle.map(({ before, after, reason, read }) => {
-      const by = read === null ? reason : `${reason}, by ${inWords(read)}`;
-      return row('↻', before, `before ${inWords(after)}: ${by}`);
+      const by = read === null ? reason : `${reason}, by ${formatOperation(read)}`;
+      return row('↻', before, `before ${formatOperation(after)}: ${by}`);
     }),
   );
 }
 
 const KEPT = { true: 'kept', false: 'BROKEN', unknown: 'unknown' } as const;
 
-export function sessions(result: SessionResult): readonly string[] {
+export function describeSessions(result: SessionResult): readonly string[] {
   const names = Object.keys(result.guarantees) as Guarantee[];
   const others = result.conflicts.length - 1;
   const rows = result.conflicts.at(0)?.cycle.flatMap(({ before, after, guarantee, operations: by }) => {
@@ -142,15 +142,15 @@ export function sessions(result: SessionResult): readonly string[] {
   });
   return [
     '',
-    ...formatTable(...names.map((name) => [name, keptOrNot(name, result)])),
-    ...operations(rows ?? []),
+    ...formatTable(...names.map((name) => [name, describeGuarantee(name, result)])),
+    ...formatOperations(rows ?? []),
     ...(others > 0 ? [`  … and ${others} more conflicts`] : []),
-    ...unwritten(result.garbage),
+    ...formatUnwritten(result.garbage),
   ];
 }
 
 /** The verdict on one session guarantee, in words. It may hold alone and still conflict with others. */
-function keptOrNot(guarantee: Guarantee, { guarantees, conflicts }: SessionResult): string {
+function describeGuarantee(guarantee: Guarantee, { guarantees, conflicts }: SessionResult): string {
   const valid = guarantees[guarantee];
   const together = conflicts.filter((conflict) => conflict.guarantees.includes(guarantee));
   const others = new Set(together.flatMap((conflict) => conflict.guarantees));
@@ -159,96 +159,103 @@ function keptOrNot(guarantee: Guarantee, { guarantees, conflicts }: SessionResul
   return `NOT together with ${[...others].join(', ')}`;
 }
 
-export function twoAtomicity({ keys }: TwoAtomicityResult): readonly string[] {
+export function describeTwoAtomicity({ keys }: TwoAtomicityResult): readonly string[] {
   const wrong = keys.filter(({ conflict }) => conflict.length > 0);
   const lines: string[] = [];
   if (wrong.length > 0) {
     const [{ key, conflict }] = wrong;
     const name = key === null ? 'The history' : `Key ${show(key)}`;
-    lines.push('', `${name}: these values cannot be ordered.`, ...zones(conflict));
+    lines.push('', `${name}: these values cannot be ordered.`, ...formatZones(conflict));
   }
   if (wrong.length > 1) lines.push(`  The same holds for ${wrong.length - 1} more keys.`);
-  return [...lines, ...unwritten(keys.flatMap(({ garbage }) => garbage))];
+  return [...lines, ...formatUnwritten(keys.flatMap(({ garbage }) => garbage))];
 }
 
 /** Evidence of how stale reads were, the stalest key first. */
-export function staleness({ keys }: StalenessResult): readonly string[] {
+export function describeStaleness({ keys }: StalenessResult): readonly string[] {
   const stale = keys.filter(({ deltaNs }) => deltaNs !== null && deltaNs > 0);
   stale.sort((a, b) => (b.deltaNs ?? 0) - (a.deltaNs ?? 0));
   const worst = stale.at(0);
   const lines: string[] = [];
   if (worst !== undefined) {
     const who = worst.key === null ? 'Reads were stale' : `Reads of key ${show(worst.key)} were the stalest`;
-    lines.push('', `${who}, by ${span(worst)}, as these two values show:`, ...zones(worst.conflict ?? []));
+    lines.push(
+      '',
+      `${who}, by ${formatStaleness(worst)}, as these two values show:`,
+      ...formatZones(worst.conflict ?? []),
+    );
   }
   if (stale.length > 1) {
     lines.push(
       '',
-      ...formatTable(['key', 'stale by'], ...shortened(stale.map((key) => [show(key.key), span(key)]))),
+      ...formatTable(
+        ['key', 'stale by'],
+        ...truncateRows(stale.map((key) => [show(key.key), formatStaleness(key)])),
+      ),
     );
   }
-  return [...lines, ...unwritten(keys.flatMap(({ garbage }) => garbage))];
+  return [...lines, ...formatUnwritten(keys.flatMap(({ garbage }) => garbage))];
 }
 
 /** Formats the staleness Δ in a unit that never rounds it to 0. */
-function span({ deltaNs }: KeyStaleness): string {
+function formatStaleness({ deltaNs }: KeyStaleness): string {
   const ms = (deltaNs ?? 0) / NANOS_PER_MS;
   if (ms < 0.001) return `${Math.round(ms * 1e6)} ns`;
   return ms < 1 ? `${Number((ms * 1000).toFixed(3))} µs` : formatDuration(ms);
 }
 
 /** A table of a key's versions, with the operations that constrain their order. */
-function zones(versions: readonly ZoneEvidence[]): string[] {
+function formatZones(versions: readonly ZoneEvidence[]): string[] {
   const rows = versions.map(({ value, write, firstToReturn, lastRead }) => [
     show(value),
-    write === null ? 'at first' : inWords(write),
-    firstToReturn === null ? '–' : inWords(firstToReturn),
-    lastRead === null ? '–' : inWords(lastRead),
+    write === null ? 'at first' : formatOperation(write),
+    firstToReturn === null ? '–' : formatOperation(firstToReturn),
+    lastRead === null ? '–' : formatOperation(lastRead),
   ]);
-  return formatTable(['value', 'written by', 'first to return', 'read last by'], ...shortened(rows));
+  return formatTable(['value', 'written by', 'first to return', 'read last by'], ...truncateRows(rows));
 }
 
-function unwritten(reads: readonly OperationEvidence[]): string[] {
-  return operations(reads.map((read) => row('✗', read, 'no write of this value had begun')));
+function formatUnwritten(reads: readonly OperationEvidence[]): string[] {
+  return formatOperations(reads.map((read) => row('✗', read, 'no write of this value had begun')));
 }
 
 const PROBLEMS_SHOWN = 5;
 
 /** The first problems that a checker for a workload found. */
-export function problems({ problems: found, summary }: Verdict): readonly string[] {
+export function describeProblems({ problems: found, summary }: Verdict): readonly string[] {
   // The summary of a withheld verdict already contains its problem.
   const all = found.filter(({ explanation }) => explanation !== summary);
   const more = all.length - PROBLEMS_SHOWN;
   return [
-    ...all.slice(0, PROBLEMS_SHOWN).flatMap(told),
+    ...all.slice(0, PROBLEMS_SHOWN).flatMap(formatProblem),
     ...(more > 0 ? ['', `… and ${more} more; --json has them.`] : []),
   ];
 }
 
-function told(problem: Problem): string[] {
+function formatProblem(problem: Problem): string[] {
   return [...leadLines(problem), `${problem.title}. ${problem.explanation}`].flatMap((line) => ['', line]);
 }
 
 /** A table of operations after a blank line. Empty if there are no rows. */
-function operations(rows: readonly string[][]): string[] {
-  return rows.length === 0 ? [] : ['', ...formatTable(OPERATION_COLUMNS, ...shortened(rows))];
+function formatOperations(rows: readonly string[][]): string[] {
+  return rows.length === 0 ? [] : ['', ...formatTable(OPERATION_COLUMNS, ...truncateRows(rows))];
 }
 
-function shortened(rows: readonly string[][]): readonly string[][] {
+function truncateRows(rows: readonly string[][]): readonly string[][] {
   const more = rows.length - ROWS_SHOWN;
   return more <= 0 ? rows : [...rows.slice(0, ROWS_SHOWN), ['…', `${more} more`]];
 }
 
 /** Mark, process, operation, indices and a remark. */
 function row(mark: string, operation: OperationEvidence, remark = ''): string[] {
-  return [mark, String(operation.process), operation.text, indicesOf(operation), remark];
+  return [mark, String(operation.process), operation.text, formatIndices(operation), remark];
 }
 
-function inWords(operation: OperationEvidence): string {
-  return `${operation.text} (${indicesOf(operation)})`;
+function formatOperation(operation: OperationEvidence): string {
+  return `${operation.text} (${formatIndices(operation)})`;
 }
 
 /** Indices of the invocation and the completion: `86–88`. */
-function indicesOf({ invoked, returned }: OperationEvidence): string {
+function formatIndices({ invoked, returned }: OperationEvidence): string {
   return returned === null ? `${invoked} (crashed)` : `${invoked}–${returned}`;
 }

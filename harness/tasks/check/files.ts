@@ -56,7 +56,7 @@ export async function findJobs(
       else skipped++;
     }
     if (jobs.length > before.jobs) continue;
-    const count = files(skipped - before.skipped);
+    const count = formatFileCount(skipped - before.skipped);
     throw new UsageError(
       `${path}: no history found (${count} looked at); expected one of ${FORMAT_NAMES.join(', ')}`,
     );
@@ -68,14 +68,19 @@ export async function findJobs(
 type Candidates = AsyncGenerator<CheckJob & { readonly isCertain: boolean }>;
 
 async function* walk(directory: string): Candidates {
-  const run = await runIn(directory);
+  const run = await findRun(directory);
   if (run !== undefined) {
     const parts = await Promise.all((run.parts ?? [run.file]).map(tryStat));
     const bytes = parts.reduce((sum, part) => sum + (part?.size ?? 0), 0);
-    yield { path: directory, kind: run.of === 'splitbrain' ? 'run' : 'history', bytes, isCertain: true };
+    yield {
+      path: directory,
+      kind: run.recordedBy === 'splitbrain' ? 'run' : 'history',
+      bytes,
+      isCertain: true,
+    };
     return;
   }
-  for (const entry of await entriesOf(directory)) {
+  for (const entry of await listDirectory(directory)) {
     const path = join(directory, entry.name);
     const stats = await tryStat(path);
     // Links to directories are not followed: store/latest leads to a run that is in the store anyway.
@@ -107,14 +112,14 @@ function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
 }
 
 /** The path of the history, if this is the directory of one of our runs. */
-function ownHistoryIn(directory: string): string | undefined {
+function findOwnHistory(directory: string): string | undefined {
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
 
 /** A history, and the program whose run recorded it, if that is known. */
 export interface HistoryFile {
   readonly file: string;
-  readonly of?: 'splitbrain' | 'jepsen' | 'etcd';
+  readonly recordedBy?: 'splitbrain' | 'jepsen' | 'etcd';
   /** The files of the clients, if each has its own. */
   readonly parts?: readonly string[];
 }
@@ -128,44 +133,44 @@ const JEPSEN_HISTORIES = ['history.edn', 'history.edn.gz', 'history.txt', 'histo
 const isJepsenTest = (path: string): boolean => JEPSEN_TESTS.includes(basename(path));
 
 /** The history of the run in this directory. Undefined if the directory is no run. */
-async function runIn(directory: string): Promise<HistoryFile | undefined> {
-  const own = ownHistoryIn(directory);
-  if (own !== undefined) return { file: own, of: 'splitbrain' };
-  const names = (await entriesOf(directory)).map(({ name }) => name);
+async function findRun(directory: string): Promise<HistoryFile | undefined> {
+  const own = findOwnHistory(directory);
+  if (own !== undefined) return { file: own, recordedBy: 'splitbrain' };
+  const names = (await listDirectory(directory)).map(({ name }) => name);
   const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
   const isJepsens =
     JEPSEN_SIGNS.some((name) => names.includes(name)) ||
     (copies.length === names.length && (copies.length > 1 || findWorkload(directory) !== undefined));
-  if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), of: 'jepsen' };
+  if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), recordedBy: 'jepsen' };
   const parts = names
     .filter((name) => /^client-\d+$/.test(name))
     .map((name) => join(directory, name, 'operations.json'))
     .filter(existsSync);
   if (parts.length === 0) return undefined;
-  return { file: `${join(directory, 'client-*', 'operations.json')} (joined)`, of: 'etcd', parts };
+  return { file: `${join(directory, 'client-*', 'operations.json')} (joined)`, recordedBy: 'etcd', parts };
 }
 
 /** The file that a job's path stands for. Throws a UsageError if the path is a run without one such file. */
-export async function historyAt(path: string): Promise<HistoryFile> {
+export async function locateHistory(path: string): Promise<HistoryFile> {
   const found = await tryStat(path);
-  if (found?.isDirectory() === true) return (await runIn(path)) ?? { file: join(path, 'history.jsonl') };
+  if (found?.isDirectory() === true) return (await findRun(path)) ?? { file: join(path, 'history.jsonl') };
   if (found !== undefined && isJepsenTest(path)) {
-    const run = await runIn(dirname(path));
-    if (run?.of === 'jepsen') return run;
+    const run = await findRun(dirname(path));
+    if (run?.recordedBy === 'jepsen') return run;
     throw new UsageError(
       `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run beside it`,
     );
   }
-  const isOwn = basename(path).startsWith('history.') && ownHistoryIn(dirname(path)) === join(path);
-  return { file: path, ...(isOwn && { of: 'splitbrain' }) };
+  const isOwn = basename(path).startsWith('history.') && findOwnHistory(dirname(path)) === join(path);
+  return { file: path, ...(isOwn && { recordedBy: 'splitbrain' }) };
 }
 
 /** `1 file`, `12 files`. */
-export function files(count: number): string {
+export function formatFileCount(count: number): string {
   return `${count} ${count === 1 ? 'file' : 'files'}`;
 }
 
-async function entriesOf(directory: string): Promise<Dirent[]> {
+async function listDirectory(directory: string): Promise<Dirent[]> {
   try {
     const entries = await readdir(directory, { withFileTypes: true });
     return entries.filter(({ name }) => !name.startsWith('.')).sort((a, b) => (a.name < b.name ? -1 : 1));

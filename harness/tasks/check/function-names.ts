@@ -5,7 +5,7 @@
 import { didYouMean, messageOf, UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { isClient, type Operation } from '../../history/operation.ts';
-import type { Batches, Reading } from './transforms.ts';
+import type { Batches, Transform } from './transforms.ts';
 
 export interface NameOptions {
   /** Maps a function's name in the file to the name that the check knows. */
@@ -18,16 +18,19 @@ export interface NameOptions {
 const NAMED_MAX = 12;
 
 /** Users copy keywords from EDN, which are read without their colon. */
-export const nameIn = (text: string): string => text.trim().replace(/^:/, '');
+export const parseName = (text: string): string => text.trim().replace(/^:/, '');
 
 /** Reads the options, each of which may be repeated and may be a list. Throws a UsageError for a wrong one. */
-export function nameOptionsOf(renames: readonly string[] = [], ignored: readonly string[] = []): NameOptions {
-  const ignore = ignored.flatMap((text) => text.split(',')).map(nameIn);
+export function parseNameOptions(
+  renames: readonly string[] = [],
+  ignored: readonly string[] = [],
+): NameOptions {
+  const ignore = ignored.flatMap((text) => text.split(',')).map(parseName);
   if (ignore.includes(''))
     throw new UsageError('--ignore: expected names of functions, such as ping,compact');
   const rename = new Map<string, string>();
   for (const item of renames.flatMap((text) => text.split(','))) {
-    const names = item.split('=').map(nameIn);
+    const names = item.split('=').map(parseName);
     if (names.length !== 2 || names.includes('')) {
       throw new UsageError(
         `--rename: "${item}" is no pair of names; expected the name in the file and the new one, such as incr=add`,
@@ -44,7 +47,7 @@ export function nameOptionsOf(renames: readonly string[] = [], ignored: readonly
 }
 
 /** Renames and leaves out the operations of clients. Throws a UsageError if a function to rename does not occur. */
-export class FunctionNames implements Reading {
+export class FunctionNames implements Transform {
   readonly notes = [];
   readonly #given: ReadonlyMap<string, string>;
   readonly #rename: ReadonlyMap<string, string>;
@@ -65,7 +68,7 @@ export class FunctionNames implements Reading {
     );
   }
 
-  of(batches: Batches): Batches {
+  apply(batches: Batches): Batches {
     return this.#rename.size + this.#ignore.length > 0 ? this.#convert(batches) : batches;
   }
 
@@ -108,7 +111,7 @@ export function nameHints(text: string): readonly string[] {
     : [`--rename ${f}=<name> gives the function another name, and --ignore ${f} leaves it out`];
 }
 
-export function withNameHint(error: unknown): never {
+export function rethrowWithNameHint(error: unknown): never {
   const hints = error instanceof UsageError ? nameHints(error.message) : [];
   throw hints.length === 0
     ? error

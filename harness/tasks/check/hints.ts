@@ -11,7 +11,7 @@ import { ASKING } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
-import { hasSteps, TRANSACTIONAL, type Batches, type Reading } from './transforms.ts';
+import { hasSteps, TRANSACTIONAL, type Batches, type Transform } from './transforms.ts';
 
 interface ReadAs {
   readonly format: FormatName;
@@ -24,14 +24,14 @@ interface ReadAs {
   readonly isKeyGiven: boolean;
 }
 
-type Suspicion = (calls: readonly Call[], read: ReadAs) => string | undefined;
+type Hint = (calls: readonly Call[], read: ReadAs) => string | undefined;
 
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', 'kv', undefined];
 
 const HEAD_LENGTH = 10_000;
 
 /** Keeps the first entries of a history, and finds mistakes in them that may explain a violation. */
-export class HistoryHead implements Reading {
+export class HistoryHead implements Transform {
   readonly notes = [];
   readonly #read: ReadAs;
   #entries: readonly Operation[] = [];
@@ -40,7 +40,7 @@ export class HistoryHead implements Reading {
     this.#read = read;
   }
 
-  async *of(batches: Batches): Batches {
+  async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
       if (this.#entries.length === 0) this.#entries = batch.slice(0, HEAD_LENGTH);
       yield batch;
@@ -48,23 +48,23 @@ export class HistoryHead implements Reading {
   }
 
   /** The mistakes found, one sentence each. */
-  suspicions(): readonly string[] {
+  findHints(): readonly string[] {
     const calls = pairCalls(this.#entries);
     const all =
       this.#read.checker === undefined
         ? [otherInitialState, unsplitTuples, transactions, numbersAsTexts, silentReads, emptyReads]
         : [unsplitTuples, numbersAsTexts];
-    return all.flatMap((suspicion) => suspicion(calls, this.#read) ?? []);
+    return all.flatMap((hint) => hint(calls, this.#read) ?? []);
   }
 }
 
 /** Notes that no write succeeded. It looks at entries only up to the first one that may have changed something. */
-export class FailedWrites implements Reading {
+export class FailedWrites implements Transform {
   #invoked = 0;
   #failed = 0;
   #hasSucceeded = false;
 
-  async *of(batches: Batches): Batches {
+  async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
       for (let at = 0; at < batch.length && !this.#hasSucceeded; at++) this.#take(batch[at]);
       yield batch;
@@ -94,7 +94,7 @@ export class FailedWrites implements Reading {
 }
 
 /** The value that the operation found, if its result shows one. */
-function foundBy({ invoke, completion }: Call): Json | undefined {
+function getReadValue({ invoke, completion }: Call): Json | undefined {
   if (completion?.type !== 'ok') return undefined;
   if (invoke.f === 'read' || invoke.f === 'get') return completion.value;
   const isMatch = invoke.f === 'cas' && completion.value !== false && Array.isArray(invoke.value);
@@ -102,35 +102,35 @@ function foundBy({ invoke, completion }: Call): Json | undefined {
 }
 
 /** The value that a write, put or compare-and-set stores. */
-function leftBy({ invoke: { f, value } }: Call): Json | undefined {
+function getWrittenValue({ invoke: { f, value } }: Call): Json | undefined {
   if (f === 'write' || f === 'put') return value;
   return f === 'cas' && Array.isArray(value) ? (value as readonly Json[])[1] : undefined;
 }
 
-function elementIn({ invoke: { f, value } }: Call): Json | undefined {
+function getAddedElement({ invoke: { f, value } }: Call): Json | undefined {
   return f === 'add' || f === 'enqueue' ? value : undefined;
 }
 
 /** The values that the operation found, also as elements of a list or a set. */
-function elementsFoundBy(call: Call): readonly (Json | undefined)[] {
+function getReadElements(call: Call): readonly (Json | undefined)[] {
   const { invoke, completion } = call;
   const isTake = invoke.f === 'dequeue' || invoke.f === 'drain';
-  const found = isTake && completion?.type === 'ok' ? completion.value : (foundBy(call) ?? null);
+  const found = isTake && completion?.type === 'ok' ? completion.value : (getReadValue(call) ?? null);
   if (Array.isArray(found)) return found as readonly Json[];
   return (isJsonObject(found) ? setElements(found) : undefined) ?? [found];
 }
 
-const keyOf = ({ invoke, completion }: Call): string => canonical(invoke.key ?? completion?.key ?? null);
+const getKey = ({ invoke, completion }: Call): string => canonical(invoke.key ?? completion?.key ?? null);
 
 /** Suspects another initial state: before the first write ended, all operations saw one value that none had written. */
-const otherInitialState: Suspicion = (calls, { model, init = null, isInitGiven }) => {
+const otherInitialState: Hint = (calls, { model, init = null, isInitGiven }) => {
   if (isInitGiven || !REGISTERS.includes(model)) return undefined;
   const overwritten = new Map<string, number>();
   const written = new Map<string, number>();
   for (const call of calls) {
-    const left = leftBy(call);
+    const left = getWrittenValue(call);
     if (left === undefined || call.completion?.type === 'fail') continue;
-    const key = keyOf(call);
+    const key = getKey(call);
     const done = call.completion?.type === 'ok' ? call.completion.index : Infinity;
     overwritten.set(key, Math.min(overwritten.get(key) ?? Infinity, done));
     const name = `${key} ${canonical(left)}`;
@@ -138,25 +138,25 @@ const otherInitialState: Suspicion = (calls, { model, init = null, isInitGiven }
   }
   const beginnings = new Map<string, { value: Json; index: number }>();
   for (const call of calls) {
-    const value = foundBy(call);
-    if (value === undefined || (overwritten.get(keyOf(call)) ?? Infinity) < call.invoke.index) continue;
-    const wroteAt = written.get(`${keyOf(call)} ${canonical(value)}`) ?? Infinity;
+    const value = getReadValue(call);
+    if (value === undefined || (overwritten.get(getKey(call)) ?? Infinity) < call.invoke.index) continue;
+    const wroteAt = written.get(`${getKey(call)} ${canonical(value)}`) ?? Infinity;
     if (wroteAt < (call.completion?.index ?? 0) || beginnings.has(canonical(value))) continue;
     beginnings.set(canonical(value), { value, index: call.invoke.index });
   }
   if (beginnings.size !== 1) return undefined;
   const [{ value, index }] = beginnings.values();
   if (equal(value, init)) return undefined;
-  const remedy = `if the object began with it, add --init ${typed(value)}`;
+  const remedy = `if the object began with it, add --init ${formatForShell(value)}`;
   return `operation ${index} found ${show(value)} before any operation had written it; ${remedy}`;
 };
 
 /** Suspects that values are pairs of key and value, though no read names a key. */
-const unsplitTuples: Suspicion = (calls, { model, isKeyGiven }) => {
+const unsplitTuples: Hint = (calls, { model, isKeyGiven }) => {
   if (isKeyGiven || TRANSACTIONAL.includes(model) || calls.some(({ invoke }) => invoke.key !== undefined)) {
     return undefined;
   }
-  const values = calls.flatMap((call) => [call.invoke.value, foundBy(call) ?? null]);
+  const values = calls.flatMap((call) => [call.invoke.value, getReadValue(call) ?? null]);
   const given = values.filter((value) => value !== null);
   const isPair = (value: Json): boolean => Array.isArray(value) && value.length === 2 && !hasSteps(value);
   if (given.length > 0 && given.every(isPair)) {
@@ -169,7 +169,7 @@ const unsplitTuples: Suspicion = (calls, { model, isKeyGiven }) => {
   );
 };
 
-const transactions: Suspicion = (calls, { model }) => {
+const transactions: Hint = (calls, { model }) => {
   const areTransactions = calls.every(({ invoke: { value } }) => value !== null && isTransaction(value));
   if (calls.length === 0 || !areTransactions || TRANSACTIONAL.includes(model)) return undefined;
   return (
@@ -179,9 +179,9 @@ const transactions: Suspicion = (calls, { model }) => {
 };
 
 /** Suspects that numbers were written and read back as text. Many stores return text for every value. */
-const numbersAsTexts: Suspicion = (calls) => {
-  const written = new Set(calls.map((call) => leftBy(call) ?? elementIn(call)));
-  for (const text of calls.flatMap((call) => elementsFoundBy(call))) {
+const numbersAsTexts: Hint = (calls) => {
+  const written = new Set(calls.map((call) => getWrittenValue(call) ?? getAddedElement(call)));
+  for (const text of calls.flatMap((call) => getReadElements(call))) {
     if (typeof text !== 'string' || written.has(text) || !written.has(Number(text))) continue;
     return (
       `the number ${text} was written, and the text ${show(text)} was read; ` +
@@ -192,9 +192,9 @@ const numbersAsTexts: Suspicion = (calls) => {
 };
 
 /** Suspects that a read of nil means "unknown", as in Jepsen. Our own format takes nil as an ordinary value. */
-const silentReads: Suspicion = (calls, { format, init = null, model }) => {
+const silentReads: Hint = (calls, { format, init = null, model }) => {
   const applies = format === 'jsonl' && init !== null && REGISTERS.includes(model);
-  if (!applies || !calls.some((call) => foundBy(call) === null)) return undefined;
+  if (!applies || !calls.some((call) => getReadValue(call) === null)) return undefined;
   return (
     'reads of nil were checked as if they had found nil; ' +
     "if nil means that the value is unknown, as in Jepsen's histories, add --format jepsen-json"
@@ -202,15 +202,15 @@ const silentReads: Suspicion = (calls, { format, init = null, model }) => {
 };
 
 /** Suspects that the results of reads are in another field, because every read found nil. */
-const emptyReads: Suspicion = (calls) => {
-  const found = calls.map(foundBy).filter((value) => value !== undefined);
-  const isWritten = calls.some((call) => (leftBy(call) ?? null) !== null);
+const emptyReads: Hint = (calls) => {
+  const found = calls.map(getReadValue).filter((value) => value !== undefined);
+  const isWritten = calls.some((call) => (getWrittenValue(call) ?? null) !== null);
   if (!isWritten || found.length === 0 || found.some((value) => value !== null)) return undefined;
   return 'every read found nil; if the reads had results, name their field with --field output=<name>';
 };
 
 /** The value in the form that a user types in a shell. */
-function typed(value: Json): string {
+function formatForShell(value: Json): string {
   if (value === null) return 'nil';
   const text = JSON.stringify(value);
   return /^[\w.-]+$/.test(text) ? text : `'${text}'`;

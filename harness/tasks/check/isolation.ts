@@ -1,21 +1,21 @@
 /**
- * The question of transactional histories: which isolation level do they satisfy? `--consistency serializable` and the
+ * The property of transactional histories: which isolation level do they satisfy? `--consistency serializable` and the
  * like turn it into a yes or no, `--anomalies` asks for anomalies instead. Without either, a history of transactions is
- * recognised by its steps, and the question is strict serializability.
+ * recognised by its steps, and the property is strict serializability.
  */
 import { formatCount, plural, formatTable } from '../../base/words.ts';
 import type { IsolationResult } from '../../../checkers/isolation/index.ts';
 import { UsageError } from '../../base/errors.ts';
 import { defined, type Json } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
-import type { Words } from './evidence.ts';
-import type { Answer, Question } from './property.ts';
+import type { Description } from './evidence.ts';
+import type { Judgement, Property } from './property.ts';
 
 /** A history of up to this many steps is also checked for the levels that the user did not name, for a short time. */
 const SMALL_STEPS = 20_000;
 const OTHERS_MS = 2000;
 
-export const isolationQuestion: Question = {
+export const isolationProperty: Property = {
   adjective: 'isolated as asked',
   meaning: '',
   accepts: [
@@ -27,7 +27,7 @@ export const isolationQuestion: Question = {
     '--wfr-keys',
   ],
   isTimeless: true,
-  keepsTime: true,
+  honoursTimeout: true,
   isAboutTransactions: true,
   async check(source, { levels, anomalies, assume, timeoutMs }) {
     const { judgeTransactions, recordSteps, recordTransactions } =
@@ -48,19 +48,19 @@ export const isolationQuestion: Question = {
       init: init ?? null,
       timeoutMs,
     });
-    return { valid: result.valid, examined: result.examined, result, notes: notesOn(result, init) };
+    return { valid: result.valid, examined: result.examined, result, notes: suggestInit(result, init) };
   },
-  words: ({ result }: Answer<IsolationResult>): Words => {
+  describe: ({ result }: Judgement<IsolationResult>): Description => {
     const { examined, transactions, tookMs, valid } = result;
     const isEmpty = valid === 'unknown' && examined.judged === 0;
     const summary = isEmpty ? `${result.summary} ${examined.remedy ?? ''}` : result.summary;
     const measured = `${plural(transactions, 'transaction')}, ${formatDuration(tookMs)}`;
-    const why = valid === 'unknown' ? summary : valid ? '' : titlesOf(reasonsFor(result));
+    const why = valid === 'unknown' ? summary : valid ? '' : joinTitles(findReasons(result));
     return {
       summary,
       measured,
       brief: `(${measured})  ${why}`.trimEnd(),
-      evidence: () => evidence(reasonsFor(result)),
+      evidence: () => formatEvidence(findReasons(result)),
     };
   },
 };
@@ -74,7 +74,7 @@ function requireTransactions(order: readonly number[], count: number): void {
   );
 }
 
-function notesOn({ kind, anomalies }: IsolationResult, init: Json = null): readonly string[] {
+function suggestInit({ kind, anomalies }: IsolationResult, init: Json = null): readonly string[] {
   const hasGarbage = anomalies.some(({ name }) => name === 'garbage-read');
   if (!hasGarbage || kind === 'list-append' || init !== null) return [];
   return [
@@ -91,7 +91,7 @@ interface Reason {
 }
 
 /** The reasons for the verdict. For a history that passes, the reasons why it misses the next stronger levels. */
-function reasonsFor({ valid, anomalies, violated }: IsolationResult): readonly Reason[] {
+function findReasons({ valid, anomalies, violated }: IsolationResult): readonly Reason[] {
   const forbidden = anomalies.filter(({ isForbidden }) => isForbidden);
   const reasons: readonly Reason[] = forbidden.map(({ name, count, examples: [example] }) => {
     return { title: count === 1 ? name : `${name}, ${formatCount(count)} times`, example };
@@ -105,17 +105,17 @@ function reasonsFor({ valid, anomalies, violated }: IsolationResult): readonly R
   return all.filter(({ example: { explanation } }) => !seen.has(explanation) && seen.add(explanation));
 }
 
-const titlesOf = (reasons: readonly Reason[]): string => reasons.map(({ title }) => title).join('; ');
+const joinTitles = (reasons: readonly Reason[]): string => reasons.map(({ title }) => title).join('; ');
 
-function evidence(reasons: readonly Reason[]): readonly string[] {
+function formatEvidence(reasons: readonly Reason[]): readonly string[] {
   const others = reasons.slice(SHOWN);
   return [
-    ...reasons.slice(0, SHOWN).flatMap(explained),
-    ...(others.length > 0 ? ['', `  Also ${titlesOf(others)}; --json has all`] : []),
+    ...reasons.slice(0, SHOWN).flatMap(formatReason),
+    ...(others.length > 0 ? ['', `  Also ${joinTitles(others)}; --json has all`] : []),
   ];
 }
 
-function explained({ title, example: { explanation, cycle, transactions } }: Reason): readonly string[] {
+function formatReason({ title, example: { explanation, cycle, transactions } }: Reason): readonly string[] {
   const reasons =
     cycle.length === 0
       ? explanation.split(/; |\. (?=But )/)

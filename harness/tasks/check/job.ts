@@ -11,7 +11,7 @@ import { checkFile, type Checked } from './properties.ts';
 export type CheckOutcome =
   | { readonly kind: 'history'; readonly checked: Checked }
   | { readonly kind: 'run'; readonly rechecked: Rechecked; readonly text: string }
-  /** The verdict is unknown, and perhaps even the format and the question. */
+  /** The verdict is unknown, and perhaps even the format and the property. */
   | { readonly kind: 'ended'; readonly path: string; readonly summary: string }
   | { readonly kind: 'error'; readonly path: string; readonly message: string };
 

@@ -9,9 +9,9 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, startThreadApart, type Channel } from '../../base/threads/thread.ts';
 import { timerMs } from '../../base/time.ts';
 import { findJobs, type CheckJob, type FoundJobs } from './files.ts';
-import { placeFor } from './placement.ts';
+import { choosePlacement } from './placement.ts';
 import type { CheckOptions, ReadFile } from './property.ts';
-import { endedCheck, nameOf } from './properties.ts';
+import { createTimeoutResult, getPropertyName } from './properties.ts';
 import type { CheckMessage } from './worker.ts';
 import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import { errorToOutcome, runJob, type CheckOutcome } from './job.ts';
@@ -23,7 +23,7 @@ export async function planJobs(paths: readonly string[], options: CheckOptions):
   const { model, rename, ignore, fields } = options;
   if (model !== undefined) await requireModel(model);
   // Unless the user asks for something else, a run is checked by its own checkers.
-  const isDefault = (nameOf(options) ?? 'linearizable') === 'linearizable';
+  const isDefault = (getPropertyName(options) ?? 'linearizable') === 'linearizable';
   return findJobs(paths, isDefault && (model ?? rename ?? ignore ?? fields) === undefined, fields);
 }
 
@@ -50,7 +50,7 @@ export async function runJobs(jobs: readonly CheckJob[], how: JobOptions): Promi
     }
     progress.finish(job.path);
   };
-  const { count, isApart } = placeFor(jobs, options, progress.isShown);
+  const { count, isApart } = choosePlacement(jobs, options, progress.isShown);
   if (count === 0) {
     for (const position of jobs.keys()) await check(position);
     return;
@@ -121,7 +121,7 @@ export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
     const graceMs = Math.max(GRACE_MS_MIN, GRACE * timeoutMs);
     // A file that is read again gets no more time.
     this.timer ??= setTimeout(
-      () => this.abandon({ kind: 'history', checked: endedCheck(this.#path, file, this.#options) }),
+      () => this.abandon({ kind: 'history', checked: createTimeoutResult(this.#path, file, this.#options) }),
       timerMs(timeoutMs + graceMs),
     );
   }

@@ -1,6 +1,6 @@
 /** Maelstrom's rules for every workload: each function succeeds at least once, and enough operations do. */
 import { isClient, type Operation } from '../../history/operation.ts';
-import { overrule, type Answer } from './property.ts';
+import { overrule, type Judgement } from './property.ts';
 
 export class Outcomes {
   readonly #hasSucceeded = new Map<string, boolean>();
@@ -14,7 +14,7 @@ export class Outcomes {
     if (this.#hasSucceeded.get(f) !== true) this.#hasSucceeded.set(f, type === 'ok');
   }
 
-  judge<Found extends Answer>(found: Found, availability: number): Found {
+  judge<Found extends Judgement>(found: Found, availability: number): Found {
     const share = this.#counts.ok / this.#counts.invoke;
     if (found.valid !== false && share < availability) {
       const percent = (part: number): string => `${Math.floor(part * 1e4 + 1e-6) / 100}%`;

@@ -9,9 +9,9 @@ import { MIB, memoryLeft } from '../../base/threads/memory.ts';
 import { STANDARD_INPUT, isGzip, readFirstBytes } from '../../history/formats/input.ts';
 import type { CheckJob } from './files.ts';
 import type { CheckOptions } from './property.ts';
-import { nameOf, QUESTIONS } from './properties.ts';
+import { getPropertyName, PROPERTIES } from './properties.ts';
 
-export interface Place {
+export interface Placement {
   /** How many threads to start; 0 if the calling thread does everything. */
   readonly count: number;
   /** Whether each of them needs a process of its own, because the memory may run out. */
@@ -27,8 +27,12 @@ const GROWTH = { check: 50, gzip: 300 };
 /** The default of `--memory`. */
 const SEARCH_BYTES = 1024 * MIB;
 
-export function placeFor(jobs: readonly CheckJob[], options: CheckOptions, showsProgress: boolean): Place {
-  const largest = jobs.reduce((most, job) => Math.max(most, job.bytes, textBytesOf(job.path)), 0);
+export function choosePlacement(
+  jobs: readonly CheckJob[],
+  options: CheckOptions,
+  showsProgress: boolean,
+): Placement {
+  const largest = jobs.reduce((most, job) => Math.max(most, job.bytes, estimateTextBytes(job.path)), 0);
   const left = memoryLeft();
   const needed = GROWTH.check * largest + (options.memoryBytes ?? SEARCH_BYTES);
   const isApart = needed > Math.min(left, getHeapStatistics().heap_size_limit);
@@ -37,16 +41,16 @@ export function placeFor(jobs: readonly CheckJob[], options: CheckOptions, shows
     const fitting = Math.max(1, Math.floor(left / (GROWTH.check * sizes[0])));
     return { count: Math.min(availableParallelism(), sizes.length, fitting), isApart };
   }
-  const { keepsTime = false } = QUESTIONS[nameOf(options) ?? 'linearizable'];
+  const { honoursTimeout: keepsTime = false } = PROPERTIES[getPropertyName(options) ?? 'linearizable'];
   return { count: isApart || !keepsTime || (showsProgress && largest >= LONG_BYTES) ? 1 : 0, isApart };
 }
 
 /** How long the text of a history may be. A pipe has no limit. */
-function textBytesOf(path: string): number {
+function estimateTextBytes(path: string): number {
   if (path === STANDARD_INPUT) return Infinity;
   try {
     const found = statSync(path);
-    if (found.isDirectory()) return textBytesOf(`${path}/history.jsonl`);
+    if (found.isDirectory()) return estimateTextBytes(`${path}/history.jsonl`);
     return found.isFile() ? found.size * (isGzip(readFirstBytes(path, 2)) ? GROWTH.gzip : 1) : Infinity;
   } catch {
     // The reader says what is wrong with the file.

@@ -67,13 +67,13 @@ export class CheckProgress {
   line(elapsedMs: number): string {
     const [path, keys] = this.#running.entries().next().value ?? ['', undefined];
     const time = formatDuration(elapsedMs);
-    const looking = `${path}: ${keysInWords(keys)}`;
+    const looking = `${path}: ${describeKeys(keys)}`;
     if (this.#total === 1) return `${looking}, ${time} of at most ${formatDuration(this.#timeoutMs)}`;
     return `${this.#finished} of ${this.#total} files, ${time}; ${looking}`;
   }
 }
 
-function keysInWords(progress: Progress | undefined): string {
+function describeKeys(progress: Progress | undefined): string {
   if (progress === undefined) return 'searching';
   const { decided, parts, invalid } = progress;
   return `${decided} of ${parts} keys decided${invalid === 0 ? '' : `, ${invalid} not linearizable`}`;

@@ -1,13 +1,13 @@
 /**
- * What `splitbrain check` can ask of a history: a table with one entry for each question. `--consistency` asks whether
- * the system kept a promise, and `--checker` asks a checker for a workload. The command's options, its help text and
- * the printed verdicts follow the table. So a new question is a name in question.ts, an entry here and, if its result
+ * What `splitbrain check` can ask of a history: a table with one entry for each property. `--consistency` asks whether
+ * the system satisfies a model, and `--checker` asks a checker for a workload. The command's options, its help text and
+ * the printed verdicts follow the table. So a new property is a name in property.ts, an entry here and, if its result
  * holds evidence, the words for it in evidence.ts.
  *
  * Linearizability is checked while the file is read: only calls are kept, not text or entries, and the search keeps to
  * the time limit.
  *
- * Each question imports its checker when it is asked. Loading all checkers takes longer than most checks do.
+ * Each property imports its checker when it is checked. Loading all checkers takes longer than most checks do.
  */
 import { dirname } from 'node:path';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
@@ -16,61 +16,67 @@ import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
-import { linearizability, sequential, sessions, staleness, twoAtomicity } from './evidence.ts';
+import {
+  describeLinearizability,
+  describeSequential,
+  describeSessions,
+  describeStaleness,
+  describeTwoAtomicity,
+} from './evidence.ts';
 import {
   checkWhole,
   observeEntries,
   overrule,
-  timedWords,
-  type Answer,
+  describeTimed,
+  type Judgement,
   type CheckerName,
   type CheckListener,
   type CheckOptions,
   type Consistency,
-  type Question,
-  type QuestionName,
+  type Property,
+  type PropertyName,
   type ReadFile,
-  type TimedAnswer,
+  type TimedJudgement,
 } from './property.ts';
-import { historyAt } from './files.ts';
+import { locateHistory } from './files.ts';
 import { Outcomes } from './maelstrom-outcomes.ts';
 import { findRule } from './maelstrom-runs.ts';
 import { checkWithResponses } from './responses.ts';
-import { JEPSENS } from './transforms.ts';
+import { JEPSEN_FORMATS } from './transforms.ts';
 import { withReadings } from './rereading.ts';
-import { nameHints, withNameHint } from './function-names.ts';
-import { modelOf, type CheckSource } from './source.ts';
-import { isolationQuestion } from './isolation.ts';
-import { workloadQuestions } from './workloads.ts';
+import { nameHints, rethrowWithNameHint } from './function-names.ts';
+import { resolveModel, type CheckSource } from './source.ts';
+import { isolationProperty } from './isolation.ts';
+import { workloadProperties } from './workloads.ts';
 import { canReadTwice } from '../../history/formats/input.ts';
 
-interface Asked {
+interface Requested {
   /** A consistency model, or one or more isolation levels. */
   readonly consistency?: string;
-  /** Anomalies, if the question was about these. */
+  /** Anomalies, if the user asked for these. */
   readonly anomalies?: string;
   readonly checker?: CheckerName;
-  /** Maelstrom's workload, if that chose the question. */
+  /** Maelstrom's workload, if that chose the property. */
   readonly workload?: string;
 }
 
 /** One checked file, as `--json` prints it. */
-export type Checked = ReadFile & Answer & Asked & { readonly path: string };
+export type Checked = ReadFile & Judgement & Requested & { readonly path: string };
 
 const REGISTERS = ['register', 'cas-register', 'kv'];
 
 /** Consistency models, the strongest first. */
-const promises: Readonly<Record<Consistency, Question>> = {
+const consistencyModels: Readonly<Record<Consistency, Property>> = {
   linearizable: {
     adjective: 'linearizable',
     meaning: 'each operation takes effect at one moment between its invocation and its return',
     accepts: ['--algorithm', '--init', '--key none', '--memory', '--model', '--witness'],
-    keepsTime: true,
+    honoursTimeout: true,
     async check(source, options, { onProgress }) {
       const { checkLinearizable } = await import('../../../checkers/linearizable/index.ts');
       const result = await checkLinearizable(source.operations, {
         ...options,
-        model: await modelOf(source),
+        model: await resolveModel(source),
         init: source.init,
         split: options.key !== 'none',
         ...(onProgress !== undefined && { onProgress }),
@@ -79,10 +85,10 @@ const promises: Readonly<Record<Consistency, Question>> = {
         valid: result.valid,
         examined: result.examined,
         result,
-        notes: await knossosNotes(source, options, result),
+        notes: await compareWithKnossos(source, options, result),
       };
     },
-    words: ({ result }: Answer<LinearizableResult>) => linearizability(result),
+    describe: ({ result }: Judgement<LinearizableResult>) => describeLinearizability(result),
   },
   sequential: {
     adjective: 'sequentially consistent',
@@ -91,11 +97,11 @@ const promises: Readonly<Record<Consistency, Question>> = {
     isTimeless: true,
     async check(source, options, listener) {
       const { checkSequential } = await import('../../../checkers/weaker/sequential.ts');
-      const { model } = await loadModel(await modelOf(source));
+      const { model } = await loadModel(await resolveModel(source));
       const { init } = source;
       return checkWhole(source, listener, (history) => checkSequential(history, { ...options, model, init }));
     },
-    words: timedWords(sequential),
+    describe: describeTimed(describeSequential),
   },
   sessions: {
     adjective: 'session-consistent',
@@ -107,7 +113,7 @@ const promises: Readonly<Record<Consistency, Question>> = {
       const { checkSessions } = await import('../../../checkers/weaker/sessions.ts');
       return checkWhole(source, listener, (history) => checkSessions(history, source));
     },
-    words: timedWords(sessions),
+    describe: describeTimed(describeSessions),
   },
   '2-atomic': {
     adjective: '2-atomic',
@@ -118,7 +124,7 @@ const promises: Readonly<Record<Consistency, Question>> = {
       const { checkTwoAtomicity } = await import('../../../checkers/weaker/two-atomicity.ts');
       return checkWhole(source, listener, (history) => checkTwoAtomicity(history, source));
     },
-    words: timedWords(twoAtomicity),
+    describe: describeTimed(describeTwoAtomicity),
   },
   staleness: {
     adjective: 'fresh enough',
@@ -128,26 +134,26 @@ const promises: Readonly<Record<Consistency, Question>> = {
     async check(source, { maxStalenessNs = 0 }, listener) {
       const { freshness, measureStaleness } = await import('../../../checkers/weaker/staleness.ts');
       const measure = (history: History): StalenessResult => measureStaleness(history, source);
-      const answer = await checkWhole(source, listener, measure, maxStalenessNs > 0);
-      return { ...answer, valid: freshness(answer.result, maxStalenessNs) };
+      const judgement = await checkWhole(source, listener, measure, maxStalenessNs > 0);
+      return { ...judgement, valid: freshness(judgement.result, maxStalenessNs) };
     },
-    words: timedWords(staleness),
+    describe: describeTimed(describeStaleness),
   },
 };
 
-/** The least time for the second check of `knossosNotes`. */
+/** The least time for the second check of `compareWithKnossos`. */
 const RECHECK_MS_MIN = 1000;
 
 /**
  * Says so if a violation rests on reads of nil alone, which Knossos allows in any state. Only a second check without
  * these reads can show that, so there is no note for a pipe, or if that check takes much longer than the first.
  */
-async function knossosNotes(
+async function compareWithKnossos(
   { path, format, model }: CheckSource,
   options: CheckOptions,
   { valid, keys, tookMs }: LinearizableResult,
 ): Promise<readonly string[]> {
-  const isKnossos = JEPSENS.includes(format) && (model === 'register' || model === 'cas-register');
+  const isKnossos = JEPSEN_FORMATS.includes(format) && (model === 'register' || model === 'cas-register');
   if (valid !== false || !isKnossos || options.explain === false) return [];
   const blamesNil = keys.every(
     (key) => key.valid !== false || [...key.core, ...key.stuck].some(({ text }) => text === 'read → nil'),
@@ -162,44 +168,46 @@ async function knossosNotes(
   ];
 }
 
-export const QUESTIONS: Readonly<Record<QuestionName, Question>> = {
-  ...promises,
-  ...workloadQuestions,
-  isolation: isolationQuestion,
+export const PROPERTIES: Readonly<Record<PropertyName, Property>> = {
+  ...consistencyModels,
+  ...workloadProperties,
+  isolation: isolationProperty,
 };
 
-export const consistencies = Object.keys(promises) as Consistency[];
-export const checkers = Object.keys(workloadQuestions) as CheckerName[];
+export const consistencies = Object.keys(consistencyModels) as Consistency[];
+export const checkers = Object.keys(workloadProperties) as CheckerName[];
 
-type QuestionOptions = Pick<CheckOptions, 'anomalies' | 'assume' | 'checker' | 'consistency' | 'levels'>;
+type PropertyOptions = Pick<CheckOptions, 'anomalies' | 'assume' | 'checker' | 'consistency' | 'levels'>;
 
-/** The name of the question that was asked. Undefined if it depends on the history. */
-export function nameOf(options: QuestionOptions): QuestionName | undefined {
+/** The name of the property that was requested. Undefined if it depends on the history. */
+export function getPropertyName(options: PropertyOptions): PropertyName | undefined {
   const { checker, consistency, levels, anomalies, assume } = options;
   const isAboutTransactions = levels !== undefined || anomalies !== undefined || assume !== undefined;
   return checker ?? consistency ?? (isAboutTransactions ? 'isolation' : undefined);
 }
 
-export function questionOf({ checker, consistency = 'isolation' }: Asked): Question {
-  return QUESTIONS[checker ?? (consistency in promises ? (consistency as Consistency) : 'isolation')];
+export function getProperty({ checker, consistency = 'isolation' }: Requested): Property {
+  return PROPERTIES[
+    checker ?? (consistency in consistencyModels ? (consistency as Consistency) : 'isolation')
+  ];
 }
 
 /** The word for a history that passes, such as `linearizable`. */
-export function adjectiveOf(asked: Asked): string {
-  const question = questionOf(asked);
-  if (question !== isolationQuestion) return question.adjective;
-  return asked.consistency ?? `free of ${asked.anomalies ?? 'anomalies'}`;
+export function getAdjective(requested: Requested): string {
+  const property = getProperty(requested);
+  if (property !== isolationProperty) return property.adjective;
+  return requested.consistency ?? `free of ${requested.anomalies ?? 'anomalies'}`;
 }
 
-/** The option that asks this question, such as `--checker set`. */
-export function optionFor(name: QuestionName): string {
+/** The option that selects this property, such as `--checker set`. */
+export function formatPropertyOption(name: PropertyName): string {
   if (name === 'isolation') return 'isolation levels';
-  return `${name in workloadQuestions ? '--checker' : '--consistency'} ${name}`;
+  return `${name in workloadProperties ? '--checker' : '--consistency'} ${name}`;
 }
 
 /**
  * Checks the history in this file, in this run's directory or, for `-`, on standard input. Throws a UsageError if it
- * cannot be read or the question does not fit it.
+ * cannot be read or the property does not fit it.
  */
 export async function checkFile(
   path: string,
@@ -207,9 +215,10 @@ export async function checkFile(
   listener: CheckListener = {},
 ): Promise<Checked> {
   const options = { timeoutMs: 60_000, ...given };
-  const isChosen = (nameOf(options) ?? options.model ?? options.algorithm ?? options.witness) !== undefined;
-  const found = isChosen ? undefined : await historyAt(path);
-  const run = found?.of === 'jepsen' ? findRule(dirname(found.file)) : undefined;
+  const isChosen =
+    (getPropertyName(options) ?? options.model ?? options.algorithm ?? options.witness) !== undefined;
+  const found = isChosen ? undefined : await locateHistory(path);
+  const run = found?.recordedBy === 'jepsen' ? findRule(dirname(found.file)) : undefined;
   if (run === undefined) return checkHistory(path, options, listener);
   const { workload, rule, note, availability } = run;
   if (rule.checker !== undefined && options.init !== undefined)
@@ -224,58 +233,68 @@ export async function checkFile(
 }
 
 function checkHistory(path: string, options: CheckOptions, listener: CheckListener): Promise<Checked> {
-  const asked = nameOf(options);
+  const requested = getPropertyName(options);
   // These options apply only to histories of single operations.
   const { model, algorithm, witness } = options;
   const mayBeTransactions =
-    asked === undefined && [model, algorithm, witness].every((one) => one === undefined);
-  const mayLackInvocations = mayBeTransactions || asked === 'isolation';
-  const { isTimeless = false, needsClients = isTimeless } = QUESTIONS[asked ?? 'linearizable'];
+    requested === undefined && [model, algorithm, witness].every((one) => one === undefined);
+  const mayLackInvocations = mayBeTransactions || requested === 'isolation';
+  const { isTimeless = false, needsClients = isTimeless } = PROPERTIES[requested ?? 'linearizable'];
   return withReadings(path, { ...options, mayLackInvocations, needsClients }, async (source, reading) => {
     const isTransactional = mayBeTransactions && (await source.holdsTransactions());
-    const name = isTransactional ? 'isolation' : (asked ?? 'linearizable');
-    const question = QUESTIONS[name];
+    const name = isTransactional ? 'isolation' : (requested ?? 'linearizable');
+    const property = PROPERTIES[name];
     const { format } = source;
-    if (source.info.timeless && question.isTimeless === undefined) {
+    if (source.info.timeless && property.isTimeless === undefined) {
       throw new UsageError(
-        `${path}: a ${format} history has no times, and ${optionFor(name)} needs them; ` +
+        `${path}: a ${format} history has no times, and ${formatPropertyOption(name)} needs them; ` +
           'use --consistency sequential',
       );
     }
-    const check = (from: CheckSource): ReturnType<Question['check']> =>
-      question.check(observeEntries(from, listener.onBatch), reading, listener).catch(withNameHint);
+    const check = (from: CheckSource): ReturnType<Property['check']> =>
+      property.check(observeEntries(from, listener.onBatch), reading, listener).catch(rethrowWithNameHint);
     // The check of isolation compares responses itself.
     const { notes = [], ...found } = await (name === 'isolation'
       ? check(source)
       : checkWithResponses(source, reading, check));
-    const answer = weighedAnswer(found, source.leftOut());
-    const hints = 'summary' in answer ? nameHints(String(answer.summary)) : [];
-    const all = [...notes, ...hints, ...source.notes(answer, question.isAboutTransactions)];
-    return { path, format, notes: all, ...askedBy(name, options, source.info.timeless), ...answer };
+    const judgement = weighEvidence(found, source.leftOut());
+    const hints = 'summary' in judgement ? nameHints(String(judgement.summary)) : [];
+    const all = [...notes, ...hints, ...source.notes(judgement, property.isAboutTransactions)];
+    return {
+      path,
+      format,
+      notes: all,
+      ...describeRequest(name, options, source.info.timeless),
+      ...judgement,
+    };
   });
 }
 
-/** Withholds an answer that has too little evidence. `unread`: operations of the file that the check did not get. */
-function weighedAnswer(answer: Answer, unread: readonly LeftOut[]): Answer {
-  if (answer.examined === undefined) return answer;
-  const examined = { ...answer.examined, leftOut: [...unread, ...(answer.examined.leftOut ?? [])] };
-  const { valid, summary } = weighed({ valid: answer.valid, summary: '', problems: [], examined });
-  if (valid === answer.valid) return { ...answer, examined };
-  return overrule({ ...answer, examined }, valid, summary);
+/** Withholds a judgement that has too little evidence. `unread`: operations of the file that the check did not get. */
+function weighEvidence(judgement: Judgement, unread: readonly LeftOut[]): Judgement {
+  if (judgement.examined === undefined) return judgement;
+  const examined = { ...judgement.examined, leftOut: [...unread, ...(judgement.examined.leftOut ?? [])] };
+  const { valid, summary } = weighed({ valid: judgement.valid, summary: '', problems: [], examined });
+  if (valid === judgement.valid) return { ...judgement, examined };
+  return overrule({ ...judgement, examined }, valid, summary);
 }
 
 /** The result for a file whose check was ended because it did not keep to the time limit. */
-export function endedCheck(path: string, file: ReadFile, options: CheckOptions): Checked & TimedAnswer {
+export function createTimeoutResult(
+  path: string,
+  file: ReadFile,
+  options: CheckOptions,
+): Checked & TimedJudgement {
   const summary = 'Undecided: the time was up, and the check was ended because it did not stop by itself.';
-  const asked = askedBy(nameOf(options) ?? 'linearizable', options, false);
-  return { path, ...file, ...asked, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
+  const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options, false);
+  return { path, ...file, ...requested, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
 }
 
-function askedBy(
-  name: QuestionName,
+function describeRequest(
+  name: PropertyName,
   { checker, levels, anomalies }: CheckOptions,
   isTimeless: boolean,
-): Asked {
+): Requested {
   if (checker !== undefined) return { checker };
   if (name !== 'isolation') return { consistency: name };
   if (anomalies !== undefined) return { anomalies: anomalies.join() };

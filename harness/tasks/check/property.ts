@@ -1,5 +1,5 @@
 /**
- * The contract of a question: one check that `splitbrain check` can run on a history. questions.ts lists them all.
+ * The contract of a property: one check that `splitbrain check` can run on a history. properties.ts lists them all.
  *
  * Most checks need the whole history and cannot stop early; they use `checkWhole`. If they may take long, they run in a
  * thread that can be ended (jobs.ts).
@@ -11,7 +11,7 @@ import type { Examined, Validity, Verdict } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { formatDuration } from '../../base/time.ts';
-import type { Words } from './evidence.ts';
+import type { Description } from './evidence.ts';
 import type { CheckSource, SourceOptions } from './source.ts';
 
 /** Consistency models for `--consistency`. */
@@ -35,10 +35,10 @@ export type CheckerName =
   | 'echo'
   | 'durability';
 
-/** Names of the questions. `isolation` is about transactions, and has an answer for each isolation level. */
-export type QuestionName = Consistency | CheckerName | 'isolation';
+/** Names of the properties. `isolation` is about transactions, and has a judgement for each isolation level. */
+export type PropertyName = Consistency | CheckerName | 'isolation';
 
-/** Options that only some questions accept. */
+/** Options that only some properties accept. */
 export type SpecialOption =
   | '--algorithm'
   | '--anomalies'
@@ -82,7 +82,7 @@ export interface CheckOptions extends SourceOptions {
   readonly explainMs?: number;
   /** How many threads may search at once. Default: as many as there are cores. */
   readonly threads?: number;
-  /** The largest staleness that passes, in nanoseconds. The default depends on the question. */
+  /** The largest staleness that passes, in nanoseconds. The default depends on the property. */
   readonly maxStalenessNs?: number;
   /** The expected sum of all balances, for the bank checker. */
   readonly total?: Decimal;
@@ -109,7 +109,7 @@ export interface CheckListener {
   readonly onRead?: (file: ReadFile) => void;
 }
 
-export interface Answer<Result = unknown> {
+export interface Judgement<Result = unknown> {
   /** The verdict. It is `unknown` if too few operations were judged, whatever `result` says. */
   readonly valid: Validity;
   /** Which operations were judged, and which were left out. Absent if the check was killed at the time limit. */
@@ -119,16 +119,16 @@ export interface Answer<Result = unknown> {
   readonly result: Result;
 }
 
-/** The answer of a check that cannot stop at the time limit by itself. `result` is null if its thread was ended. */
-export interface TimedAnswer<Result = unknown> extends Answer<Result | null> {
+/** The judgement of a check that cannot stop at the time limit by itself. `result` is null if its thread was ended. */
+export interface TimedJudgement<Result = unknown> extends Judgement<Result | null> {
   readonly summary: string;
   readonly tookMs: number;
 }
 
-export interface Question {
+export interface Property {
   /** Describes a history that passes, such as `linearizable`. One that fails gets "NOT" before it. */
   readonly adjective: string;
-  /** What the question means, for the help text. */
+  /** What the property means, for the help text. */
   readonly meaning: string;
   readonly accepts: readonly SpecialOption[];
   /** The models that the check supports; the user need not name one. If absent, the check needs a model. */
@@ -143,17 +143,17 @@ export interface Question {
    * The check stops at the time limit by itself, or takes about as long as reading the file. So it can run in the
    * calling thread.
    */
-  readonly keepsTime?: true;
+  readonly honoursTimeout?: true;
   check(
     source: CheckSource,
     options: CheckOptions,
     listener: CheckListener,
-  ): Promise<Answer & { readonly notes?: readonly string[] }>;
-  words(answer: Answer, witness: boolean): Words;
+  ): Promise<Judgement & { readonly notes?: readonly string[] }>;
+  describe(judgement: Judgement, witness: boolean): Description;
 }
 
 /** Replaces the verdict of a check. `summary` says why. */
-export function overrule<Found extends Answer>(found: Found, valid: Validity, summary: string): Found {
+export function overrule<Found extends Judgement>(found: Found, valid: Validity, summary: string): Found {
   return { ...found, valid, withheld: summary, ...('summary' in found && { summary }) };
 }
 
@@ -175,11 +175,11 @@ export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary
   { onRead }: CheckListener,
   check: (history: History) => Result | Promise<Result>,
   measuresTime = false,
-): Promise<TimedAnswer<Result> & Answer<Result> & Pick<ReadFile, 'notes'>> {
+): Promise<TimedJudgement<Result> & Judgement<Result> & Pick<ReadFile, 'notes'>> {
   const history: Operation[] = [];
   for await (const batch of source.operations) for (const operation of batch) history.push(operation);
   onRead?.({ format: source.format, notes: source.notes() });
-  const notes = measuresTime ? notesOnTimes(source, history) : [];
+  const notes = measuresTime ? checkTimeUnit(source, history) : [];
   const begun = performance.now();
   const result = await check(history);
   const tookMs = performance.now() - begun;
@@ -194,7 +194,7 @@ const GAP_MIN = 10_000;
  * for nanoseconds make reads look a million times fresher. Throws a UsageError if the history has no times, because
  * positions in the file cannot measure staleness.
  */
-function notesOnTimes(source: CheckSource, history: History): readonly string[] {
+function checkTimeUnit(source: CheckSource, history: History): readonly string[] {
   if (!source.info.isTimed) {
     throw new UsageError(
       `${source.path}: the entries have no times, so staleness cannot be measured; ` +
@@ -208,9 +208,9 @@ function notesOnTimes(source: CheckSource, history: History): readonly string[] 
   ];
 }
 
-/** The words for an answer of `checkWhole`. */
-export function timedWords<Result>(evidence: (result: Result, witness: boolean) => readonly string[]) {
-  return ({ result, summary, tookMs }: TimedAnswer<Result>, witness: boolean): Words => {
+/** The words for a judgement of `checkWhole`. */
+export function describeTimed<Result>(evidence: (result: Result, witness: boolean) => readonly string[]) {
+  return ({ result, summary, tookMs }: TimedJudgement<Result>, witness: boolean): Description => {
     const measured = formatDuration(tookMs);
     return {
       summary,

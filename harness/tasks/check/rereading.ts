@@ -7,10 +7,10 @@ import { UsageError } from '../../base/errors.ts';
 import type { Validity } from '../../history/checker.ts';
 import type { Doubts } from '../../history/formats/builder.ts';
 import { canReadTwice } from '../../history/formats/input.ts';
-import { overrule, type Answer, type CheckOptions, type ReadFile } from './property.ts';
+import { overrule, type Judgement, type CheckOptions, type ReadFile } from './property.ts';
 import { withSource, type CheckSource } from './source.ts';
 
-type Found = Answer & ReadFile;
+type Found = Judgement & ReadFile;
 
 /** Checks the file with these options changed. Undefined if it cannot be read again, or not in that way. */
 type Recheck<Result> = (changes: Partial<CheckOptions>) => Promise<Result | undefined>;
@@ -42,22 +42,22 @@ export async function withReadings<Result extends Found>(
         throw error;
       });
     };
-  const briefly = recheckWithin(Math.max(BRIEF.minMs, BRIEF.factor * (performance.now() - begun)));
+  const recheckBriefly = recheckWithin(Math.max(BRIEF.minMs, BRIEF.factor * (performance.now() - begun)));
   const { reversedLine, tiedLine, cutLine } = doubts;
   if (first.valid === false && cutLine !== undefined) {
-    const cut = await briefly({ isCut: true, explain: false });
-    if (cut !== undefined && cut.valid !== false) return overrule(first, 'unknown', cutWords(cutLine));
+    const cut = await recheckBriefly({ isCut: true, explain: false });
+    if (cut !== undefined && cut.valid !== false) return overrule(first, 'unknown', describeCutLine(cutLine));
   }
   if ((reversedLine ?? tiedLine) !== undefined && options.order === undefined && usesRealTime(options)) {
     if (reversedLine !== undefined) {
       const timed = await recheckWithin(Infinity)({ order: 'time' });
       return reconcile(first, timed, reversedLine);
     }
-    if (first.valid === false && (await briefly({ order: 'time', explain: false }))?.valid === true)
+    if (first.valid === false && (await recheckBriefly({ order: 'time', explain: false }))?.valid === true)
       return overrule(first, 'unknown', TIED);
   }
   if (first.valid !== true || options.keptProcess !== undefined) return first;
-  return (await giveTurns(doubts, briefly)) ?? first;
+  return (await recheckPerClient(doubts, recheckBriefly)) ?? first;
 }
 
 function usesRealTime({ consistency, levels, assume }: CheckOptions): boolean {
@@ -66,7 +66,7 @@ function usesRealTime({ consistency, levels, assume }: CheckOptions): boolean {
 }
 
 /** Looks for a violation of the own order of a client that lost it in a tie (see history/formats/fields/ties.ts). */
-async function giveTurns<Result extends Found>(
+async function recheckPerClient<Result extends Found>(
   { unordered, entries }: Doubts,
   recheck: Recheck<Result>,
 ): Promise<Result | undefined> {
@@ -107,7 +107,7 @@ function reconcile<Result extends Found>(listed: Result, timed: Result | undefin
   );
 }
 
-function cutWords(line: number): string {
+function describeCutLine(line: number): string {
   return (
     `The violation rests on line ${line}, which has no line end and may be cut off in its last cell. ` +
     'Add a line end if it is complete, or else remove it.'

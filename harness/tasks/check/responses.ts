@@ -1,11 +1,11 @@
-/** Compares responses with their requests while a file is read, whatever the question. */
+/** Compares responses with their requests while a file is read, whatever the property. */
 import { REPEATS_MIN, ResponseCheck } from '../../../checkers/common/responses.ts';
 import { models } from '../../../checkers/models/index.ts';
-import { observeEntries, overrule, type Answer, type CheckOptions } from './property.ts';
+import { observeEntries, overrule, type Judgement, type CheckOptions } from './property.ts';
 import type { CheckSource } from './source.ts';
 
 /** Runs the check. If it finds no violation, a response that differs from its request overrules its verdict. */
-export async function checkWithResponses<Found extends Answer>(
+export async function checkWithResponses<Found extends Judgement>(
   source: CheckSource,
   { checker }: CheckOptions,
   check: (source: CheckSource) => Promise<Found>,

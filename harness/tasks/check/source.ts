@@ -1,7 +1,7 @@
 /**
  * Opens a history file that any program may have written, and decides what the file leaves open: the model, the initial
  * state, where keys are, and how to parse values that the user typed. Options that the user omits follow from the
- * format. Checks get entries in the form that the models expect (readings.ts).
+ * format. Checks get entries in the form that the models expect (transforms.ts).
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -22,9 +22,9 @@ import {
   type ReadOptions,
 } from '../../history/formats/read.ts';
 import { canonical, type Json } from '../../base/json.ts';
-import { historyAt, type HistoryFile } from './files.ts';
+import { locateHistory, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
-import { Drains, Preview, SilentReads, Transactions, type Batches, type Reading } from './transforms.ts';
+import { Drains, Preview, SilentReads, Transactions, type Batches, type Transform } from './transforms.ts';
 import { FailedWrites, HistoryHead } from './hints.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
@@ -92,17 +92,17 @@ export async function withSource<T>(
   given: SourceOptions,
   use: (source: CheckSource) => Promise<T>,
 ): Promise<T> {
-  const found = await historyAt(path);
-  const isEtcds = (given.model ?? given.checker ?? found.of) === 'etcd';
+  const found = await locateHistory(path);
+  const isEtcds = (given.model ?? given.checker ?? found.recordedBy) === 'etcd';
   const options = isEtcds ? { ...given, model: 'etcd', fields: { ...ETCD_FIELDS, ...given.fields } } : given;
-  return withHistory(found.file, readOptions(found, options), (stream) =>
-    use(sourceOf(path, found, stream, options)),
+  return withHistory(found.file, chooseReadOptions(found, options), (stream) =>
+    use(createSource(path, found, stream, options)),
   );
 }
 
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
-function readOptions({ of, parts }: HistoryFile, options: SourceOptions): ReadOptions {
-  const { format = of === 'splitbrain' ? 'jsonl' : undefined, key, model, order } = options;
+function chooseReadOptions({ recordedBy, parts }: HistoryFile, options: SourceOptions): ReadOptions {
+  const { format = recordedBy === 'splitbrain' ? 'jsonl' : undefined, key, model, order } = options;
   return {
     ...options,
     format,
@@ -114,9 +114,9 @@ function readOptions({ of, parts }: HistoryFile, options: SourceOptions): ReadOp
   };
 }
 
-function sourceOf(
+function createSource(
   path: string,
-  { file, of }: HistoryFile,
+  { file, recordedBy }: HistoryFile,
   stream: HistoryStream,
   options: SourceOptions,
 ): CheckSource {
@@ -124,10 +124,10 @@ function sourceOf(
   const { checker } = options;
   // A run of Jepsen gets the same model, whichever copy of its history is read.
   const formatDefaults =
-    FORMAT_DEFAULTS[format] ?? (of === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
+    FORMAT_DEFAULTS[format] ?? (recordedBy === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
   const defaults = checker === undefined ? formatDefaults : undefined;
   const model = options.model ?? defaults?.model;
-  const given = options.init === undefined ? undefined : typedValue(options.init, format);
+  const given = options.init === undefined ? undefined : parseValue(options.init, format);
   const init = given === undefined && model === defaults?.model ? defaults?.init : given;
   const head = new HistoryHead({
     format,
@@ -137,17 +137,17 @@ function sourceOf(
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
   });
-  const readings: readonly Reading[] = [
+  const transforms: readonly Transform[] = [
     new FunctionNames(options, model),
     ...(checker === undefined ? [new SilentReads(stream, model, init, options.skipsNilReads)] : []),
     new Transactions(model, checker),
     new Drains(model),
     head,
   ];
-  const all = readings.reduce<Batches>((batches, reading) => reading.of(batches), stream.operations);
+  const all = transforms.reduce<Batches>((batches, transform) => transform.apply(batches), stream.operations);
   const writes = new FailedWrites();
   const operations = new Preview(
-    writes.of(options.onlyKey === undefined ? all : onlyKey(path, options.onlyKey, format, all)),
+    writes.apply(options.onlyKey === undefined ? all : filterByKey(path, options.onlyKey, format, all)),
   );
   const changesEntries =
     (options.rename ?? options.ignore ?? options.onlyKey ?? options.key ?? options.fields) !== undefined;
@@ -161,23 +161,23 @@ function sourceOf(
     ...(init !== undefined && { init }),
     operations,
     holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
-    leftOut: () => readings.flatMap(({ leftOut = [] }) => leftOut),
+    leftOut: () => transforms.flatMap(({ leftOut = [] }) => leftOut),
     notes: (outcome, areTransactions = false) => [
-      ...(outcome?.valid === false && !areTransactions ? head.suspicions() : []),
+      ...(outcome?.valid === false && !areTransactions ? head.findHints() : []),
       ...writes.notes,
-      ...(of === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
+      ...(recordedBy === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
       ...(model === 'etcd' ? ['watches, and the keys in reads of past revisions, were not checked'] : []),
       ...stream.info.notes,
       ...clientNotes(stream.info.clients, outcome),
-      ...readings.flatMap((reading) => reading.notes),
+      ...transforms.flatMap((transform) => transform.notes),
     ],
   };
 }
 
 /** The model to check with. Throws a UsageError that asks for it if neither the user nor the format names it. */
-export async function modelOf(source: CheckSource): Promise<ModelSource> {
+export async function resolveModel(source: CheckSource): Promise<ModelSource> {
   const { path, model, format } = source;
-  if (model !== undefined) return modelSource(model);
+  if (model !== undefined) return parseModelOption(model);
   if (await source.holdsTransactions()) {
     throw new UsageError(
       `${path}: transactions need a model here: --model multi-list if they append, --model multi-register if they ` +
@@ -192,11 +192,11 @@ export async function modelOf(source: CheckSource): Promise<ModelSource> {
 
 /** Throws a UsageError if the text that follows `--model` names no model. */
 export async function requireModel(text: string): Promise<void> {
-  await loadModel(await modelSource(text));
+  await loadModel(await parseModelOption(text));
 }
 
 /** `./model.ts#export` names a module, everything else a built-in model. */
-async function modelSource(text: string): Promise<ModelSource> {
+async function parseModelOption(text: string): Promise<ModelSource> {
   if (Object.hasOwn(models, text)) return text;
   // This loads zod and much of the harness, which a built-in model does not need.
   const { isPath } = await import('../../run/load-target.ts');
@@ -219,8 +219,8 @@ const COMPOSITE = /^(#?\{|[[("])/;
  * The value that a user typed for a file of this format. Users copy keywords, nil and sets from an EDN history. A word
  * without another meaning is text.
  */
-function typedValue(text: string, format: FormatName): Json {
-  const json = jsonIn(text);
+function parseValue(text: string, format: FormatName): Json {
+  const json = tryParseJson(text);
   if (json !== undefined) return json;
   // Our own output shows null as nil for every format.
   if (text === 'nil') return null;
@@ -228,14 +228,14 @@ function typedValue(text: string, format: FormatName): Json {
   return (isEdn ? onlyForm(text) : undefined) ?? text;
 }
 
-function jsonIn(text: string): Json | undefined {
+function tryParseJson(text: string): Json | undefined {
   const isJson = parseJson(text, '--init or --only-key', () => undefined) !== undefined;
   return isJson ? parseExact(text) : undefined;
 }
 
 /** Throws a UsageError if the text only begins like a composite value: `{"x":` is a typing mistake. */
-export function requireWhole(option: string, text: string): void {
-  if (!COMPOSITE.test(text) || jsonIn(text) !== undefined || onlyForm(text) !== undefined) return;
+export function assertCompleteValue(option: string, text: string): void {
+  if (!COMPOSITE.test(text) || tryParseJson(text) !== undefined || onlyForm(text) !== undefined) return;
   throw new UsageError(
     `${option}: ${text} is neither JSON nor EDN; expected a value such as 0, unlocked, [1,2] or '{"x":1}'`,
   );
@@ -248,8 +248,8 @@ const KEYS_NAMED = 8;
  * The operations of one key, as one batch. They are picked while the file is read, so that one key of a huge history
  * takes the memory of that key only. Throws a UsageError that names other keys if this one does not occur.
  */
-async function* onlyKey(path: string, text: string, format: FormatName, operations: Batches): Batches {
-  const wanted = canonical(typedValue(text, format));
+async function* filterByKey(path: string, text: string, format: FormatName, operations: Batches): Batches {
+  const wanted = canonical(parseValue(text, format));
   const found: Operation[] = [];
   /** Operations whose key is the typed text as a string. `7` selects the key "7" if no key is the number 7. */
   const alike: Operation[] = [];
@@ -286,7 +286,7 @@ const CLIENTS_NAMED = 8;
 function clientNotes(clients: ReadonlyMap<number, string>, outcome: unknown): readonly string[] {
   if (clients.size === 0) return [];
   const isFew = clients.size <= CLIENTS_NAMED;
-  const named = (isFew ? [...clients.keys()] : [...new Set(processesIn(outcome))])
+  const named = (isFew ? [...clients.keys()] : [...new Set(findProcesses(outcome))])
     .filter((process) => clients.has(process))
     .slice(0, CLIENTS_NAMED)
     .map((process) => `process ${process} is ${clients.get(process) ?? ''}`);
@@ -294,10 +294,10 @@ function clientNotes(clients: ReadonlyMap<number, string>, outcome: unknown): re
   return [`clients are numbered here${all}${named.length === 0 ? '' : `: ${named.join(', ')}`}`];
 }
 
-function* processesIn(evidence: unknown): Generator<number, void> {
+function* findProcesses(evidence: unknown): Generator<number, void> {
   if (typeof evidence !== 'object' || evidence === null) return;
   for (const [name, value] of Object.entries(evidence)) {
     if (name === 'process' && typeof value === 'number') yield value;
-    else yield* processesIn(value);
+    else yield* findProcesses(value);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Other programs record some operations in a form that the models do not expect. A `Reading` converts one such form,
+ * Other programs record some operations in a form that the models do not expect. A `Transform` converts one such form,
  * batch by batch, while the history is read.
  */
 import { UsageError } from '../../base/errors.ts';
@@ -44,15 +44,15 @@ async function* iterate(batches: Batches): AsyncGenerator<readonly Operation[], 
   yield* batches;
 }
 
-export interface Reading {
-  of(batches: Batches): Batches;
+export interface Transform {
+  apply(batches: Batches): Batches;
   /** What the user should know about the conversion, one sentence each. Complete after the last entry. */
   readonly notes: readonly string[];
   /** The operations that the check does not get. Complete after the last entry. */
   readonly leftOut?: readonly LeftOut[];
 }
 
-export const JEPSENS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
+export const JEPSEN_FORMATS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
 
 /** The models that `SilentReads` applies to. Checks without a model (undefined) are about registers too. */
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', undefined];
@@ -62,7 +62,7 @@ const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', 
  * value, and Knossos allows that in any state. If the register begins with nil, nil is an ordinary value. So it is in
  * the files of other programs, where a read of nil may show lost data.
  */
-export class SilentReads implements Reading {
+export class SilentReads implements Transform {
   readonly #init: Json;
   readonly #applies: boolean;
   readonly #stream: HistoryStream;
@@ -73,10 +73,10 @@ export class SilentReads implements Reading {
     this.#stream = stream;
     this.#init = init;
     this.#applies =
-      JEPSENS.includes(stream.format) && (init !== null || isForced) && REGISTERS.includes(model);
+      JEPSEN_FORMATS.includes(stream.format) && (init !== null || isForced) && REGISTERS.includes(model);
   }
 
-  of(batches: Batches): Batches {
+  apply(batches: Batches): Batches {
     return this.#applies ? this.#filter(batches) : batches;
   }
 
@@ -108,7 +108,7 @@ export class SilentReads implements Reading {
 export const TRANSACTIONAL: readonly (string | undefined)[] = ['multi-register', 'multi-list'];
 
 /** Some of Jepsen's tests call a transaction `read` if it only reads, and `write` if it only writes. */
-export class Transactions implements Reading {
+export class Transactions implements Transform {
   readonly notes = [];
   readonly #isTransaction: ((value: Json) => boolean) | undefined;
 
@@ -118,8 +118,8 @@ export class Transactions implements Reading {
     else if (checker === 'durability') this.#isTransaction = hasSteps;
   }
 
-  of(batches: Batches): Batches {
-    return this.#isTransaction === undefined ? batches : renamed(batches, this.#isTransaction);
+  apply(batches: Batches): Batches {
+    return this.#isTransaction === undefined ? batches : renameToTxn(batches, this.#isTransaction);
   }
 }
 
@@ -131,7 +131,7 @@ export function hasSteps(value: Json): boolean {
   return Array.isArray(value) && value.length > 0 && value.every(isStep);
 }
 
-async function* renamed(batches: Batches, fits: (value: Json) => boolean): Batches {
+async function* renameToTxn(batches: Batches, fits: (value: Json) => boolean): Batches {
   for await (const batch of batches) {
     yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
   }
@@ -152,7 +152,7 @@ interface Drain {
  * no times for them: if other clients used the queue during the drain, each dequeue may have happened at any time of
  * it.
  */
-export class Drains implements Reading {
+export class Drains implements Transform {
   readonly #applies: boolean;
   readonly #open = new Map<Operation['process'], Drain>();
   /** The entries that are held back while a drain is open. */
@@ -180,7 +180,7 @@ export class Drains implements Reading {
     ];
   }
 
-  of(batches: Batches): Batches {
+  apply(batches: Batches): Batches {
     return this.#applies ? this.#replace(batches) : batches;
   }
 
@@ -189,7 +189,7 @@ export class Drains implements Reading {
       const isUntouched = this.#open.size === 0 && this.#added === 0 && batch.every(({ f }) => f !== 'drain');
       yield isUntouched ? batch : batch.flatMap((entry) => this.#take(entry));
     }
-    for (const { invoked } of this.#open.values()) throw crashed(invoked);
+    for (const { invoked } of this.#open.values()) throw crashedDrainError(invoked);
   }
 
   /** Takes an entry, and returns the entries that are ready to be passed on. */
@@ -214,9 +214,9 @@ export class Drains implements Reading {
     const { invoked, isShared } = drain;
     this.#open.delete(completion.process);
     this.#drains += 1;
-    if (completion.type === 'info') throw crashed(invoked);
+    if (completion.type === 'info') throw crashedDrainError(invoked);
     // The last dequeue found nothing.
-    const found = completion.type === 'fail' ? [] : [...elementsOf(completion), null];
+    const found = completion.type === 'fail' ? [] : [...getDrainedElements(completion), null];
     const first = this.#process;
     if (isShared) {
       this.#process += found.length;
@@ -242,14 +242,14 @@ export class Drains implements Reading {
   }
 }
 
-function elementsOf({ index, value }: Operation): readonly Json[] {
+function getDrainedElements({ index, value }: Operation): readonly Json[] {
   if (Array.isArray(value)) return value as readonly Json[];
   throw new UsageError(
     `operation ${index}: expected a drain to return a list of elements, got ${JSON.stringify(value)}`,
   );
 }
 
-function crashed({ index }: Operation): UsageError {
+function crashedDrainError({ index }: Operation): UsageError {
   return new UsageError(
     `operation ${index} is a drain without a result: the elements it removed are unknown, so the queue cannot be ` +
       'checked; leave out the drain and all operations after it',

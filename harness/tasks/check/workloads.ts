@@ -1,5 +1,5 @@
 /**
- * The questions of `--checker`: each asks a checker for a workload, with the options that the checker takes. Such a
+ * The properties of `--checker`: each asks a checker for a workload, with the options that the checker takes. Such a
  * checker knows what the operations mean, so there is no model to name.
  */
 import { isDecimal, type Decimal } from '../../base/decimal.ts';
@@ -7,27 +7,27 @@ import { defined } from '../../base/json.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Checker, Verdict } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
-import { problems } from './evidence.ts';
+import { describeProblems } from './evidence.ts';
 import {
   checkWhole,
-  timedWords,
+  describeTimed,
   type CheckerName,
   type CheckOptions,
-  type Question,
+  type Property,
   type SpecialOption,
 } from './property.ts';
 import type { CheckSource } from './source.ts';
 
-function asking(
+function workloadProperty(
   meaning: string,
   accepts: readonly SpecialOption[],
   make: (options: CheckOptions, source: CheckSource) => Promise<Checker>,
-): Question {
+): Property {
   return {
     adjective: 'valid',
     meaning,
     accepts,
-    keepsTime: true,
+    honoursTimeout: true,
     async check(source, options, listener) {
       const { maxStalenessNs = 0, timeoutMs } = options;
       const checker = await make(options, source);
@@ -35,33 +35,33 @@ function asking(
         checker.check(history, { logs: {}, timeoutMs });
       return checkWhole(source, listener, check, maxStalenessNs > 0);
     },
-    words: timedWords(problems),
+    describe: describeTimed(describeProblems),
   };
 }
 
-function sumAtFirst({ path, init = 0 }: CheckSource): Decimal {
+function getInitialSum({ path, init = 0 }: CheckSource): Decimal {
   if (isDecimal(init)) return init;
   throw new UsageError(`${path}: --init: expected the number with which the counter begins`);
 }
 
-function askingMaelstrom(
+function maelstromProperty(
   meaning: string,
   name: 'recordedSet' | 'recordedCounter' | 'recordedEcho',
-): Question {
-  return asking(
+): Property {
+  return workloadProperty(
     meaning,
     [],
     async () => (await import('../../../checkers/workloads/maelstrom-recorded.ts'))[name],
   );
 }
 
-export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
-  set: asking(
+export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
+  set: workloadProperty(
     'every final read shows each added element once, and no other',
     [],
     async () => (await import('../../../checkers/workloads/set.ts')).set,
   ),
-  'set-full': asking(
+  'set-full': workloadProperty(
     'as set, and no earlier read shows an element twice, from nowhere, or later than --max-staleness',
     ['--max-staleness'],
     async ({ maxStalenessNs }) => {
@@ -69,11 +69,15 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
       return setFull(defined({ maxStalenessNs }));
     },
   ),
-  counter: asking('each read gives a sum that was possible while it ran', ['--init'], async (_, source) => {
-    const { counter } = await import('../../../checkers/workloads/counter.ts');
-    return counter({ init: sumAtFirst(source) });
-  }),
-  'total-queue': asking(
+  counter: workloadProperty(
+    'each read gives a sum that was possible while it ran',
+    ['--init'],
+    async (_, source) => {
+      const { counter } = await import('../../../checkers/workloads/counter.ts');
+      return counter({ init: getInitialSum(source) });
+    },
+  ),
+  'total-queue': workloadProperty(
     'what goes into a queue comes out: once, or --at-least-once',
     ['--at-least-once'],
     async ({ atLeastOnce = false }) => {
@@ -81,12 +85,12 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
       return totalQueue.with({ atLeastOnce });
     },
   ),
-  'unique-ids': asking(
+  'unique-ids': workloadProperty(
     'no id is generated twice',
     [],
     async () => (await import('../../../checkers/workloads/unique-ids.ts')).uniqueIds,
   ),
-  bank: asking(
+  bank: workloadProperty(
     'each read gives balances with the same --total, and none is negative',
     ['--negative-balances', '--total'],
     async ({ total, negativeBalances }) => {
@@ -94,11 +98,11 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
       return bank(defined({ total, negativeBalances }));
     },
   ),
-  'long-fork': asking('reads agree on the order of the writes', ['--group'], async ({ group }) => {
+  'long-fork': workloadProperty('reads agree on the order of the writes', ['--group'], async ({ group }) => {
     const { longFork } = await import('../../../checkers/workloads/long-fork.ts');
     return longFork(defined({ group }));
   }),
-  'causal-reverse': asking(
+  'causal-reverse': workloadProperty(
     'no read shows a write without those that had finished before it began, or before them',
     ['--unordered'],
     async ({ unordered = false }) => {
@@ -107,24 +111,24 @@ export const workloadQuestions: Readonly<Record<CheckerName, Question>> = {
     },
   ),
   kafka: {
-    ...asking('each message of a log has one offset, and polls pass over none', [], async () => {
+    ...workloadProperty('each message of a log has one offset, and polls pass over none', [], async () => {
       const { recordedKafka } = await import('../../../checkers/workloads/kafka-recorded.ts');
       return recordedKafka;
     }),
     needsClients: true,
   },
-  broadcast: askingMaelstrom(
+  broadcast: maelstromProperty(
     'after the final pause, every read shows each acknowledged message',
     'recordedSet',
   ),
-  'g-set': askingMaelstrom('the same as broadcast', 'recordedSet'),
-  'g-counter': askingMaelstrom(
+  'g-set': maelstromProperty('the same as broadcast', 'recordedSet'),
+  'g-counter': maelstromProperty(
     'after the final pause, every read gives the sum of the additions',
     'recordedCounter',
   ),
-  'pn-counter': askingMaelstrom('the same as g-counter', 'recordedCounter'),
-  echo: askingMaelstrom('each request gets its own text back', 'recordedEcho'),
-  durability: asking(
+  'pn-counter': maelstromProperty('the same as g-counter', 'recordedCounter'),
+  echo: maelstromProperty('each request gets its own text back', 'recordedEcho'),
+  durability: workloadProperty(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',
     ['--siblings'],
     async ({ siblings = false }) => {

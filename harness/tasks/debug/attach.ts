@@ -7,12 +7,12 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
 import type { Stop } from './first-line.ts';
-import { asRehearsed, type Rehearsal } from './rehearsal.ts';
+import { replayTimeouts, type Rehearsal } from './rehearsal.ts';
 
 /** A client of the inspector can run any code, so it listens only here. */
 const HOST = '127.0.0.1';
 /** Chrome and VS Code look here by themselves. */
-const USUAL_PORT = '9229';
+const DEFAULT_PORT = '9229';
 const PORT_MAX = 65_535;
 
 export interface Attachment {
@@ -21,7 +21,7 @@ export interface Attachment {
   readonly timeouts: Rehearsal['timeouts'];
 }
 
-export function parsePort(text = USUAL_PORT): number {
+export function parsePort(text = DEFAULT_PORT): number {
   if (/^\d+$/.test(text) && Number(text) <= PORT_MAX) return Number(text);
   throw new UsageError(
     `--debug-port: expected a port from 1 to ${PORT_MAX}, or 0 for a free one, got "${text}"`,
@@ -34,24 +34,24 @@ export async function runAttached(
   testbed: Testbed,
   { port, stop, timeouts }: Attachment,
 ): Promise<{ readonly run: SimulatedRun; readonly isReached: boolean }> {
-  const own = new inspector.Session();
+  const session = new inspector.Session();
   let isReached = false;
   let number = 0;
   // V8 stays paused while any session could resume it. This one leaves, so that detaching lets the run go on.
-  own.on('Debugger.paused', ({ params: { hitBreakpoints = [] } }) => {
+  session.on('Debugger.paused', ({ params: { hitBreakpoints = [] } }) => {
     if (hitBreakpoints.length === 0) return;
     isReached = true;
-    own.post('Debugger.disable');
+    session.post('Debugger.disable');
   });
   const stopping: Supervisor = {
     isInteractive: true,
-    call: asRehearsed(timeouts),
+    call: replayTimeouts(timeouts),
     turn({ world }, _cause, begin) {
       if (number++ === stop?.turn.number) {
-        own.connect();
-        own.post('Debugger.enable');
-        own.post('Debugger.setBreakpoint', { location: stop.location });
-        world.whenSettled(() => own.disconnect());
+        session.connect();
+        session.post('Debugger.enable');
+        session.post('Debugger.setBreakpoint', { location: stop.location });
+        world.whenSettled(() => session.disconnect());
       }
       return begin();
     },
@@ -66,17 +66,17 @@ export async function runAttached(
   }
 }
 
-function waitForDebugger(asked: number): void {
+function waitForDebugger(requestedPort: number): void {
   // No listener can run while the thread waits or is paused. Without listeners, Ctrl-C ends the process at once.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.removeAllListeners(signal);
-  inspector.open(asked, HOST);
+  inspector.open(requestedPort, HOST);
   const url = inspector.url();
   if (url === undefined)
     throw new UsageError(
-      `port ${asked} of ${HOST} is taken or not allowed; name another with --debug-port, or 0 for a free one`,
+      `port ${requestedPort} of ${HOST} is taken or not allowed; name another with --debug-port, or 0 for a free one`,
     );
   const { host, port } = new URL(url);
-  const configure = port === USUAL_PORT ? '' : `add ${host} under "Configure", `;
+  const configure = port === DEFAULT_PORT ? '' : `add ${host} under "Configure", `;
   process.stderr.write(
     `· waiting for a debugger on ${host}; Ctrl-C ends the command\n` +
       `    Chrome:  open chrome://inspect, ${configure}and click "inspect"\n` +

@@ -13,7 +13,7 @@ import { startThread } from '../../base/threads/thread.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
-import { asRehearsed, type Rehearsal, type Turn } from './rehearsal.ts';
+import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
 import type { FirstFrame, StepPlan } from './stepper-main.ts';
 
@@ -38,7 +38,7 @@ export async function firstLine(
   let turn = turns[0];
   const stepping: Supervisor = {
     isInteractive: false,
-    call: asRehearsed(timeouts),
+    call: replayTimeouts(timeouts),
     turn({ world }, _cause, begin) {
       if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
       passed++;

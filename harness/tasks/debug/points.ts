@@ -55,7 +55,7 @@ export function choiceAt(point: Point, rehearsal: Rehearsal): Choice {
     const nodes = new Set(rehearsal.turns.map((turn) => turn.node));
     throw neverReached(`it starts no node "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
   }
-  if ('index' in point) return atOperation(point.index, node, { ...rehearsal, turns });
+  if ('index' in point) return chooseAtOperation(point.index, node, { ...rehearsal, turns });
   const whose = node ?? 'any node';
   if (last.time < point.time) throw neverReached(`the last turn of ${whose} is at ${timeWords(last.time)}`);
   return {
@@ -64,16 +64,16 @@ export function choiceAt(point: Point, rehearsal: Rehearsal): Choice {
   };
 }
 
-function atOperation(index: number, node: string | undefined, rehearsal: Rehearsal): Choice {
+function chooseAtOperation(index: number, node: string | undefined, rehearsal: Rehearsal): Choice {
   const { history } = rehearsal.run;
   const entry = history.at(index);
   if (entry === undefined) throw neverReached(`its history ends before index ${history.length}`);
   const call = callsAt([index], history).at(0);
   const remedy = `use its time, --break-at ${timeWords((call?.invoke ?? entry).time)}`;
   if (call === undefined) throw neverReached(`entry ${index} (${entry.f}) is of the nemesis; ${remedy}`);
-  const turns = handling(call, rehearsal);
-  if (turns.length > 0) return { turns, why: `at ${callWords(call)}` };
-  throw neverReached(`no request of ${callWords(call)} reaches ${node ?? 'a node'}; ${remedy}`);
+  const turns = findHandlingTurns(call, rehearsal);
+  if (turns.length > 0) return { turns, why: `at ${describeCall(call)}` };
+  throw neverReached(`no request of ${describeCall(call)} reaches ${node ?? 'a node'}; ${remedy}`);
 }
 
 /** Where to stop if the user names no point, the best choice first. */
@@ -95,14 +95,14 @@ export function usualChoices(
       turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
       why: 'where the bug became certain',
     },
-    ...(problem === undefined ? [] : showing(problem, rehearsal)),
+    ...(problem === undefined ? [] : chooseAtProblem(problem, rehearsal)),
     start,
   ];
   return choices.filter((choice) => choice.turns.length > 0);
 }
 
 /** The problem's impossible operation, and then the last turn up to its time. */
-function showing(problem: Problem, rehearsal: Rehearsal): Choice[] {
+function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { plan, history, startedMs } = rehearsal.run;
   const run = { plan, history, results: { startedMs } };
   const { culprit, period, nodes, figures } = sceneOf(problem, run);
@@ -118,8 +118,8 @@ function showing(problem: Problem, rehearsal: Rehearsal): Choice[] {
   );
   const why = `where the problem shows (${problem.title})`;
   const atCulprit = culprit && {
-    turns: handling(culprit, rehearsal),
-    why: `${why}, at ${callWords(culprit)}`,
+    turns: findHandlingTurns(culprit, rehearsal),
+    why: `${why}, at ${describeCall(culprit)}`,
   };
   // The last turn may run no code of the program, so the ones before it are candidates too.
   const atTime = before
@@ -130,7 +130,7 @@ function showing(problem: Problem, rehearsal: Rehearsal): Choice[] {
 }
 
 /** The turns that handle an operation's requests. Refused ones count last: most only lead a client to the leader. */
-function handling({ invoke, completion }: Call, { run, turns }: Rehearsal): Turn[] {
+function findHandlingTurns({ invoke, completion }: Call, { run, turns }: Rehearsal): Turn[] {
   const begun = run.history.filter(
     ({ process, type, index }) => process === invoke.process && type === 'invoke' && index <= invoke.index,
   ).length;
@@ -140,6 +140,6 @@ function handling({ invoke, completion }: Call, { run, turns }: Rehearsal): Turn
   return [answering, taken].find(({ length }) => length > 0) ?? all;
 }
 
-function callWords({ invoke }: Call): string {
+function describeCall({ invoke }: Call): string {
   return `operation ${invoke.index} (${invoke.f} of process ${invoke.process})`;
 }

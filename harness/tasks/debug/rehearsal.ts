@@ -59,7 +59,7 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
         number: turns.length + answers.length,
         node: id,
         time: world.now,
-        does: causeWords(cause),
+        does: describeCause(cause),
         what: cause.what,
         request,
       });
@@ -71,19 +71,19 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
       return outcome;
     },
   };
-  const marked = withClients(scenario, testbed, (factory) => marking(factory, requests));
+  const marked = withClients(scenario, testbed, (factory) => markRequests(factory, requests));
   const run = await supervised(recording, () => simulate(scenario, marked));
   for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
   return { run, turns, answers, timeouts };
 }
 
 /** Calls the functions of a later run without deadlines. A call that timed out in the rehearsal does so at once. */
-export function asRehearsed(timeouts: Rehearsal['timeouts']): Supervisor['call'] {
+export function replayTimeouts(timeouts: Rehearsal['timeouts']): Supervisor['call'] {
   let calls = 0;
   return (_deadlineMs, run) => timeouts[calls++] ?? run(Infinity);
 }
 
-function causeWords(cause: TurnCause): string {
+function describeCause(cause: TurnCause): string {
   switch (cause.what) {
     case 'start':
       return 'starts';
@@ -115,7 +115,7 @@ function withClients(
 }
 
 /** Clients that mark their requests. They pass on the same promises, because another `await` would change the run. */
-function marking(factory: ClientFactory, requests: Request[]): ClientFactory {
+function markRequests(factory: ClientFactory, requests: Request[]): ClientFactory {
   const begun = new Map<number, number>();
   return (context) => {
     const { process } = context;

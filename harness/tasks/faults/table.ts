@@ -17,10 +17,13 @@ export interface FaultRow {
   readonly ways: Readonly<Record<string, Way | null>>;
 }
 
-type Able = Pick<Runtime, 'name' | 'abilities'>;
+type RuntimeAbilities = Pick<Runtime, 'name' | 'abilities'>;
 
 /** A row for each kind of each family, and one for each form of faults that the user writes out. */
-export function faultRows(families: readonly FaultFamily[], runtimes: readonly Able[]): FaultRow[] {
+export function faultRows(
+  families: readonly FaultFamily[],
+  runtimes: readonly RuntimeAbilities[],
+): FaultRow[] {
   return families.flatMap((family) => {
     const named = Object.entries(family.kinds);
     const forms = family.explicit === undefined ? [] : [[family.explicit.form, 'written out'] as const];
@@ -36,18 +39,18 @@ export function faultRows(families: readonly FaultFamily[], runtimes: readonly A
   });
 }
 
-function groupsOf<T>(items: readonly T[], keyOf: (item: T) => unknown): T[][] {
-  return [...Map.groupBy(items, (item) => JSON.stringify(keyOf(item))).values()];
+function groupBy<T>(items: readonly T[], getKey: (item: T) => unknown): T[][] {
+  return [...Map.groupBy(items, (item) => JSON.stringify(getKey(item))).values()];
 }
 
-const kindsOf = (rows: readonly FaultRow[]): string => rows.map(({ kind }) => kind).join(', ');
+const joinKinds = (rows: readonly FaultRow[]): string => rows.map(({ kind }) => kind).join(', ');
 
-const meansOf = (way: Way | null | undefined): string => way?.means ?? 'impossible';
+const formatMeans = (way: Way | null | undefined): string => way?.means ?? 'impossible';
 
 /** The table for a terminal. Below it, how each runtime brings about its faults. */
-export function faultsText(rows: readonly FaultRow[], runtimes: readonly Able[]): string {
-  const groups = groupsOf(rows, ({ family, ways }) => [family, ways]).map((group) => ({
-    name: `${group[0].family}: ${kindsOf(group)}`,
+export function formatFaultsText(rows: readonly FaultRow[], runtimes: readonly RuntimeAbilities[]): string {
+  const groups = groupBy(rows, ({ family, ways }) => [family, ways]).map((group) => ({
+    name: `${group[0].family}: ${joinKinds(group)}`,
     ways: group[0].ways,
   }));
   const width = Math.min(60, Math.max(...groups.map(({ name }) => name.length)));
@@ -57,8 +60,8 @@ export function faultsText(rows: readonly FaultRow[], runtimes: readonly Able[])
       .join('')
       .trimEnd();
   const table = groups.flatMap(({ name, ways }) => {
-    const [first, ...rest] = broken(name, width);
-    const means = cells(runtimes.map((runtime) => meansOf(ways[runtime.name])));
+    const [first, ...rest] = wrapAtCommas(name, width);
+    const means = cells(runtimes.map((runtime) => formatMeans(ways[runtime.name])));
     return [`  ${first.padEnd(width)}  ${means}`, ...rest.map((line) => `      ${line}`)];
   });
   const how = runtimes.map(({ name, abilities }) =>
@@ -76,7 +79,7 @@ function abilityLines(abilities: Abilities): string[] {
 }
 
 /** Breaks the text after commas, into lines of this width at most. */
-function broken(text: string, width: number): string[] {
+function wrapAtCommas(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const part of text.split(/(?<=,) /)) {
     const last = lines.at(-1);
@@ -90,8 +93,11 @@ function broken(text: string, width: number): string[] {
  * The table as Markdown. Many faults share a mechanism, and many families share their kinds. So a row names only the
  * abilities that a fault needs, and lists below the table give the kinds and the mechanisms once.
  */
-export function faultsMarkdown(rows: readonly FaultRow[], runtimes: readonly Able[]): string {
-  const groups = groupsOf(rows, ({ family, needs }) => [family, needs]);
+export function formatFaultsMarkdown(
+  rows: readonly FaultRow[],
+  runtimes: readonly RuntimeAbilities[],
+): string {
+  const groups = groupBy(rows, ({ family, needs }) => [family, needs]);
   const wholeFamilies = groups.filter((group) =>
     rows.every((row) => row.family !== group[0].family || group.includes(row)),
   );
@@ -99,13 +105,13 @@ export function faultsMarkdown(rows: readonly FaultRow[], runtimes: readonly Abl
   const table = groups.map((group) => {
     const [{ family, needs, ways }] = group;
     return line([
-      wholeFamilies.includes(group) ? family : `${family}: ${kindsOf(group)}`,
+      wholeFamilies.includes(group) ? family : `${family}: ${joinKinds(group)}`,
       needs.join(', ') || 'only the harness',
-      ...runtimes.map(({ name }) => meansOf(ways[name])),
+      ...runtimes.map(({ name }) => formatMeans(ways[name])),
     ]);
   });
   const head = line(['fault', 'needs', ...runtimes.map(({ name }) => name)]);
-  const kinds = wholeFamilies.map((group) => [group[0].family, kindsOf(group)] as const);
+  const kinds = wholeFamilies.map((group) => [group[0].family, joinKinds(group)] as const);
   const needed = new Set(rows.flatMap(({ needs }) => needs));
   return [
     [head, `|${'---|'.repeat(runtimes.length + 2)}`, ...table].join('\n'),
@@ -115,16 +121,16 @@ export function faultsMarkdown(rows: readonly FaultRow[], runtimes: readonly Abl
 }
 
 /** Lists the mechanisms of faults, grouped by the runtimes that share them and by native or emulated. */
-function mechanismLists(runtimes: readonly Able[], needed: ReadonlySet<Ability>): string[] {
+function mechanismLists(runtimes: readonly RuntimeAbilities[], needed: ReadonlySet<Ability>): string[] {
   const provided = runtimes.flatMap(({ name, abilities }) =>
     [...abilities].flatMap(([ability, way]) => (needed.has(ability) ? [{ name, ability, ...way }] : [])),
   );
-  const mechanisms = groupsOf(provided, ({ ability, means, how }) => [ability, means, how]).map((group) => {
+  const mechanisms = groupBy(provided, ({ ability, means, how }) => [ability, means, how]).map((group) => {
     const [{ ability, means, how }] = group;
     const names = group.map(({ name }) => `**${name}**`).join(' and ');
     return { title: `Mechanisms of ${names}, ${means}:`, entry: [ability, how] as const };
   });
-  return groupsOf(mechanisms, ({ title }) => title).flatMap((group) => {
+  return groupBy(mechanisms, ({ title }) => title).flatMap((group) => {
     const entries = group.map(({ entry }) => entry);
     return titledList(group[0].title, entries);
   });
@@ -134,9 +140,9 @@ const MARKDOWN_COLUMNS = 120;
 
 /** A title and a list, or nothing if the list is empty. Names that have the same text share an item. */
 function titledList(title: string, entries: readonly (readonly [name: string, text: string])[]): string[] {
-  const items = groupsOf(entries, ([, text]) => text).map((group) => {
+  const items = groupBy(entries, ([, text]) => text).map((group) => {
     const item = `${group.map(([name]) => `\`${name}\``).join(', ')}: ${group[0][1]}`;
-    return `- ${broken(item, MARKDOWN_COLUMNS - '- '.length).join('\n  ')}`;
+    return `- ${wrapAtCommas(item, MARKDOWN_COLUMNS - '- '.length).join('\n  ')}`;
   });
   return items.length === 0 ? [] : [title, items.join('\n')];
 }

@@ -3,19 +3,21 @@
  * them. Expressions reach the shell only through the environment, so no name of a branch can become a command.
  */
 import { posix } from 'node:path';
-import { INSTALL, type Pipeline, type Place, SPLITBRAIN, placeOf } from './project.ts';
+import { INSTALL, type Pipeline, type ProjectLocation, SPLITBRAIN, locateProject } from './project.ts';
 
 export function github(project: string): Pipeline {
-  const place = placeOf(project);
+  const location = locateProject(project);
   return {
-    files: [{ path: posix.join(place.top, `.github/workflows/${place.name}.yml`), text: workflow(place) }],
+    files: [
+      { path: posix.join(location.top, `.github/workflows/${location.name}.yml`), text: workflow(location) },
+    ],
     steps: [
-      [`Push. In the rules of your main branch, require the status check "${place.name}", and no shard.`],
+      [`Push. In the rules of your main branch, require the status check "${location.name}", and no shard.`],
     ],
   };
 }
 
-function workflow({ directory, name }: Place): string {
+function workflow({ directory, name }: ProjectLocation): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
   const journals = 'splitbrain-${{ github.run_id }}-${{ matrix.shard }}-';
   return `# The merge gate. Shards share the runs of splitbrain.config.ts, and the job "${name}" decides.

@@ -3,16 +3,16 @@
  * needs only an `include`. The reasons for its parts are comments in the text, where the people who edit it see them.
  */
 import { posix } from 'node:path';
-import { INSTALL, type Pipeline, type Place, SPLITBRAIN, placeOf } from './project.ts';
+import { INSTALL, type Pipeline, type ProjectLocation, SPLITBRAIN, locateProject } from './project.ts';
 
 export function gitlab(project: string): Pipeline {
-  const place = placeOf(project);
-  const file = `.gitlab/${place.name}.yml`;
+  const location = locateProject(project);
+  const file = `.gitlab/${location.name}.yml`;
   return {
     files: [
-      { path: posix.join(place.top, file), text: jobs(place) },
+      { path: posix.join(location.top, file), text: jobs(location) },
       {
-        path: posix.join(place.top, '.gitlab-ci.yml'),
+        path: posix.join(location.top, '.gitlab-ci.yml'),
         text: `include:\n  - local: ${file}\n`,
         ifKept: (existing) =>
           existing.includes(file)
@@ -27,7 +27,7 @@ export function gitlab(project: string): Pipeline {
   };
 }
 
-function jobs({ directory, name }: Place): string {
+function jobs({ directory, name }: ProjectLocation): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
   return `# The merge gate. Shards share the runs of splitbrain.config.ts, and the job "${name}" decides.
 .${name}:

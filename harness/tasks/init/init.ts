@@ -15,7 +15,7 @@ import {
   installationSteps,
   isInRepository,
   isTracked,
-  lockFile,
+  findLockFile,
 } from './project.ts';
 
 export const PIPELINES = { github, gitlab, kubernetes };
@@ -57,7 +57,7 @@ function ignoreStore(project: string): Outcome {
 function commitSteps(project: string, files: readonly Template[], pipeline: Pipeline | undefined): Step[] {
   if (pipeline === undefined)
     return [['Add a pipeline, with github, gitlab or kubernetes:', `${SPLITBRAIN} init --ci github`]];
-  const paths = [...files.map(({ path }) => path), GITIGNORE, 'package.json', lockFile(project)]
+  const paths = [...files.map(({ path }) => path), GITIGNORE, 'package.json', findLockFile(project)]
     .map(quoted)
     .join(' ');
   return [

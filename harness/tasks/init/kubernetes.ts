@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { INSTALL, type Pipeline, SPLITBRAIN, lockFile } from './project.ts';
+import { INSTALL, type Pipeline, SPLITBRAIN, findLockFile } from './project.ts';
 
 const DOCKERFILE = 'splitbrain.Dockerfile';
 const SCRIPT = 'splitbrain-kubernetes.sh';
@@ -58,7 +58,7 @@ exec ${SPLITBRAIN} suite --kubernetes "$cluster" --image "$image" --shards "\${S
 `;
 
 export function kubernetes(project: string): Pipeline {
-  const lock = lockFile(project);
+  const lock = findLockFile(project);
   if (dirname(lock) !== '.')
     throw new UsageError(
       `--ci kubernetes: the image holds only this folder, but \`npm ci\` needs ${lock}; run init in ${dirname(lock)}`,

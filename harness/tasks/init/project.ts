@@ -31,7 +31,7 @@ export interface Pipeline {
 }
 
 /** Where a pipeline finds the project. */
-export interface Place {
+export interface ProjectLocation {
   /** The relative path from the project to the top of the repository. */
   readonly top: string;
   /** The relative path from the top to the project: `.` or `services/api`. */
@@ -50,13 +50,13 @@ const Dependencies = z.object({ splitbrain: z.string().optional() }).optional();
 const Manifest = z.object({ dependencies: Dependencies, devDependencies: Dependencies });
 
 /** The nearest directory, from this one upwards, that has an entry of this name. */
-function nearest(name: string, directory: string): string | undefined {
+function findUp(name: string, directory: string): string | undefined {
   if (existsSync(join(directory, name))) return directory;
-  return dirname(directory) === directory ? undefined : nearest(name, dirname(directory));
+  return dirname(directory) === directory ? undefined : findUp(name, dirname(directory));
 }
 
 export function isInRepository(project: string): boolean {
-  return nearest('.git', project) !== undefined;
+  return findUp('.git', project) !== undefined;
 }
 
 /** Whether git tracks this file, or a file in this directory. */
@@ -65,15 +65,15 @@ export function isTracked(project: string, path: string): boolean {
 }
 
 /** The path of the lock file, which may not exist yet. A workspace uses the lock file of a parent directory. */
-export function lockFile(project: string): string {
-  const isInstalled = sourceIn(project) !== undefined;
-  const directory = (isInstalled ? nearest('package-lock.json', project) : undefined) ?? project;
+export function findLockFile(project: string): string {
+  const isInstalled = readDependencySource(project) !== undefined;
+  const directory = (isInstalled ? findUp('package-lock.json', project) : undefined) ?? project;
   return relative(project, join(directory, 'package-lock.json'));
 }
 
 /** Where the project lies in its repository. A project outside any repository counts as the top of one. */
-export function placeOf(project: string): Place {
-  const top = nearest('.git', project) ?? project;
+export function locateProject(project: string): ProjectLocation {
+  const top = findUp('.git', project) ?? project;
   const directory = relative(top, project).replaceAll(sep, '/');
   // Pipelines expand variables and patterns in paths, and have no way to escape them all.
   const [special] = /[^\p{L}\p{N} ._@/-]/u.exec(directory) ?? [];
@@ -90,7 +90,7 @@ export function placeOf(project: string): Place {
 }
 
 /** The source of splitbrain in the project's package.json, such as `file:../splitbrain-0.1.0.tgz`. */
-function sourceIn(project: string): string | undefined {
+function readDependencySource(project: string): string | undefined {
   const file = join(project, 'package.json');
   if (!existsSync(file)) return undefined;
   try {
@@ -104,12 +104,12 @@ function sourceIn(project: string): string | undefined {
 
 /** What the user must do until `npm ci` installs splitbrain in a fresh clone. Nothing, if it does so already. */
 export function installationSteps(project: string): Step[] {
-  const source = sourceIn(project);
+  const source = readDependencySource(project);
   const packed = `<checkout of splitbrain>/splitbrain-${version()}.tgz`;
   if (source === undefined) {
     const manifest = existsSync(join(project, 'package.json')) ? [] : ['npm init --yes'];
     const sentence = 'Install splitbrain in this folder. `npm pack` in its checkout makes the archive:';
-    return [[sentence, ...manifest, ...vendoring(packed, basename(packed))]];
+    return [[sentence, ...manifest, ...vendorCommands(packed, basename(packed))]];
   }
   const path = /^(?:file:|git\+file:|(?=[./~]))(.*)/.exec(source)?.[1];
   if (path === undefined) return [];
@@ -119,11 +119,11 @@ export function installationSteps(project: string): Step[] {
     return isTracked(project, path) ? [] : [['Add the archive, which `npm ci` needs:', forceAdd(path)]];
   const sentence = `package.json takes splitbrain from ${source}, which other machines lack. Bring the archive here:`;
   if (isArchive && existsSync(resolve(project, path)))
-    return [[sentence, ...vendoring(quoted(path), basename(path))]];
-  return [[sentence, ...vendoring(packed, basename(packed))]];
+    return [[sentence, ...vendorCommands(quoted(path), basename(path))]];
+  return [[sentence, ...vendorCommands(packed, basename(packed))]];
 }
 
-function vendoring(from: string, name: string): string[] {
+function vendorCommands(from: string, name: string): string[] {
   const path = `vendor/${name}`;
   return [
     `mkdir -p vendor && cp ${from} vendor/`,

@@ -48,8 +48,8 @@ export class Catalogue {
   readonly store: string;
   readonly #served: boolean;
   readonly #baseline: Catalogue | undefined;
-  readonly #known = new Map<string, { readonly version: string; readonly run: ListedRun }>();
-  readonly #told = new WeakMap<ListedRun, Promise<Telling>>();
+  readonly #cache = new Map<string, { readonly version: string; readonly run: ListedRun }>();
+  readonly #explanations = new WeakMap<ListedRun, Promise<Telling>>();
   #unstored: { readonly version: string; readonly rows: readonly ListedRun[] } | undefined;
 
   /** Throws a UsageError if the store or the baseline is no directory. */
@@ -66,7 +66,7 @@ export class Catalogue {
 
   async suite(progress?: (line: string) => void): Promise<Suite> {
     const runs = this.#runs(progress);
-    return this.#explained(
+    return this.#explainFailures(
       runs,
       distinctFailures(runs, this.#baseline && this.#baseline.#runs(progress)),
       progress,
@@ -81,10 +81,10 @@ export class Catalogue {
       return directory === undefined ? [] : { ...this.#run(directory), failure };
     });
     const runs = [...stored, ...unstoredRows(placed)].sort(newestFirst);
-    return { ...(await this.#explained(runs, gateFailures(gate, runs), progress)), gate };
+    return { ...(await this.#explainFailures(runs, gateFailures(gate, runs), progress)), gate };
   }
 
-  async #explained(
+  async #explainFailures(
     runs: readonly ListedRun[],
     distinct: readonly DistinctFailure[],
     progress?: (line: string) => void,
@@ -92,9 +92,9 @@ export class Catalogue {
     const failures = [];
     for (const failure of distinct) {
       progress?.(`explaining failure ${failures.length + 1} of ${distinct.length}`);
-      const telling = this.#told.get(failure.example) ?? this.#tell(failure.example);
-      this.#told.set(failure.example, telling);
-      failures.push({ ...failure, ...(await telling) });
+      const explanation = this.#explanations.get(failure.example) ?? this.#explainRun(failure.example);
+      this.#explanations.set(failure.example, explanation);
+      failures.push({ ...failure, ...(await explanation) });
     }
     const registered = faults.map(({ name }) => name);
     return { runs, failures, families: familiesOf(runs, registered) };
@@ -119,7 +119,7 @@ export class Catalogue {
 
   #runs(progress?: (line: string) => void): ListedRun[] {
     const paths = new Set(listStore(this.store));
-    for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path);
+    for (const path of this.#cache.keys()) if (!paths.has(path)) this.#cache.delete(path);
     const runs = [...paths].map((path, place) => {
       progress?.(`reading run ${place + 1} of ${paths.size}`);
       return this.#run(path);
@@ -135,7 +135,7 @@ export class Catalogue {
     if (this.#unstored?.version !== version) {
       // Count each journal once. A merged store may lie beside its shards' stores, and has copies of their journals.
       const journals = [
-        ...new Map(files.flatMap(readable).map((journal) => [journal.header.id, journal])).values(),
+        ...new Map(files.flatMap(tryReadJournal).map((journal) => [journal.header.id, journal])).values(),
       ];
       const runs = journals.flatMap(({ header, lines }) =>
         lines.flatMap((run) => (run.line === 'run' ? { header, run } : [])),
@@ -149,12 +149,12 @@ export class Catalogue {
     const directory = join(this.store, path);
     const blank = { path, target: basename(dirname(directory)), started: timeInName(path), families: [] };
     try {
-      const version = versionOf(directory);
-      const known = this.#known.get(path);
+      const version = readVersion(directory);
+      const known = this.#cache.get(path);
       // Always read a running run again: if its harness is killed, no file changes to show that.
       if (known?.version === version && known.run.state !== 'running') return known.run;
-      const run = { ...blank, ...factsOf(directory, this.#served) };
-      this.#known.set(path, { version, run });
+      const run = { ...blank, ...readFacts(directory, this.#served) };
+      this.#cache.set(path, { version, run });
       return run;
     } catch (error) {
       const why = messageOf(error).replaceAll(directory + sep, '');
@@ -162,7 +162,7 @@ export class Catalogue {
     }
   }
 
-  async #tell(run: ListedRun): Promise<Telling> {
+  async #explainRun(run: ListedRun): Promise<Telling> {
     const { sentence, report, path } = run;
     if (path === '') return { sentence, cause: [] };
     if (report === RUN_FILES.repro)
@@ -170,9 +170,9 @@ export class Catalogue {
     try {
       const story = storyOf(await this.load(run));
       // The cause names the nodes and times of the small run, so the sentence must be about that run too.
-      const told = story?.diagnosis === undefined ? sentence : story.sentence;
+      const headline = story?.diagnosis === undefined ? sentence : story.sentence;
       return {
-        sentence: told,
+        sentence: headline,
         cause: [...(story?.cause ?? []), ...certainOf(story)],
         place: story?.problem.place,
       };
@@ -187,7 +187,7 @@ function newestFirst(left: ListedRun, right: ListedRun): number {
 }
 
 /** Skips a damaged journal. The page of a store gives no verdict on shards, so it can do without one. */
-function readable(file: string): Journal[] {
+function tryReadJournal(file: string): Journal[] {
   try {
     return [readJournal(file)];
   } catch {
@@ -196,14 +196,14 @@ function readable(file: string): Journal[] {
 }
 
 /** A version stamp that changes when a file of the run is added or removed, or when its facts are written. */
-function versionOf(directory: string): string {
+function readVersion(directory: string): string {
   return ['.', RUN_FILES.plan, RUN_FILES.results, RUN_FILES.repro]
     .map((name) => lstatSync(join(directory, name), { throwIfNoEntry: false }))
     .map((stats) => stats && `${stats.ctimeMs} ${stats.size}`)
     .join();
 }
 
-function factsOf(directory: string, served: boolean): Facts {
+function readFacts(directory: string, served: boolean): Facts {
   const entries = entriesOf(directory);
   const names = entries.map(({ name }) => name);
   requireInside(
@@ -211,15 +211,15 @@ function factsOf(directory: string, served: boolean): Facts {
     entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name),
   );
   if (names.includes(RUN_FILES.plan)) {
-    return runFacts(directory, served ? [...names, html.file] : names);
+    return readRunFacts(directory, served ? [...names, html.file] : names);
   }
-  if (names.includes(RUN_FILES.repro)) return reproFacts(directory);
+  if (names.includes(RUN_FILES.repro)) return readReproFacts(directory);
   if (names.includes(RUN_FILES.history)) throw new UsageError(`${RUN_FILES.plan} is missing`);
   const report = names.find((name) => name.endsWith('.html'));
   return { state: 'other', sentence: 'No test: the output of a command such as cap, job or up.', report };
 }
 
-function runFacts(directory: string, names: readonly string[]): Facts {
+function readRunFacts(directory: string, names: readonly string[]): Facts {
   // Test this before loading. Otherwise a run that ends during the load would look as if it was killed.
   const running = isRunning(directory);
   const { plan, results, repro } = withRepro(loadOutline(directory));
@@ -235,7 +235,7 @@ function runFacts(directory: string, names: readonly string[]): Facts {
 }
 
 /** The facts of a directory with only a repro, as `cap` and `clusterProperty` leave. A repro records no probes. */
-function reproFacts(directory: string): Facts {
+function readReproFacts(directory: string): Facts {
   const {
     scenario: { variant, seed },
     failure,

@@ -25,7 +25,7 @@ export const STORED_FILE_POLICY = [
 ].join('; ');
 
 /** Why the server refuses this request; undefined if it does not. `listening` is the value of `--host`. */
-export function refusalOf({ method, url, headers }: Request, listening: string): string | undefined {
+export function checkRequest({ method, url, headers }: Request, listening: string): string | undefined {
   const host = headers.get('host') ?? '';
   if (!isOwnHost(host, listening)) {
     return 'The Host header does not name this server. Use the address that splitbrain serve printed.';

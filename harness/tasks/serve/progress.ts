@@ -49,7 +49,7 @@ export class ProgressReader {
       phases: this.#phases,
       elapsedNs: this.#elapsedNs,
       counts: { ...this.#counts },
-      rates: Array.from({ length }, (_, place) => this.#rateIn(now - length + place)),
+      rates: Array.from({ length }, (_, place) => this.#getRate(now - length + place)),
       faults: Object.values(readFacts(this.#directory).faults ?? {}),
       latest: this.#latest.toReversed(),
     };
@@ -62,12 +62,12 @@ export class ProgressReader {
     if (entry.process === 'nemesis' || entry.type === 'invoke') return;
     this.#counts[entry.type]++;
     const second = Math.floor(entry.time / NANOS_PER_SECOND);
-    const { ok, all } = this.#rateIn(second);
+    const { ok, all } = this.#getRate(second);
     this.#bySecond.set(second, { ok: ok + Number(entry.type === 'ok'), all: all + 1 });
     if (this.#latest.push(entry) > LATEST_MAX) this.#latest.shift();
   }
 
-  #rateIn(second: number): Progress['rates'][number] {
+  #getRate(second: number): Progress['rates'][number] {
     return this.#bySecond.get(second) ?? { ok: 0, all: 0 };
   }
 }

@@ -24,7 +24,7 @@ import { listFiles, removeFromStore } from '../../store/list.ts';
 import { isRunning } from '../../store/load.ts';
 import { Catalogue } from '../pages/catalogue.ts';
 import { slowProgress } from '../pages/suite-page.ts';
-import { SAFE_HEADERS, STORED_FILE_POLICY, refusalOf } from './guard.ts';
+import { SAFE_HEADERS, STORED_FILE_POLICY, checkRequest } from './guard.ts';
 import { ProgressReader } from './progress.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 
@@ -34,7 +34,7 @@ const PAUSE_MS_MAX = 5000;
 const PAUSE_PER_WORK = 10;
 
 /** Reads the store, and returns a server that listens. Throws a UsageError if it cannot. */
-export async function storeServer(
+export async function startServer(
   store: string,
   host: string,
   port: number,
@@ -46,17 +46,19 @@ export async function storeServer(
   const app = new Hono();
   app.use(async (context, next) => {
     for (const [name, value] of Object.entries(SAFE_HEADERS)) context.header(name, value);
-    const refusal = refusalOf(context.req.raw, host);
+    const refusal = checkRequest(context.req.raw, host);
     return refusal === undefined ? next() : context.text(refusal, 403);
   });
-  app.get('/', (context) => live(context, async () => suiteView(await catalogue.suite(), true)));
+  app.get('/', (context) => serveLive(context, async () => suiteView(await catalogue.suite(), true)));
   app.get('/run', (context) => watch(context, catalogue));
-  app.get('/file', (context) => file(context, catalogue));
+  app.get('/file', (context) => serveFile(context, catalogue));
   app.get('/compare', (context) => compare(context, catalogue));
-  app.get('/archive', (context) => archive(context, catalogue));
-  app.get('/delete', (context) => context.html(viewPage(deleteView(endedRun(context, catalogue)), 'served')));
+  app.get('/archive', (context) => serveArchive(context, catalogue));
+  app.get('/delete', (context) =>
+    context.html(viewPage(deleteView(requireEndedRun(context, catalogue)), 'served')),
+  );
   app.post('/delete', (context) => {
-    removeFromStore(catalogue.store, endedRun(context, catalogue).path);
+    removeFromStore(catalogue.store, requireEndedRun(context, catalogue).path);
     return context.redirect('/', 303);
   });
   app.get('/favicon.ico', (context) => context.body(null, 204));
@@ -76,14 +78,14 @@ export async function storeServer(
   return server;
 }
 
-function listedRun(catalogue: Catalogue, path = ''): SuiteRun {
+function requireRun(catalogue: Catalogue, path = ''): SuiteRun {
   const run = catalogue.find(path);
   if (run === undefined) throw new HTTPException(404, { message: `The store has no run "${path}".` });
   return run;
 }
 
-function endedRun(context: Context, catalogue: Catalogue): SuiteRun {
-  const run = listedRun(catalogue, context.req.query('run'));
+function requireEndedRun(context: Context, catalogue: Catalogue): SuiteRun {
+  const run = requireRun(catalogue, context.req.query('run'));
   if (!isRunning(join(catalogue.store, run.path))) return run;
   throw new HTTPException(409, { message: `${run.path} is still running. Wait for its end, or stop it.` });
 }
@@ -92,7 +94,7 @@ function endedRun(context: Context, catalogue: Catalogue): SuiteRun {
  * Answers with the page, or with a stream of its changed regions if the page's script asks. The server polls the store,
  * because no file system event tells that a harness was killed.
  */
-async function live(context: Context, render: () => Promise<View>): Promise<Response> {
+async function serveLive(context: Context, render: () => Promise<View>): Promise<Response> {
   if (context.req.method !== 'GET' || context.req.header('accept') !== 'text/event-stream') {
     return context.html(viewPage(await render(), 'live'));
   }
@@ -113,18 +115,22 @@ async function live(context: Context, render: () => Promise<View>): Promise<Resp
 }
 
 function watch(context: Context, catalogue: Catalogue): Promise<Response> {
-  const { path } = listedRun(catalogue, context.req.query('run'));
+  const { path } = requireRun(catalogue, context.req.query('run'));
   const directory = join(catalogue.store, path);
   const progress = new ProgressReader(directory);
-  return live(context, async () => {
+  return serveLive(context, async () => {
     const run = catalogue.find(path);
     if (run === undefined) return goneView(path);
-    return runView(run, filesIn(directory), run.state === 'running' ? await progress.read() : undefined);
+    return runView(
+      run,
+      listVisibleFiles(directory),
+      run.state === 'running' ? await progress.read() : undefined,
+    );
   });
 }
 
 /** Lists a run's files, except hidden ones: the harness's reserve of disk space, and half-written files. */
-function filesIn(directory: string): StoredFile[] {
+function listVisibleFiles(directory: string): StoredFile[] {
   return listFiles(directory).flatMap((name) => {
     const stats = lstatSync(join(directory, name), { throwIfNoEntry: false });
     return stats === undefined || name.startsWith('.') ? [] : [{ name, bytes: stats.size }];
@@ -132,8 +138,8 @@ function filesIn(directory: string): StoredFile[] {
 }
 
 /** Only HTML at the top of a run is a page. Everything else is text, whatever a node has named it. */
-async function file(context: Context, catalogue: Catalogue): Promise<Response> {
-  const run = listedRun(catalogue, context.req.query('run'));
+async function serveFile(context: Context, catalogue: Catalogue): Promise<Response> {
+  const run = requireRun(catalogue, context.req.query('run'));
   const directory = join(catalogue.store, run.path);
   const name = context.req.query('name') ?? '';
   const headers = {
@@ -148,22 +154,22 @@ async function file(context: Context, catalogue: Catalogue): Promise<Response> {
   throw new HTTPException(404, { message: `${run.path} has no file "${name}".` });
 }
 
-function archive(context: Context, catalogue: Catalogue): Response {
-  const { path } = endedRun(context, catalogue);
+function serveArchive(context: Context, catalogue: Catalogue): Response {
+  const { path } = requireEndedRun(context, catalogue);
   const cwd = join(catalogue.store, path);
   const prefix = safeName(path);
   // To tar, a name that begins with "@" means another archive whose entries it should copy.
-  const names = filesIn(cwd).map(({ name }) => name.replace(/^@/, './@'));
+  const names = listVisibleFiles(cwd).map(({ name }) => name.replace(/^@/, './@'));
   if (names.length === 0) throw new HTTPException(404, { message: `${path} has no files.` });
   const headers = {
     'Content-Type': 'application/gzip',
     'Content-Disposition': `attachment; filename="${prefix}.tar.gz"`,
   };
-  return send(context, headers, () => gzipped(create({ cwd, prefix, portable: true }, names)));
+  return send(context, headers, () => compress(create({ cwd, prefix, portable: true }, names)));
 }
 
 /** Compresses the archive. After a cancelled download it drains the rest, so that tar closes its open files. */
-function gzipped(pack: Pack): Readable {
+function compress(pack: Pack): Readable {
   const gzip = createGzip().on('close', () => {
     pack.unpipe(gzip);
     pack.resume();
@@ -182,7 +188,7 @@ function safeName(path: string): string {
 }
 
 async function compare(context: Context, catalogue: Catalogue): Promise<Response> {
-  const runs = (context.req.queries('run') ?? []).map((path) => listedRun(catalogue, path));
+  const runs = (context.req.queries('run') ?? []).map((path) => requireRun(catalogue, path));
   if (runs.length !== 2) throw new HTTPException(400, { message: 'Tick two runs to compare them.' });
   const [a, b] = await Promise.all(runs.map(async (run) => ({ run, record: await catalogue.load(run) })));
   return context.html(viewPage(compareView(a, b), 'served'));

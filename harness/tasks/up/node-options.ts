@@ -5,13 +5,13 @@ import type { Json, JsonObject } from '../../base/json.ts';
 import type { Target } from '../../run/target.ts';
 
 /** The target's options for people, with these changes. */
-export function upOptionsOf(target: Target, changes: readonly string[] = []): JsonObject {
+export function parseNodeOptions(target: Target, changes: readonly string[] = []): JsonObject {
   const defaults = { ...target.options, ...target.upOptions };
   const names = Object.keys(defaults);
   const changed = changes.map((change): [string, Json] => {
     const [name, text] = change.split(/=(.*)/s) as [string, string?];
     if (text === undefined) throw new UsageError(`--option: expected name=value, got "${change}"`);
-    if (Object.hasOwn(defaults, name)) return [name, valueOf(name, text, defaults[name])];
+    if (Object.hasOwn(defaults, name)) return [name, parseValue(name, text, defaults[name])];
     const known = names.length === 0 ? 'list its options in its upOptions' : `it has ${names.join(', ')}`;
     throw new UsageError(
       `--option: ${target.name} has no option "${name}"${didYouMean(name, names)}; ${known}`,
@@ -21,14 +21,14 @@ export function upOptionsOf(target: Target, changes: readonly string[] = []): Js
 }
 
 /** The value has the type of the default. A text needs no quotes, and all else is JSON. */
-function valueOf(name: string, text: string, standard: Json): Json {
-  if (typeof standard === 'string') return text;
+function parseValue(name: string, text: string, fallback: Json): Json {
+  if (typeof fallback === 'string') return text;
   const value = parseJson(text, `--option ${name}`, () => text);
-  if (standard === null || typeOf(value) === typeOf(standard)) return value;
-  throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(standard)}, got "${text}"`);
+  if (fallback === null || getJsonType(value) === getJsonType(fallback)) return value;
+  throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(fallback)}, got "${text}"`);
 }
 
-function typeOf(value: Json): string {
+function getJsonType(value: Json): string {
   if (value === null || value === Infinity || value === -Infinity) return 'null';
   return Array.isArray(value) ? 'list' : typeof value;
 }

@@ -3,7 +3,7 @@ import { UsageError } from '../../base/errors.ts';
 import { createRunDirectory } from '../../store/directory.ts';
 import { type ClusterOptions, outDirectory, wholeNumber } from '../../plan/values.ts';
 import { nodesOf, requireVariant } from '../../plan/test.ts';
-import { upOptionsOf } from './node-options.ts';
+import { parseNodeOptions } from './node-options.ts';
 import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
 import { hostOf, type OwnCluster } from '../common/own-cluster.ts';
 import { runtimeFor, targets } from '../../stock/registry.ts';
@@ -31,7 +31,7 @@ export async function planCluster(reference: string, options: UpOptions): Promis
   const spares = wholeNumber('--spares', options.spares ?? '0', 0);
   if (spares > 0 && target.membership === undefined)
     throw new UsageError(`--spares: the members of ${target.name} cannot change; use --nodes`);
-  const configured = { ...target, options: upOptionsOf(target, options.option) };
+  const configured = { ...target, options: parseNodeOptions(target, options.option) };
   const directory = createRunDirectory(outDirectory(options.out), target.name, new Date(), 'up');
   return { ...options, ...host, target: configured, nodes, spares, directory };
 }

@@ -24,7 +24,7 @@ export function requireInput(path: string): void {
 /** The file in blocks of whole lines. Throws a UsageError that names the first line that is not text. */
 export async function* readInput(path: string): AsyncGenerator<Buffer> {
   let linesBefore = 0;
-  for await (const block of blocksOf(path)) {
+  for await (const block of readBlocks(path)) {
     const lines = withNewlines(block, linesBefore === 0 && block.at(-1) !== NEWLINE);
     const fault = encodingFault(lines, false);
     if (fault !== undefined)
@@ -35,7 +35,7 @@ export async function* readInput(path: string): AsyncGenerator<Buffer> {
 }
 
 /** Yields the file as UTF-8, in blocks that end with a newline, and then whatever follows the last newline. */
-async function* blocksOf(path: string): AsyncGenerator<Buffer> {
+async function* readBlocks(path: string): AsyncGenerator<Buffer> {
   const converter = new Utf8Converter(path);
   let held: Buffer[] = [];
   for await (const piece of createReadStream(path)) {

@@ -58,7 +58,7 @@ export class Master {
   }
 
   /** The same master, for requests under another signal. */
-  under(signal: AbortSignal): Master {
+  withSignal(signal: AbortSignal): Master {
     return new Master(this.#address, signal);
   }
 

@@ -54,7 +54,7 @@ export async function planJob(
   const { engine, module, output, set = [], partitions, deadline, at } = options;
   const request = {
     name,
-    parameters: Object.fromEntries(set.map(parameterOf)),
+    parameters: Object.fromEntries(set.map(parseParameter)),
     ...(partitions === undefined ? {} : { partitions: wholeNumber('--partitions', partitions, 1) }),
     ...(deadline === undefined ? {} : { deadlineMs: Math.ceil(duration('--deadline', deadline)) }),
   };
@@ -73,7 +73,7 @@ export async function planJob(
   return { request, inputs, output, directory, cluster };
 }
 
-function parameterOf(text: string): [name: string, value: Json] {
+function parseParameter(text: string): [name: string, value: Json] {
   const equals = text.indexOf('=');
   if (equals < 1) throw new UsageError(`--set: expected name=value, such as iterations=10, got "${text}"`);
   const name = text.slice(0, equals);

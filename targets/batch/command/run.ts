@@ -85,7 +85,7 @@ async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch)
   const input = `/${id}/input`;
   const output = `/${id}/output`;
   const say = (line: string): void => observer.phase(printable(line));
-  const uploads = uploadsOf(plan.inputs, input);
+  const uploads = planUploads(plan.inputs, input);
   const local = (text: string): string =>
     text.replaceAll(new RegExp(`${input}/\\d+`, 'g'), (path) => uploads.get(path) ?? path);
   // The result is fetched whole before it is copied, so that Ctrl-C leaves no part of it in the user's file.
@@ -118,7 +118,7 @@ async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch)
       say(`stages, tasks and attempts: ${fromHere(join(plan.directory, PAGE_FILE))}`);
     }
     if (typeof plan.cluster === 'string')
-      await cleanUp(master.under(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, say);
+      await cleanUp(master.withSignal(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, say);
   }
 }
 
@@ -143,7 +143,7 @@ function neverSubmitted(error: unknown): string {
 }
 
 /** The user's files by their paths in the cluster. These are numbers, which keep their order and cannot collide. */
-function uploadsOf(files: readonly string[], folder: string): Map<string, string> {
+function planUploads(files: readonly string[], folder: string): Map<string, string> {
   const digits = String(files.length).length;
   return new Map(files.map((file, index) => [`${folder}/${String(index + 1).padStart(digits, '0')}`, file]));
 }

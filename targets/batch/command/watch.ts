@@ -36,7 +36,7 @@ async function follow(address: string, { observer, signal }: Watch): Promise<voi
   observer.phase(`following the jobs at ${address} until Ctrl-C`);
   while (process.stdout.writable) {
     await sleep(POLL_MS, signal);
-    const lines = (await master.events()).flatMap((entry) => linesOf(book.take(entry)));
+    const lines = (await master.events()).flatMap((entry) => describeChange(book.take(entry)));
     if (lines.length === 0 || signal.aborted) continue;
     for (const line of lines) observer.phase(printable(line));
     for (const id of [...book.jobs.keys()].slice(0, -JOBS_KEPT)) book.jobs.delete(id);
@@ -46,7 +46,7 @@ async function follow(address: string, { observer, signal }: Watch): Promise<voi
   }
 }
 
-function linesOf(change: JobChange | undefined): string[] {
+function describeChange(change: JobChange | undefined): string[] {
   if (change === undefined) return [];
   const { kind, job } = change;
   const error = kind === 'job' && job.error !== undefined ? [job.error] : [];

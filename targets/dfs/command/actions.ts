@@ -22,7 +22,7 @@ interface Options {
 export type Action = (files: RemoteFiles, args: readonly string[], options: Options) => Promise<void>;
 
 export async function run(action: Action, args: readonly string[], options: Options): Promise<void> {
-  const files = await filesAt(options.at);
+  const files = await connect(options.at);
   try {
     await action(files, args, options);
   } catch (error) {
@@ -34,14 +34,14 @@ export async function run(action: Action, args: readonly string[], options: Opti
 }
 
 /** Makes sure first that the node has a file system, because other targets also serve `write` and `append`. */
-async function filesAt(at: string): Promise<RemoteFiles> {
+async function connect(at: string): Promise<RemoteFiles> {
   const address = URL.parse(at.includes('://') ? at : `http://${at}`)?.origin ?? '';
   if (!/^http:.*:\d+$/.test(address))
     throw new UsageError(`--at: "${printable(at)}" is no address; ${REMEDY}`);
   const probe = await callNode(address, 'begin-upload', {}, TIMEOUT_MS);
-  const said = probe.kind === 'answer' ? 'an unexpected answer' : printable(probe.error);
-  if (!said.startsWith('bad-request')) {
-    throw new UsageError(`--at: no file system answers at ${address} (${said}); ${REMEDY}`);
+  const response = probe.kind === 'answer' ? 'an unexpected answer' : printable(probe.error);
+  if (!response.startsWith('bad-request')) {
+    throw new UsageError(`--at: no file system answers at ${address} (${response}); ${REMEDY}`);
   }
   return new RemoteFiles(async (path, body) => {
     const reply = await callNode(address, path, body, TIMEOUT_MS);
@@ -54,7 +54,7 @@ async function filesAt(at: string): Promise<RemoteFiles> {
 
 export async function put(files: RemoteFiles, [local, to = '/']: readonly string[]): Promise<void> {
   if (local === '-' && to.endsWith('/')) throw new UsageError('put -: name the new file, such as /notes.txt');
-  const path = inFolder(to, local);
+  const path = resolveDestination(to, local);
   await withLocal(`read ${local}`, async () => {
     const total = local === '-' ? 0 : statSync(local).size;
     await files.put(path, withProgress(path, total, local === '-' ? process.stdin : createReadStream(local)));
@@ -62,7 +62,7 @@ export async function put(files: RemoteFiles, [local, to = '/']: readonly string
 }
 
 export async function get(files: RemoteFiles, [path, to = '-']: readonly string[]): Promise<void> {
-  const [file] = await existing(files, path);
+  const [file] = await listExisting(files, path);
   if (file.path !== path)
     throw new UsageError(`${path} is a folder; get one of its files, such as ${file.path}`);
   const local = existsSync(to) && statSync(to).isDirectory() ? join(to, basename(path)) : to;
@@ -83,7 +83,7 @@ export async function list(
 ): Promise<void> {
   const print = (bytes: number, text: string): void =>
     void process.stdout.write(`${String(bytes).padStart(12)}  ${printable(text)}\n`);
-  for (const file of await (path === '/' ? files.list(path) : existing(files, path))) {
+  for (const file of await (path === '/' ? files.list(path) : listExisting(files, path))) {
     print(file.length, file.path);
     if (options.chunks !== true) continue;
     for (const { length, servers } of file.chunks) print(length, `  on ${servers.toSorted().join(' ')}`);
@@ -92,8 +92,8 @@ export async function list(
 
 export async function move(files: RemoteFiles, [from, to]: readonly string[]): Promise<void> {
   const { length } = from.replace(/\/$/, '');
-  const found = await existing(files, from);
-  await files.rename(found.map(({ path }) => [path, inFolder(to, from) + path.slice(length)]));
+  const found = await listExisting(files, from);
+  await files.rename(found.map(({ path }) => [path, resolveDestination(to, from) + path.slice(length)]));
 }
 
 export async function remove(
@@ -101,18 +101,18 @@ export async function remove(
   [path]: readonly string[],
   { recursive }: Options,
 ): Promise<void> {
-  if (recursive !== true && (await existing(files, path)).some((file) => file.path !== path)) {
+  if (recursive !== true && (await listExisting(files, path)).some((file) => file.path !== path)) {
     throw new UsageError(`${path} is a folder; add --recursive to remove all files under it`);
   }
   await files.remove(path);
 }
 
 /** A destination that ends with a slash is a folder, in which the source keeps its name. */
-function inFolder(destination: string, source: string): string {
+function resolveDestination(destination: string, source: string): string {
   return destination.endsWith('/') ? destination + basename(source) : destination;
 }
 
-async function existing(files: RemoteFiles, path: string): Promise<readonly FileInfo[]> {
+async function listExisting(files: RemoteFiles, path: string): Promise<readonly FileInfo[]> {
   const found = await files.list(path);
   if (found.length === 0)
     throw new UsageError(`there is no file or folder ${path}; "splitbrain dfs ls" lists all`);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { placeFor } from '../../../harness/tasks/check/placement.ts';
+import { choosePlacement } from '../../../harness/tasks/check/placement.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const LISTING = `
@@ -42,7 +42,7 @@ describe('the resources of splitbrain check', () => {
 
   it('should include a second process only if the memory may run out', () => {
     const place = (path: string): unknown =>
-      placeFor([{ path, kind: 'history', bytes: 0 }], { timeoutMs: 1000, memoryBytes: 1 }, false);
+      choosePlacement([{ path, kind: 'history', bytes: 0 }], { timeoutMs: 1000, memoryBytes: 1 }, false);
     const [plain, packed] = [file('plain', 'w'), file('packed', Buffer.from([0x1f, 0x8b]))];
     for (const path of [plain, packed]) truncateSync(path, 4e6);
     assert.deepEqual(place(plain), { count: 0, isApart: false });

@@ -1,6 +1,6 @@
 /** `splitbrain up` with spares and options, on real processes. */
 import assert from 'node:assert/strict';
-import { upOptionsOf } from '../../../harness/tasks/up/node-options.ts';
+import { parseNodeOptions } from '../../../harness/tasks/up/node-options.ts';
 import { connect } from '../../../harness/client/connection.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { up } from '../../support/e2e/up.ts';
@@ -41,8 +41,8 @@ describe('splitbrain up', () => {
   const target = { name: 't', options: { size: 1, label: 'a' }, upOptions: { size: 100, range: [1, 2] } };
 
   it('should prefer the options for people, and read each change by the type of the usual value', () => {
-    assert.deepEqual(upOptionsOf(target), { size: 100, label: 'a', range: [1, 2] });
-    const changed = upOptionsOf(target, ['size=2', 'label=7=8', 'range=[3,4]', 'size=3']);
+    assert.deepEqual(parseNodeOptions(target), { size: 100, label: 'a', range: [1, 2] });
+    const changed = parseNodeOptions(target, ['size=2', 'label=7=8', 'range=[3,4]', 'size=3']);
     assert.deepEqual(changed, { size: 3, label: '7=8', range: [3, 4] });
   });
 
@@ -54,6 +54,6 @@ describe('splitbrain up', () => {
       ['size=1e999', /expected a value like 100/],
       ['range=3', /expected a value like \[1,2\]/],
     ])
-      assert.throws(() => upOptionsOf(target, [change]), { name: 'UsageError', message });
+      assert.throws(() => parseNodeOptions(target, [change]), { name: 'UsageError', message });
   });
 });

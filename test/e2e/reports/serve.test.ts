@@ -18,7 +18,7 @@ import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
 import { list } from 'tar';
 import { serveCommand } from '../../../harness/cli/serve.ts';
-import { refusalOf } from '../../../harness/tasks/serve/guard.ts';
+import { checkRequest } from '../../../harness/tasks/serve/guard.ts';
 import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
 import { ownMark } from '../../../harness/engine/owner.ts';
 import { noteFacts } from '../../../harness/store/running.ts';
@@ -80,7 +80,7 @@ describe('splitbrain serve', () => {
         assert.equal(await statusOf(path, headers), 403);
     }
     assert.equal(await statusOf(`/delete?run=${passed}`, {}, 'POST'), 403);
-    const refusal = (host: string) => refusalOf(new Request(origin, { headers: { host } }), '0.0.0.0');
+    const refusal = (host: string) => checkRequest(new Request(origin, { headers: { host } }), '0.0.0.0');
     assert.equal(refusal('192.0.2.1:8080'), undefined);
     assert.match(refusal('site.example'), /Host header/);
   });

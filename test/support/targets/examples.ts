@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { upCommand } from '../../../harness/cli/up.ts';
-import { upOptionsOf } from '../../../harness/tasks/up/node-options.ts';
+import { parseNodeOptions } from '../../../harness/tasks/up/node-options.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import type { Reply } from '../../../harness/cluster/cluster.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
@@ -134,5 +134,7 @@ export async function simulatedUp({ args }: Session): Promise<Simulated> {
   const target = await loadTarget(targetModuleOf(command.args[0], targets));
   const nodes = nodeNames(Number(count ?? target.nodes));
   const members = { nodes, spares: nodeNames(Number(spares), nodes.length), variant };
-  return simulated(clusterNodes(members, { ...target, options: upOptionsOf(target, option) }, new Set()));
+  return simulated(
+    clusterNodes(members, { ...target, options: parseNodeOptions(target, option) }, new Set()),
+  );
 }

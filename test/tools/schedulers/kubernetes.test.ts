@@ -11,7 +11,11 @@ import { type ChildProcess, execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { FRAME_MARK, decodeFrame, linesIn } from '../../../harness/tasks/suite/kubernetes/frames.ts';
+import {
+  FRAME_MARK,
+  decodeFrame,
+  parseJournalLines,
+} from '../../../harness/tasks/suite/kubernetes/frames.ts';
 import { kubectlAt } from '../../../harness/cli/suite/submit.ts';
 import type { Kubectl } from '../../../harness/engine/kubectl.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
@@ -142,7 +146,7 @@ describe('a suite on Kubernetes', function () {
       const frames = log
         .filter((line) => line.startsWith(FRAME_MARK))
         .flatMap((line) => decodeFrame(line) ?? []);
-      if (frames.some(({ body }) => linesIn(body).some(({ line }) => line === 'run'))) return pod;
+      if (frames.some(({ body }) => parseJournalLines(body).some(({ line }) => line === 'run'))) return pod;
     }
     assert.fail(`the pod of shard ${shard} has sent no run`);
   }

@@ -22,7 +22,7 @@ export class Attempt {
   state: PodState;
   readonly receiver: Receiver;
   readonly #kubectl: Kubectl;
-  #reading: { readonly stop: AbortController; heardAt: number } | undefined;
+  #reading: { readonly stop: AbortController; lastLineAt: number } | undefined;
   #lastReadings = 0;
   /** The last time when the pod's log was known to be completely read. */
   #caughtUpAt = -Infinity;
@@ -84,18 +84,18 @@ export class Attempt {
 
   /** The error that this settled pod reported. Undefined if its journal is complete. */
   get trouble(): string | undefined {
-    const { end, words, counts } = this.receiver;
+    const { end, plainLines, counts } = this.receiver;
     const { name, exitCode, message } = this.state;
     if (end?.trouble !== undefined) return printable(end.trouble);
     const code = end?.code ?? exitCode;
     if (this.isDisrupted || code === EXIT.valid || counts.ends > 0 || this.loss !== undefined)
       return undefined;
-    const said = words.length > 0 ? words : [message ?? 'its log is empty'];
-    return [`the pod ${name} exited with ${String(code)}:`, ...said.map(printable)].join('\n    ');
+    const output = plainLines.length > 0 ? plainLines : [message ?? 'its log is empty'];
+    return [`the pod ${name} exited with ${String(code)}:`, ...output.map(printable)].join('\n    ');
   }
 
   /** Takes the pod's newest state, or undefined if the pod is gone. Reads its log if that is due. */
-  see(state: PodState | undefined): void {
+  update(state: PodState | undefined): void {
     if (this.#error !== undefined) throw this.#error;
     const now = performance.now();
     if (state === undefined) this.#isGone = true;
@@ -107,7 +107,7 @@ export class Attempt {
     if (state === undefined || state.hasEnded) this.#endedAt ??= now;
     if (this.#reading === undefined) {
       if (this.state.hasStarted && !this.isSettled) void this.#read();
-    } else if (now - Math.max(this.#reading.heardAt, this.#endedAt ?? now) > SILENCE_MS_MAX)
+    } else if (now - Math.max(this.#reading.lastLineAt, this.#endedAt ?? now) > SILENCE_MS_MAX)
       this.#reading.stop.abort();
   }
 
@@ -118,9 +118,9 @@ export class Attempt {
   }
 
   async #read(): Promise<void> {
-    const reading = (this.#reading = { stop: new AbortController(), heardAt: performance.now() });
+    const reading = (this.#reading = { stop: new AbortController(), lastLineAt: performance.now() });
     const take = (line: string): void => {
-      reading.heardAt = performance.now();
+      reading.lastLineAt = performance.now();
       if (line.startsWith(FRAME_MARK)) this.#caughtUpAt = -Infinity;
       try {
         if (!reading.stop.signal.aborted) this.receiver.take(line);

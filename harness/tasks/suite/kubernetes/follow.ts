@@ -11,7 +11,7 @@ import { Attempt } from './attempt.ts';
 import type { JournalLine } from './frames.ts';
 import type { Kubectl } from '../../../engine/kubectl.ts';
 import { GRACE_SECONDS, REPLACEMENTS_MAX } from './manifest.ts';
-import { type JobState, jobState, lastWarning } from './status.ts';
+import { type JobState, fetchJobState, fetchLastWarning } from './status.ts';
 
 const POLL_MS = 1000;
 /** How long an error may keep pods from starting. Registries and admission hooks have brief failures. */
@@ -33,7 +33,7 @@ const REMEDIES: Readonly<Partial<Record<string, string>>> = {
   FailedCreate: TEMPLATE,
 };
 
-export interface Followed {
+export interface FollowOptions {
   readonly kubectl: Kubectl;
   readonly name: string;
   readonly shards: number;
@@ -58,19 +58,19 @@ interface Obstacle {
 export class Follower {
   /** A sentence for each pod that was ended from outside. */
   readonly disruptions: string[] = [];
-  readonly #job: Followed;
+  readonly #job: FollowOptions;
   readonly #attempts = new Map<string, Attempt>();
-  readonly #told = new Set<Attempt>();
+  readonly #reported = new Set<Attempt>();
   readonly #begun = performance.now();
-  #answeredAt = this.#begun;
+  #respondedAt = this.#begun;
   #runningAt = this.#begun;
   /** The last time when no error in REMEDIES kept the pods from starting. */
-  #hopefulAt = this.#begun;
+  #lastErrorFreeAt = this.#begun;
   #obstacle: Obstacle | undefined;
-  #silence: string | undefined;
+  #pollError: string | undefined;
   #isRemoving = false;
 
-  constructor(job: Followed) {
+  constructor(job: FollowOptions) {
     this.#job = job;
   }
 
@@ -95,8 +95,8 @@ export class Follower {
       const state = await this.#poll();
       if (this.#ended === shards || this.foreign !== undefined) return;
       if (state === undefined) {
-        if (performance.now() - this.#answeredAt < startTimeoutMs) continue;
-        throw new HarnessError(`the cluster has stopped answering: ${this.#silence ?? ''}`);
+        if (performance.now() - this.#respondedAt < startTimeoutMs) continue;
+        throw new HarnessError(`the cluster has stopped answering: ${this.#pollError ?? ''}`);
       }
       if (!state.exists) throw new HarnessError(`somebody else has deleted the job ${name}`);
       if (state.ending === 'DeadlineExceeded' || performance.now() - this.#begun > deadlineMs)
@@ -149,7 +149,7 @@ export class Follower {
     const sum = (count: 'runs' | 'failures'): number =>
       attempts.reduce((total, { receiver }) => total + receiver.counts[count], 0);
     const running = attempts.filter(({ isRunning }) => isRunning).length;
-    const hindrance = this.#silence ?? this.#obstacle?.message ?? this.#obstacle?.reason;
+    const hindrance = this.#pollError ?? this.#obstacle?.message ?? this.#obstacle?.reason;
     return [
       formatDuration(performance.now() - this.#begun),
       `${this.#ended} of ${plural(this.#job.shards, 'shard')} ended, ${running} running`,
@@ -169,10 +169,10 @@ export class Follower {
   /** Undefined if the cluster does not answer. */
   async #poll(): Promise<JobState | undefined> {
     const { kubectl, name, directory } = this.#job;
-    const state = await jobState(kubectl, name);
-    this.#silence = typeof state === 'string' ? state : undefined;
+    const state = await fetchJobState(kubectl, name);
+    this.#pollError = typeof state === 'string' ? state : undefined;
     if (typeof state === 'string') return undefined;
-    this.#answeredAt = performance.now();
+    this.#respondedAt = performance.now();
     const pods = new Map(state.pods.map((pod) => [pod.name, pod]));
     for (const pod of state.pods) {
       if (!this.#attempts.has(pod.name))
@@ -182,21 +182,21 @@ export class Follower {
         );
     }
     for (const [pod, attempt] of this.#attempts) {
-      attempt.see(pods.get(pod));
-      if (attempt.isSettled && !this.#told.has(attempt)) this.#tell(attempt);
+      attempt.update(pods.get(pod));
+      if (attempt.isSettled && !this.#reported.has(attempt)) this.#reportDisruption(attempt);
     }
     return state;
   }
 
-  #tell(attempt: Attempt): void {
-    this.#told.add(attempt);
+  #reportDisruption(attempt: Attempt): void {
+    this.#reported.add(attempt);
     if (this.#isRemoving || !attempt.isDisrupted) return;
     const { shard, name, reason = 'Error' } = attempt.state;
     const how = reason === 'Error' ? 'deleted or killed' : `ended (${reason})`;
     const runs = plural(attempt.receiver.counts.runs, 'run');
-    const words = `The pod ${name} of shard ${shard} was ${how} after ${runs}.`;
-    this.disruptions.push(words);
-    this.#job.say(`${words} Kubernetes replaces it, up to ${REPLACEMENTS_MAX} times for a shard.`);
+    const sentence = `The pod ${name} of shard ${shard} was ${how} after ${runs}.`;
+    this.disruptions.push(sentence);
+    this.#job.say(`${sentence} Kubernetes replaces it, up to ${REPLACEMENTS_MAX} times for a shard.`);
   }
 
   /** Throws if no pod has run for too long. Pods may wait for each other, so one that runs is enough. */
@@ -207,10 +207,11 @@ export class Follower {
     const obstacle = (this.#obstacle = this.#runningAt === now ? undefined : await this.#findObstacle());
     const remedy = REMEDIES[obstacle?.reason ?? ''];
     // After one pod has started, image and template are known to be right.
-    if (remedy === undefined || this.attempts.some(({ state }) => state.hasStarted)) this.#hopefulAt = now;
-    if (now - this.#runningAt < startTimeoutMs && now - this.#hopefulAt < ERROR_MS_MAX) return;
+    if (remedy === undefined || this.attempts.some(({ state }) => state.hasStarted))
+      this.#lastErrorFreeAt = now;
+    if (now - this.#runningAt < startTimeoutMs && now - this.#lastErrorFreeAt < ERROR_MS_MAX) return;
     const { name = this.#job.name, reason = 'no reason given', message } = obstacle ?? {};
-    const why = `${reason}: ${message ?? (await lastWarning(kubectl, name)) ?? 'Kubernetes says no more'}`;
+    const why = `${reason}: ${message ?? (await fetchLastWarning(kubectl, name)) ?? 'Kubernetes says no more'}`;
     if (remedy !== undefined) throw new UsageError(`the pods cannot start. ${why}\n${remedy}`);
     throw new HarnessError(
       `no pod has run for ${formatDuration(startTimeoutMs)}. ${why}\n${TEMPLATE}, or wait longer with --start-timeout`,
@@ -222,7 +223,7 @@ export class Follower {
     const waiting = this.attempts.filter(({ isWaiting }) => isWaiting).map(({ state }) => state);
     if (waiting.length > 0) return waiting.find(({ reason = '' }) => reason in REMEDIES) ?? waiting[0];
     if (performance.now() - this.#runningAt < NO_PODS_MS) return undefined;
-    const message = await lastWarning(kubectl, name);
+    const message = await fetchLastWarning(kubectl, name);
     if (message === undefined) return undefined;
     // An exceeded quota is not a lasting error, because other jobs may free it.
     return { name, reason: message.includes('exceeded quota') ? 'Quota' : 'FailedCreate', message };

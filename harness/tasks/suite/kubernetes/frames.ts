@@ -77,7 +77,7 @@ export type JournalLine = Partial<
   Pick<Header, 'plan' | 'checkout'> & { line: Line['line'] | 'end' } & Pick<RunLine, 'valid' | 'directory'>
 >;
 
-export function linesIn(body: Buffer): JournalLine[] {
+export function parseJournalLines(body: Buffer): JournalLine[] {
   return body
     .toString()
     .trimEnd()

@@ -4,14 +4,14 @@ import { plural } from '../../../base/words.ts';
 import { findJournals, readJournal, writeJournal } from '../../../suite/journal.ts';
 import type { TerminalObserver } from '../../common/terminal.ts';
 import type { Attempt } from './attempt.ts';
-import { type Followed, Follower } from './follow.ts';
+import { type FollowOptions, Follower } from './follow.ts';
 import type { Kubectl } from '../../../engine/kubectl.ts';
 import { type JobRequest, jobManifest } from './manifest.ts';
 
 const IMAGE_REMEDY =
   'The image needs node on PATH, and as its working directory the project, with this version of splitbrain installed';
 
-export type Job = JobRequest & Omit<Followed, 'say'>;
+export type Job = JobRequest & Omit<FollowOptions, 'say'>;
 
 /** Problems and notes for the verdict, one sentence each. Any problem makes the gate red. */
 export interface JobOutcome {
@@ -41,7 +41,7 @@ export async function runJob(job: Job, observer: TerminalObserver, signal: Abort
   }
   const { attempts } = follower;
   if (attempts.every(({ receiver }) => receiver.counts.lines === 0)) {
-    const error = stopped ?? startError(attempts);
+    const error = stopped ?? findStartError(attempts);
     if (error !== undefined) throw error;
   }
   const losses = follower.losses();
@@ -84,7 +84,7 @@ async function submit(kubectl: Kubectl, job: JobRequest): Promise<void> {
 }
 
 /** Why no pod has begun its suite. All pods have the same image, so the first one's error is enough. */
-function startError(attempts: readonly Attempt[]): Error | undefined {
+function findStartError(attempts: readonly Attempt[]): Error | undefined {
   const first = attempts.find(({ trouble }) => trouble !== undefined);
   if (first?.trouble === undefined) return undefined;
   const message = `no pod could run the suite; ${first.trouble}`;

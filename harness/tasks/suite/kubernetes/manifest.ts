@@ -40,7 +40,7 @@ export interface JobRequest {
   readonly template?: PodTemplate | undefined;
 }
 
-const setByUs = (remedy: string): z.ZodOptional<z.ZodNever> => z.never({ error: remedy }).optional();
+const reservedField = (remedy: string): z.ZodOptional<z.ZodNever> => z.never({ error: remedy }).optional();
 
 const TEMPLATE = z.strictObject({
   apiVersion: z.string().optional(),
@@ -48,17 +48,17 @@ const TEMPLATE = z.strictObject({
   metadata: z.looseObject({}).optional(),
   spec: z
     .looseObject({
-      restartPolicy: setByUs('a restart would be a silent retry; remove the field'),
-      activeDeadlineSeconds: setByUs('remove the field, and use --deadline'),
+      restartPolicy: reservedField('a restart would be a silent retry; remove the field'),
+      activeDeadlineSeconds: reservedField('remove the field, and use --deadline'),
       containers: z
         .array(
           z.looseObject({
             name: z.literal(CONTAINER, {
               error: `expected "${CONTAINER}"; put a sidecar under initContainers, with restartPolicy: Always`,
             }),
-            image: setByUs('remove the field, and use --image'),
-            command: setByUs('splitbrain sets the command; remove the field'),
-            args: setByUs('splitbrain sets the arguments; remove the field'),
+            image: reservedField('remove the field, and use --image'),
+            command: reservedField('splitbrain sets the command; remove the field'),
+            args: reservedField('splitbrain sets the arguments; remove the field'),
           }),
         )
         .max(1)
@@ -124,11 +124,11 @@ function podSpec({ image, shards, suite, durations, template }: JobRequest): Fie
     name: CONTAINER,
     image,
     command: ['node', 'node_modules/splitbrain/harness/cli/splitbrain.js'],
-    args: ['pod', String(shards), '--', ...suite].map(literal),
+    args: ['pod', String(shards), '--', ...suite].map(escapeDollars),
     env: [
       { name: 'HOME', value: '/tmp' },
       { name: VARIABLES.millicores, valueFrom: share },
-      ...(durations === undefined ? [] : [{ name: VARIABLES.durations, value: literal(durations) }]),
+      ...(durations === undefined ? [] : [{ name: VARIABLES.durations, value: escapeDollars(durations) }]),
     ],
     // Our requests could exceed the user's limits, so the user's resources replace ours as a whole.
     resources: template?.spec?.containers?.[0]?.resources ?? { requests: { cpu: '1', memory: '1Gi' } },
@@ -158,7 +158,7 @@ function podSpec({ image, shards, suite, durations, template }: JobRequest): Fie
 }
 
 /** Kubernetes replaces `$(NAME)` in arguments and variables, and turns `$$` into `$`. */
-function literal(text: string): string {
+function escapeDollars(text: string): string {
   return text.replaceAll('$', () => '$$');
 }
 

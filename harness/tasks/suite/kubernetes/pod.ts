@@ -24,11 +24,11 @@ const OUTPUT_MAX = 4000;
 export function runPod(shards: string, suite: readonly string[]): Promise<number> {
   const scratch = mkdtempSync(join(tmpdir(), 'splitbrain-pod-'));
   const store = join(scratch, 'store');
-  return runShard([...ownArguments(shards, scratch), `--out=${store}`, ...suite], store);
+  return runShard([...prepareArguments(shards, scratch), `--out=${store}`, ...suite], store);
 }
 
 /** These arguments come before the submitter's, so that the submitter's `--jobs` wins. */
-function ownArguments(shards: string, scratch: string): string[] {
+function prepareArguments(shards: string, scratch: string): string[] {
   const index = process.env.JOB_COMPLETION_INDEX;
   if (index === undefined)
     throw new UsageError('`pod` is for the pods of a job; start one with `splitbrain suite --kubernetes`');
@@ -68,13 +68,13 @@ async function runShard(args: readonly string[], store: string): Promise<number>
   await Promise.race([closed, once(AbortSignal.timeout(1000), 'abort')]);
   clearInterval(timer);
   process.stdout.write(`${output.trimEnd()}\n`);
-  const { exit, trouble } = endingOf(by, code, signal);
+  const { exit, trouble } = classifyExit(by, code, signal);
   sender.end(exit, trouble);
   if (stopped.by === 'signal') await sleep(UPTIME_MS_MIN - performance.now());
   return exit;
 }
 
-function endingOf(
+function classifyExit(
   stoppedBy: 'signal' | 'log' | undefined,
   code: number | null,
   signal: string | null,

@@ -5,10 +5,17 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { makeDirectory } from '../../../store/directory.ts';
-import { type End, FRAME_MARK, type Frame, type JournalLine, decodeFrame, linesIn } from './frames.ts';
+import {
+  type End,
+  FRAME_MARK,
+  type Frame,
+  type JournalLine,
+  decodeFrame,
+  parseJournalLines,
+} from './frames.ts';
 import { noRoom } from '../../../base/run-file.ts';
 
-const WORDS_LINES_MAX = 12;
+const PLAIN_LINES_MAX = 12;
 
 export class Receiver {
   /** The last frame, once it has arrived. */
@@ -21,7 +28,7 @@ export class Receiver {
   #next = 0;
   /** Frames that arrived while an earlier one is still missing, by number. */
   readonly #early = new Map<number, Frame>();
-  #reading = { newest: -1, endsDamaged: false, words: [] as string[] };
+  #reading = { newest: -1, endsDamaged: false, plainLines: [] as string[] };
 
   constructor(store: string) {
     this.#store = store;
@@ -39,20 +46,20 @@ export class Receiver {
   }
 
   /** The last lines of plain output in the pod's log, without the frames. */
-  get words(): readonly string[] {
-    return this.#reading.words;
+  get plainLines(): readonly string[] {
+    return this.#reading.plainLines;
   }
 
   /** Call this before each reading of the log. */
   rewind(): void {
-    this.#reading = { newest: -1, endsDamaged: false, words: [] };
+    this.#reading = { newest: -1, endsDamaged: false, plainLines: [] };
   }
 
   take(line: string): void {
     const reading = this.#reading;
     const isFrame = line.startsWith(FRAME_MARK);
     if (!isFrame && line.trim() !== '')
-      reading.words = [...reading.words, line.slice(0, 400)].slice(-WORDS_LINES_MAX);
+      reading.plainLines = [...reading.plainLines, line.slice(0, 400)].slice(-PLAIN_LINES_MAX);
     const frame = isFrame ? decodeFrame(line) : undefined;
     // Other text may be the rest of a frame, or kubectl's error about a log that is gone.
     reading.endsDamaged = frame === undefined;
@@ -76,7 +83,7 @@ export class Receiver {
   #write({ head, body }: Frame): void {
     if (head.kind === 'journal') {
       this.#writeFile(head.path, body, appendFileSync);
-      const lines = linesIn(body);
+      const lines = parseJournalLines(body);
       this.header ??= lines.find(({ plan }) => plan !== undefined);
       for (const { line, valid } of lines) {
         this.counts.lines++;

@@ -17,7 +17,14 @@ import {
   statSync,
 } from 'node:fs';
 import { join, relative } from 'node:path';
-import { BODY_BYTES_MAX, type Head, type JournalLine, encodeFrame, isSafePath, linesIn } from './frames.ts';
+import {
+  BODY_BYTES_MAX,
+  type Head,
+  type JournalLine,
+  encodeFrame,
+  isSafePath,
+  parseJournalLines,
+} from './frames.ts';
 
 /** How full the log may get when sending a run: a new failure, a kept failure with its report, or any run. */
 const SHARE = { failed: 0.4, kept: 0.7, all: 0.9 };
@@ -71,10 +78,10 @@ export class Sender {
       ? readdirSync(journals).find((file) => file.endsWith('.jsonl'))
       : undefined;
     if (name === undefined) return;
-    const lines = wholeLines(join(journals, name), this.#journal.sentBytes);
+    const lines = readCompleteLines(join(journals, name), this.#journal.sentBytes);
     if (lines.length === 0) return;
-    const parsed = linesIn(lines);
-    if (onlyForFailure && !parsed.some(isOfFailure)) return;
+    const parsed = parseJournalLines(lines);
+    if (onlyForFailure && !parsed.some(isFailureLine)) return;
     const before = this.#usedBytes;
     this.#send({ kind: 'journal', path: `${JOURNALS}/${name}` }, lines);
     this.#journal.sentBytes += lines.length;
@@ -84,11 +91,11 @@ export class Sender {
       if (line.directory === undefined) continue;
       // A kept failure has been shrunk and has its report, so its directory is sent again.
       if (
-        isOfFailure(line) &&
+        isFailureLine(line) &&
         this.#sendRun(line.directory, line.line === 'kept' ? SHARE.kept : SHARE.failed)
       )
         this.#later.delete(line.directory);
-      else this.#later.set(line.directory, isOfFailure(line));
+      else this.#later.set(line.directory, isFailureLine(line));
     }
   }
 
@@ -100,7 +107,7 @@ export class Sender {
     const limit = share * this.#logBytes;
     // The log is nearly at this limit. Skip the work of compressing a run that would not fit.
     if (this.#usedBytes > 0.98 * limit) return false;
-    const fits = (files: readonly RunFile[]): boolean => {
+    const trySend = (files: readonly RunFile[]): boolean => {
       if (files.length === 0 || files.reduce((sum, { bytes }) => sum + bytes, 0) > BODY_BYTES_MAX)
         return false;
       const bodies = files.map(({ path }) => readFileSync(join(this.#store, path)));
@@ -108,9 +115,9 @@ export class Sender {
       return this.#send({ kind: 'run', files: sized }, Buffer.concat(bodies), limit);
     };
     try {
-      const files = filesOf(this.#store, directory);
-      if (fits(files)) return true;
-      fits(files.filter(({ path }) => /^[^/]+\.(json|html|md)$/.test(relative(directory, path))));
+      const files = listRunFiles(this.#store, directory);
+      if (trySend(files)) return true;
+      trySend(files.filter(({ path }) => /^[^/]+\.(json|html|md)$/.test(relative(directory, path))));
     } catch {
       // The suite is rewriting the directory, or a node has left a file that cannot be read.
     }
@@ -129,12 +136,12 @@ export class Sender {
   }
 }
 
-function isOfFailure({ line, valid }: JournalLine): boolean {
+function isFailureLine({ line, valid }: JournalLine): boolean {
   return line === 'kept' || valid === false;
 }
 
 /** The finished lines of a file that is being written, from this offset on. */
-function wholeLines(file: string, offset: number): Buffer {
+function readCompleteLines(file: string, offset: number): Buffer {
   const descriptor = openSync(file, 'r');
   try {
     const bytes = Buffer.alloc(fstatSync(descriptor).size - offset);
@@ -150,7 +157,7 @@ interface RunFile {
   readonly bytes: number;
 }
 
-function filesOf(store: string, directory: string): RunFile[] {
+function listRunFiles(store: string, directory: string): RunFile[] {
   return readdirSync(join(store, directory), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))

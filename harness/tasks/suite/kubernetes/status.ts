@@ -55,19 +55,19 @@ interface Item extends Explained {
 }
 
 /** The state of the job, or the reason why the cluster did not tell it. */
-export async function jobState(kubectl: Kubectl, name: string): Promise<JobState | string> {
+export async function fetchJobState(kubectl: Kubectl, name: string): Promise<JobState | string> {
   const items = await list(kubectl, 'jobs.batch,pods', `--selector=${JOB_LABEL}=${name}`);
   if (typeof items === 'string') return items;
   const job = items.find(({ kind }) => kind === 'Job');
   const ending = job?.status?.conditions?.find(
     ({ type, status }) => status === 'True' && ['Complete', 'Failed', 'FailureTarget'].includes(type),
   );
-  const pods = items.filter(({ kind }) => kind === 'Pod').map(podState);
+  const pods = items.filter(({ kind }) => kind === 'Pod').map(parsePodState);
   return { exists: job !== undefined, ending: ending?.reason ?? ending?.type, pods };
 }
 
 /** The last warning about a job or a pod. Undefined also for a user who may not read events. */
-export async function lastWarning(kubectl: Kubectl, name: string): Promise<string | undefined> {
+export async function fetchLastWarning(kubectl: Kubectl, name: string): Promise<string | undefined> {
   const events = await list(kubectl, 'events', `--field-selector=involvedObject.name=${name},type=Warning`);
   const message = typeof events === 'string' ? undefined : events.at(-1)?.message;
   return message === undefined ? undefined : printable(message);
@@ -83,7 +83,7 @@ async function list(kubectl: Kubectl, kinds: string, selector: string): Promise<
   }
 }
 
-function podState({ metadata: { name, annotations = {} }, status = {} }: Item): PodState {
+function parsePodState({ metadata: { name, annotations = {} }, status = {} }: Item): PodState {
   const { phase, conditions = [], containerStatuses = [], initContainerStatuses = [] } = status;
   const { running, terminated, waiting } = containerStatuses.find((it) => it.name === CONTAINER)?.state ?? {};
   const { reason, message } =

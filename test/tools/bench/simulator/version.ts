@@ -11,7 +11,7 @@ import type { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { prepareExploration } from '../../../../harness/tasks/search/plan.ts';
 import { processorMsOf } from '../../../../harness/engine/process-table.ts';
 import type { Evaluator, Extras, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
-import type { poolEvaluator, Question } from '../../../../harness/explore/evaluate/pool.ts';
+import type { poolEvaluator, WorkerRequest } from '../../../../harness/explore/evaluate/pool.ts';
 import type { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { TestbedModules } from '../../../../harness/explore/testbed.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
@@ -81,7 +81,7 @@ export class Contender {
   async turnTo(target: string): Promise<void> {
     this.#modules = await modulesIn(this.#root, target);
     // The release's pool knows one target only. Its process takes another with this message.
-    this.#child.send({ kind: 'load', modules: this.#modules } satisfies Question);
+    this.#child.send({ kind: 'load', modules: this.#modules } satisfies WorkerRequest);
   }
 
   evaluate(scenario: Scenario, extras: Extras): Promise<Outcome> {

@@ -5,7 +5,7 @@ import { UsageError } from '../../../../harness/base/errors.ts';
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 import type { Random } from '../../../../harness/base/random.ts';
 import { checkFile } from '../../../../harness/tasks/check/properties.ts';
-import { atLength } from '../../../../harness/cli/check/output.ts';
+import { formatDetails } from '../../../../harness/cli/check/output.ts';
 import { EdnReader, onlyForm } from '../../../../harness/history/formats/edn/reader.ts';
 import { EntryScanner } from '../../../../harness/history/formats/entries/entry-scanner.ts';
 import { JsonReader, parseExact } from '../../../../harness/history/formats/entries/json-reader.ts';
@@ -33,7 +33,7 @@ export async function tryCheck(random: Random, path: string, check = checkFile):
   };
   try {
     const checked = await check(path, { ...options, timeoutMs: 2000, threads: 1 });
-    assert.ok(atLength(checked, true).includes(path) && JSON.stringify(checked).includes('"valid"'));
+    assert.ok(formatDetails(checked, true).includes(path) && JSON.stringify(checked).includes('"valid"'));
     return `verdict on ${checked.format}`;
   } catch (error) {
     if (error instanceof UsageError && (error.message.includes(path) || PLACE.test(error.message)))

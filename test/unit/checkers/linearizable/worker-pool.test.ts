@@ -13,7 +13,7 @@ import {
 import { recordCalls } from '../../../../checkers/linearizable/record.ts';
 import { splitCalls, withoutSilent, type Part } from '../../../../checkers/linearizable/split.ts';
 import { Values } from '../../../../checkers/common/values.ts';
-import { searchInWorkers, taskOf } from '../../../../checkers/linearizable/worker-pool.ts';
+import { searchInWorkers, createTask } from '../../../../checkers/linearizable/worker-pool.ts';
 import { models, type Algorithm } from '../../../../checkers/index.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import type { History } from '../../../../harness/history/operation.ts';
@@ -103,7 +103,7 @@ describe('searching in worker threads', function () {
 
   it('should share the columns that say when, and send only the values of the part', () => {
     for (const { key, calls } of parts) {
-      const task = taskOf({ key, calls }, 100);
+      const task = createTask({ key, calls }, 100);
       assert.equal(task.columns.invoked.buffer, calls.columns.invoked.buffer);
       assert.ok(task.values.ids.length < calls.values.size / 2);
       const there = new Calls(task.columns, task.functions, Values.from(structuredClone(task.values)));

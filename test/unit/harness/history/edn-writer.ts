@@ -1,5 +1,5 @@
 /**
- * Writes JSON as EDN, so that reader.ts reads the same JSON back. `{"$set": […]}` becomes a set, and property names
+ * Writes JSON as EDN, so that the reader gets the same JSON back. `{"$set": […]}` becomes a set, and property names
  * become keywords where EDN allows that, as Clojure programs expect.
  */
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';

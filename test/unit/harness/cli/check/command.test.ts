@@ -1,9 +1,9 @@
 /** The options of `splitbrain check`: how they are read, and which combinations are refused. */
 import assert from 'node:assert/strict';
-import { optionsOf, type CheckArguments } from '../../../../../harness/cli/check/options.ts';
+import { parseCheckOptions, type CheckArguments } from '../../../../../harness/cli/check/options.ts';
 
-const options = (given: Partial<CheckArguments>): ReturnType<typeof optionsOf> =>
-  optionsOf({ consistency: 'linearizable', key: 'field', timeout: '60s', ...given });
+const options = (given: Partial<CheckArguments>): ReturnType<typeof parseCheckOptions> =>
+  parseCheckOptions({ consistency: 'linearizable', key: 'field', timeout: '60s', ...given });
 
 const refused = (given: Partial<CheckArguments>, message: RegExp): void =>
   assert.throws(() => options(given), { name: 'UsageError', message });

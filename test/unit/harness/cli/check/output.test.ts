@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { checkLinearizable, type Algorithm } from '../../../../../checkers/index.ts';
 import {
-  atLength,
-  runBriefly,
-  summaryOfAll,
+  formatDetails,
+  formatRunBrief,
+  formatTotals,
   type FileVerdict,
 } from '../../../../../harness/cli/check/output.ts';
 import type { Validity } from '../../../../../harness/history/checker.ts';
@@ -17,28 +17,28 @@ function some(count: number, valid: Validity | undefined): FileVerdict[] {
 
 describe('many results', () => {
   it('should be summed up in a line', () => {
-    assert.equal(summaryOfAll(some(3, true)), '3 files: 3 linearizable');
+    assert.equal(formatTotals(some(3, true)), '3 files: 3 linearizable');
     const all = [...some(1, true), ...some(2, false), ...some(1, 'unknown'), ...some(1, undefined)];
-    assert.equal(summaryOfAll(all), '5 files: 1 linearizable, 2 NOT, 1 unknown, 1 not read');
+    assert.equal(formatTotals(all), '5 files: 1 linearizable, 2 NOT, 1 unknown, 1 not read');
   });
 
   it('should be named after the question', () => {
     assert.equal(
-      summaryOfAll([...some(2, true), ...some(1, false)], 'sequentially consistent'),
+      formatTotals([...some(2, true), ...some(1, false)], 'sequentially consistent'),
       '3 files: 2 sequentially consistent, 1 NOT',
     );
-    assert.equal(summaryOfAll(some(3, true), '2-atomic'), '3 files: 3 2-atomic');
+    assert.equal(formatTotals(some(3, true), '2-atomic'), '3 files: 3 2-atomic');
   });
 
   it('should name the bad ones again if there are more lines than on a screen', () => {
-    const lines = summaryOfAll([...some(118, true), ...some(1, false), ...some(1, 'unknown')]).split('\n');
+    const lines = formatTotals([...some(118, true), ...some(1, false), ...some(1, 'unknown')]).split('\n');
     assert.deepEqual(lines, [
       '120 files: 118 linearizable, 1 NOT, 1 unknown',
       '  NOT       false-0',
       '  unknown   unknown-0',
     ]);
-    assert.equal(summaryOfAll(some(100, false)).split('\n').at(-1), '  … and 92 more');
-    assert.equal(summaryOfAll(some(100, true)).split('\n').length, 1);
+    assert.equal(formatTotals(some(100, false)).split('\n').at(-1), '  … and 92 more');
+    assert.equal(formatTotals(some(100, true)).split('\n').length, 1);
   });
 
   it('should name the checkers of a run that found a problem', () => {
@@ -51,11 +51,11 @@ describe('many results', () => {
     });
     const run = { directory: 'store/x', notes: [] };
     assert.equal(
-      runBriefly({ ...run, valid: true, checks: [check('stats', true)] }),
+      formatRunBrief({ ...run, valid: true, checks: [check('stats', true)] }),
       'PASS              store/x  (1 checkers)',
     );
     assert.equal(
-      runBriefly({ ...run, valid: false, checks: [check('stats', true), check('linearizable', false)] }),
+      formatRunBrief({ ...run, valid: false, checks: [check('stats', true), check('linearizable', false)] }),
       'FAIL              store/x  (linearizable)',
     );
   });
@@ -76,7 +76,7 @@ describe('one result', () => {
       explainMs: 1000,
     });
     const { valid } = result;
-    return atLength({ path, format: 'jsonl', notes: [], consistency: 'linearizable', valid, result });
+    return formatDetails({ path, format: 'jsonl', notes: [], consistency: 'linearizable', valid, result });
   };
   const LOST = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(1, 'read', null, 1)];
   const KEPT = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(1, 'read', null, 2)];

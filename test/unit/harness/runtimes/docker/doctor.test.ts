@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { diagnose, diagnoseDisk, diagnoseMemory, diagnoseNode } from '../../../../../harness/tasks/doctor.ts';
-import { exitCodeOf, render } from '../../../../../harness/cli/doctor.ts';
+import { chooseExitCode, render } from '../../../../../harness/cli/doctor.ts';
 
 const OK = { name: 'Docker engine', status: 'ok', detail: '20.10' } as const;
 const LIMITED = {
@@ -38,9 +38,9 @@ describe('doctor', () => {
   });
 
   it('should exit with 0 if nothing is missing, 2 if containers are, and 255 if nothing can run', () => {
-    assert.equal(exitCodeOf([OK, LIMITED]), 0);
-    assert.equal(exitCodeOf([OK, LIMITED, MISSING]), 2);
-    assert.equal(exitCodeOf([MISSING, diagnoseNode('20.0.0')]), 255);
+    assert.equal(chooseExitCode([OK, LIMITED]), 0);
+    assert.equal(chooseExitCode([OK, LIMITED, MISSING]), 2);
+    assert.equal(chooseExitCode([MISSING, diagnoseNode('20.0.0')]), 255);
   });
 
   it('should show the cost of a finding and its remedy', () => {

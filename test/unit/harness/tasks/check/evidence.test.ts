@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CheckOptions } from '../../../../../harness/tasks/check/property.ts';
 import { checkFile, consistencies } from '../../../../../harness/tasks/check/properties.ts';
-import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
+import { formatDetails, formatBrief } from '../../../../../harness/cli/check/output.ts';
 import { formatHistory } from '../../history/writers.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { alone, history, type Entry } from '../../../checkers/histories.ts';
@@ -39,7 +39,7 @@ describe('the evidence of a checked file', () => {
       for (const end of [[], [asked, [process, 'fail', f, value]], [asked, [process, 'info', f, value]]]) {
         const checked = await check(...write, ...(end as Entry[]));
         assert.deepEqual([checked.valid, checked.examined?.judged], ['unknown', 0]);
-        for (const text of [atLength(checked), briefly(checked)]) {
+        for (const text of [formatDetails(checked), formatBrief(checked)]) {
           assert.equal(text.split(checked.examined?.remedy ?? 'a remedy').length, 2, text);
           assert.doesNotMatch(text, /Judged/);
         }
@@ -49,7 +49,7 @@ describe('the evidence of a checked file', () => {
     it(`should be shown with a pass of ${name}`, async () => {
       const checked = await check(...write, ...read);
       assert.deepEqual([checked.valid, checked.examined?.judged], [true, 1]);
-      for (const text of [atLength(checked), briefly(checked)])
+      for (const text of [formatDetails(checked), formatBrief(checked)])
         assert.match(text, /Judged: 1 .*\. Left out: nothing\./);
     });
   }

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
-import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
+import { formatDetails, formatBrief } from '../../../../../harness/cli/check/output.ts';
 
 const PAUSE = 'pause';
 const call = (process, f, request, response = request, type = 'ok') => [
@@ -67,8 +67,8 @@ describe('a run of Maelstrom', () => {
     it(`should be checked by the rule of ${name}, which its folder or its log names`, async () => {
       const checked = await checkFile(save(name, calls(right)));
       assert.equal(checked.valid, true);
-      assert.ok(atLength(checked).includes(`Maelstrom's workload ${name}: --`));
-      assert.ok(briefly(checked).includes(`Maelstrom's ${name}`));
+      assert.ok(formatDetails(checked).includes(`Maelstrom's workload ${name}: --`));
+      assert.ok(formatBrief(checked).includes(`Maelstrom's ${name}`));
       assert.equal(await check('moved', calls(wrong), log(name)), false);
     });
   }

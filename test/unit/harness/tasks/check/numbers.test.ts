@@ -1,7 +1,7 @@
 /** Long numbers, decimals and printed times keep every digit, from the file to the verdict. */
 import assert from 'node:assert/strict';
 import { readPredicate } from '../../../../../checkers/isolation/versions/predicate.ts';
-import { optionsOf } from '../../../../../harness/cli/check/options.ts';
+import { parseCheckOptions } from '../../../../../harness/cli/check/options.ts';
 import { parseHistory } from '../../history/parse.ts';
 import { checkText, verdict } from './check-text.ts';
 
@@ -80,7 +80,7 @@ describe('numbers in histories', function () {
         ['transfer', `{"from":1,"to":0,"amount":${b}}`],
         ['read', 'null', `[${read},0]`],
       ];
-      const total = optionsOf({ checker: 'bank', total: sum, timeout: '1m' });
+      const total = parseCheckOptions({ checker: 'bank', total: sum, timeout: '1m' });
       for (const options of [{ checker: 'bank' }, total, { model: 'bank', init: `[${a},${b}]` }])
         await tellApart(options, transfer, sum, less);
     });

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { findJobs } from '../../../../../harness/tasks/check/files.ts';
-import { optionsOf } from '../../../../../harness/cli/check/options.ts';
+import { parseCheckOptions } from '../../../../../harness/cli/check/options.ts';
 import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
 import { done, found, put, range, txn } from '../../../checkers/models/etcd-calls.ts';
 
@@ -65,7 +65,7 @@ describe('files of other tools', () => {
   });
 
   it('should read --field, and refuse it the wrong way round', () => {
-    const fieldsOf = (...field: string[]) => optionsOf({ timeout: '1s', field }).fields;
+    const fieldsOf = (...field: string[]) => parseCheckOptions({ timeout: '1s', field }).fields;
     assert.deepEqual(fieldsOf('process=:who,key=', 'f=a.b'), { process: 'who', key: '', f: 'a.b' });
     assert.throws(() => fieldsOf('who=process'), /no field "who".*comes second/);
   });

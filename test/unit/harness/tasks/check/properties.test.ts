@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { CheckThread } from '../../../../../harness/tasks/check/jobs.ts';
 import type { CheckOptions, Consistency } from '../../../../../harness/tasks/check/property.ts';
 import { checkFile, type Checked } from '../../../../../harness/tasks/check/properties.ts';
-import { atLength, briefly } from '../../../../../harness/cli/check/output.ts';
+import { formatDetails, formatBrief } from '../../../../../harness/cli/check/output.ts';
 import type { FormatName } from '../../../../../harness/history/formats/read.ts';
 import { formatHistory } from '../../history/writers.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
@@ -44,7 +44,7 @@ describe('questions about a history', () => {
     const own = await check('sequential', file(thenRead(1, 0)), { model });
     assert.deepEqual([late.valid, own.valid], [true, false]);
     assert.match(own.summary, /^Not sequentially consistent: /);
-    assert.match(atLength(own), /NOT sequentially consistent\n[^]*↻ {2}0 {8}write 3 {4}4–5 {4}before /);
+    assert.match(formatDetails(own), /NOT sequentially consistent\n[^]*↻ {2}0 {8}write 3 {4}4–5 {4}before /);
     await assert.rejects(check('sequential', file(thenRead(1))), {
       name: 'UsageError',
       message: /a jsonl history needs a model; .*--model/,
@@ -57,29 +57,32 @@ describe('questions about a history', () => {
     const hard = file(unlucky);
     const lost = await check('sequential', hard, { model: 'register', timeoutMs: -1 });
     assert.equal(lost.valid, 'unknown');
-    assert.match(atLength(lost), /undecided[^]*\nThe longest order that was found has \d+ operations\.$/);
+    assert.match(
+      formatDetails(lost),
+      /undecided[^]*\nThe longest order that was found has \d+ operations\.$/,
+    );
     assert.equal((await check('sequential', hard, { model: 'register' })).valid, false);
   });
 
   it('should give an order if the user asks for one', async () => {
     const found = await check('sequential', file(thenRead(3)), { model: 'register' });
-    assert.match(atLength(found, true), /\n {2}Order, by indices of invocations: 0 2 4 6$/);
-    assert.doesNotMatch(atLength(found), /Order/);
+    assert.match(formatDetails(found, true), /\n {2}Order, by indices of invocations: 0 2 4 6$/);
+    assert.doesNotMatch(formatDetails(found), /Order/);
   });
 
   it('should judge each session guarantee', async () => {
     const other = await check('sessions', file(thenRead(1)));
     const own = await check('sessions', file(thenRead(1, 0)));
     assert.deepEqual([other.valid, own.valid], [true, false]);
-    const text = atLength(own);
+    const text = formatDetails(own);
     const initial = await check('sessions', file(thenRead(null, 0)));
     assert.match(
       text,
       /\n {2}read your writes {5}NOT together with monotonic writes\n {2}monotonic reads {6}kept\n/,
     );
     assert.match(text, /read → 1 {3}6–7 {4}so \d before 1: read your writes/);
-    assert.match(atLength(initial), /NOT session-consistent\n[^]*read your writes {5}BROKEN\n/);
-    assert.doesNotMatch(atLength(other), /BROKEN|NOT/);
+    assert.match(formatDetails(initial), /NOT session-consistent\n[^]*read your writes {5}BROKEN\n/);
+    assert.doesNotMatch(formatDetails(other), /BROKEN|NOT/);
   });
 
   it('should accept reads that are late by one version at most', async () => {
@@ -89,7 +92,7 @@ describe('questions about a history', () => {
     ];
     assert.deepEqual([two.valid, one.valid], [false, true]);
     assert.match(
-      atLength(two),
+      formatDetails(two),
       /NOT 2-atomic\n[^]*1 {6}write 1 \(0–1\) {2}write 1 \(0–1\) {4}read → 1 \(6–7\)/,
     );
   });
@@ -100,7 +103,7 @@ describe('questions about a history', () => {
     const result = stale.consistency === 'staleness' ? stale.result : null;
     assert.deepEqual([stale.valid, result?.deltaNs], [false, 3 * TICK]);
     assert.match(
-      atLength(stale),
+      formatDetails(stale),
       /NOT fresh enough\n {2}Reads were stale by up to 3 µs[^]*by 3 µs, as these/,
     );
     const verdicts = [3 * TICK - 1, 3 * TICK].map(
@@ -108,14 +111,17 @@ describe('questions about a history', () => {
     );
     assert.deepEqual(await Promise.all(verdicts), [false, true]);
     assert.equal((await check('staleness', file(thenRead(3)))).valid, true);
-    assert.match(briefly(stale), /^NOT fresh enough {2}.*history\.jsonl {2}\(\d+ ms\) {2}Reads were stale/);
+    assert.match(
+      formatBrief(stale),
+      /^NOT fresh enough {2}.*history\.jsonl {2}\(\d+ ms\) {2}Reads were stale/,
+    );
   });
 
   it('should refuse a value that no operation wrote, whatever the limit for staleness', async () => {
     const garbage = await check('staleness', file(thenRead(9)), { maxStalenessNs: 1e9 });
     assert.equal(garbage.valid, false);
     assert.match(
-      atLength(garbage),
+      formatDetails(garbage),
       /No Δ is enough: [^]*✗ {2}1 {8}read → 9 {3}6–7 {4}no write of this value/,
     );
   });
@@ -169,7 +175,7 @@ describe('questions about a history', () => {
         const { checked: result } = await thread.run({ kind: 'history', path: file(thenRead(attempt)) });
         assert.deepEqual([result.valid, result.result], ['unknown', null]);
         assert.match(
-          atLength(result),
+          formatDetails(result),
           /history\.jsonl: unknown\n {2}Undecided: the time was up, and the check/,
         );
       }

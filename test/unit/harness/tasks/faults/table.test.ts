@@ -5,8 +5,8 @@ import { emulated, native } from '../../../../../harness/cluster/cluster.ts';
 import {
   SECTION_MARKS,
   faultRows,
-  faultsMarkdown,
-  faultsText,
+  formatFaultsMarkdown,
+  formatFaultsText,
   replaceSection,
 } from '../../../../../harness/tasks/faults/table.ts';
 import { faults, runtimes } from '../../../../../harness/stock/registry.ts';
@@ -27,11 +27,11 @@ describe('table of faults', () => {
       rows.find((row) => row.family === family && row.kind === kind)?.ways;
     assert.deepEqual(waysOf('kill', 'all'), { real: native('SIGKILL'), poor: native('unplugged') });
     assert.deepEqual(waysOf('packets', 'loss'), { real: emulated('a proxy'), poor: null });
-    const markdown = faultsMarkdown(rows, able).split('\n');
+    const markdown = formatFaultsMarkdown(rows, able).split('\n');
     assert.equal(markdown[0], '| fault | needs | real | poor |');
     assert.equal(markdown[2], '| kill | kill | native | native |');
     assert.ok(markdown.includes('| packets: loss | loss | emulated | impossible |'));
-    const text = faultsText(rows, able);
+    const text = formatFaultsText(rows, able);
     assert.match(text, /^ {2}packets: loss +emulated +impossible$/m);
     assert.match(text, /^How real does it\n {2}kill {2}native {4}SIGKILL\n {2}loss {2}emulated {2}a proxy$/m);
     for (const line of text.split('\n')) assert.ok(line.length <= 120, line);
@@ -39,7 +39,9 @@ describe('table of faults', () => {
 
   it('should list kinds and mechanisms below the Markdown table, each once', () => {
     const three = [...able, { name: 'twin', abilities: new Map([['kill', native('SIGKILL')] as const]) }];
-    const [, ...lists] = faultsMarkdown(faultRows([kill, restartStorm, packets], three), three).split('\n\n');
+    const [, ...lists] = formatFaultsMarkdown(faultRows([kill, restartStorm, packets], three), three).split(
+      '\n\n',
+    );
     assert.equal(lists[0], 'Kinds of the families that have one row:');
     assert.match(lists[1], /^- `kill`, `restart-storm`: one, minority, [^`]* as n1-n3$/);
     assert.deepEqual(lists.slice(2), [
@@ -53,7 +55,7 @@ describe('table of faults', () => {
   });
 
   it('should leave out a mechanism that no fault of the Markdown table needs', () => {
-    const markdown = faultsMarkdown(faultRows([kill], able), able);
+    const markdown = formatFaultsMarkdown(faultRows([kill], able), able);
     assert.match(markdown, /SIGKILL/);
     assert.doesNotMatch(markdown, /a proxy/);
   });
@@ -73,6 +75,6 @@ describe('table of faults', () => {
 
   it('should be up to date in the manual (splitbrain faults --markdown docs/guides/faults.md)', () => {
     const text = readFileSync(new URL('../../../../../docs/guides/faults.md', import.meta.url), 'utf8');
-    assert.equal(replaceSection(text, faultsMarkdown(faultRows(faults, runtimes), runtimes)), text);
+    assert.equal(replaceSection(text, formatFaultsMarkdown(faultRows(faults, runtimes), runtimes)), text);
   });
 });
