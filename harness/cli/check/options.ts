@@ -116,27 +116,27 @@ function parseProperty(
     : { ...about, consistency: model };
 }
 
+const splitNames = (text: string): string[] => text.split(',').map((name) => name.trim());
+
 function parseLevels(text: string): readonly Level[] {
-  return text.split(',').map((name) => {
-    const level = levelNamed(name.trim());
+  return splitNames(text).map((name) => {
+    const level = levelNamed(name);
     if (level !== undefined) return level;
-    if (consistencies.some((model) => model === name.trim())) {
-      throw new UsageError(`--consistency: ${name.trim()} is no isolation level, so it must stand alone`);
+    if (consistencies.some((model) => model === name)) {
+      throw new UsageError(`--consistency: ${name} is no isolation level, so it must stand alone`);
     }
     const all = [...consistencies, ...isolationLevels];
-    const hint = didYouMean(name.trim(), all);
-    throw new UsageError(
-      `--consistency: there is no "${name.trim()}"${hint}; expected one of ${all.join(', ')}`,
-    );
+    const hint = didYouMean(name, all);
+    throw new UsageError(`--consistency: there is no "${name}"${hint}; expected one of ${all.join(', ')}`);
   });
 }
 
 function parseAnomalies(text: string): readonly string[] {
-  return text.split(',').map((name) => {
-    if (anomalyNames.includes(name.trim())) return name.trim();
-    const hint = didYouMean(name.trim(), anomalyNames);
+  return splitNames(text).map((name) => {
+    if (anomalyNames.includes(name)) return name;
+    const hint = didYouMean(name, anomalyNames);
     throw new UsageError(
-      `--anomalies: there is no "${name.trim()}"${hint}; expected some of ${anomalyNames.join(', ')}`,
+      `--anomalies: there is no "${name}"${hint}; expected some of ${anomalyNames.join(', ')}`,
     );
   });
 }

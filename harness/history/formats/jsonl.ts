@@ -3,7 +3,7 @@
  * runs. The writer can be killed at any moment, so the last line may be torn. Any other line that cannot be read is
  * an error.
  */
-import { messageOf, type UsageError } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import { EntryScanner } from './entries/entry-scanner.ts';
@@ -36,9 +36,6 @@ class JsonlParser implements HistoryParser {
   /** The beginning of a line that spans several blocks. */
   readonly #begun = new HeldBytes();
   #line = 0;
-  /** The error of an unreadable line. It is thrown later, unless that line turns out to be the torn last line. */
-  #unreadable: UsageError | undefined;
-  #torn = false;
 
   constructor(builder: HistoryBuilder) {
     this.#builder = builder;
@@ -46,15 +43,14 @@ class JsonlParser implements HistoryParser {
 
   take({ bytes, torn, continues }: TextBlock): void {
     const begun = this.#begun;
-    this.#torn = torn;
     if (continues || begun.length > 0) begun.add(bytes);
     if (begun.length > LENGTH_MAX.bytes) throw this.#builder.source.malformed(this.#line + 1, LINE_TOO_LONG);
     if (continues) return;
-    this.#read(begun.length > 0 ? begun.bytes : bytes);
+    this.#read(begun.length > 0 ? begun.bytes : bytes, torn);
     begun.drop(begun.length);
   }
 
-  #read(bytes: Buffer): void {
+  #read(bytes: Buffer, torn: boolean): void {
     const scanner = this.#scanner;
     const { cursor } = scanner;
     scanner.begin(bytes);
@@ -65,34 +61,32 @@ class JsonlParser implements HistoryParser {
       const entry = scanner.scan();
       const isLine =
         cursor.lines === 0 && (cursor.position === bytes.length || bytes[cursor.position] === NEWLINE);
-      if (entry !== undefined && isLine && this.#unreadable === undefined) {
+      if (entry !== undefined && isLine) {
         if (scanner.isWhole(entry)) this.#builder.addWhole(entry, this.#line);
         else this.#builder.add(entry, this.#line);
         start = cursor.position + 1;
       } else {
         const newline = bytes.indexOf(NEWLINE, start);
         const end = newline === -1 ? bytes.length : newline;
-        this.#parseLine(bytes.toString('utf8', start, end));
+        this.#parseLine(bytes.toString('utf8', start, end), torn && newline === -1);
         start = end + 1;
       }
     }
   }
 
   end(): void {
-    if (this.#unreadable === undefined) return;
-    if (!this.#torn) throw this.#unreadable;
-    this.#builder.noteTorn(this.#line);
+    // Every line has been read by now.
   }
 
-  #parseLine(line: string): void {
-    if (this.#unreadable !== undefined) throw this.#unreadable;
+  #parseLine(line: string, torn: boolean): void {
     if (line.trim() === '') return;
     let entry: Json;
     try {
       entry = parseExact(line);
     } catch (error) {
       const message = `expected one operation as JSON: ${messageOf(error)}`;
-      this.#unreadable = this.#builder.source.malformed(this.#line, message);
+      if (!torn) throw this.#builder.source.malformed(this.#line, message);
+      this.#builder.noteTorn(this.#line);
       return;
     }
     this.#builder.add(entry, this.#line);

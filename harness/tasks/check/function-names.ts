@@ -48,7 +48,6 @@ export function parseNameOptions(
 
 /** Renames and leaves out the operations of clients. Throws a UsageError if a function to rename does not occur. */
 export class FunctionNames implements Transform {
-  readonly notes = [];
   readonly #given: ReadonlyMap<string, string>;
   readonly #rename: ReadonlyMap<string, string>;
   readonly #ignore: readonly string[];

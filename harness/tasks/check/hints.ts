@@ -11,15 +11,10 @@ import { ASKING } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
-import { hasSteps, TRANSACTIONAL, type Batches, type Transform } from './transforms.ts';
+import { hasSteps, TRANSACTIONAL, type Batches, type Transform, type Subject } from './transforms.ts';
 
-interface ReadAs {
+interface ReadAs extends Subject {
   readonly format: FormatName;
-  /** Undefined if the check needs no model. It then assumes registers, unless there is a `checker`. */
-  readonly model: string | undefined;
-  readonly checker: string | undefined;
-  /** Undefined if neither the user nor the format gives a first state. */
-  readonly init: Json | undefined;
   readonly isInitGiven: boolean;
   readonly isKeyGiven: boolean;
 }
@@ -32,7 +27,6 @@ const HEAD_LENGTH = 10_000;
 
 /** Keeps the first entries of a history, and finds mistakes in them that may explain a violation. */
 export class HistoryHead implements Transform {
-  readonly notes = [];
   readonly #read: ReadAs;
   #entries: readonly Operation[] = [];
 

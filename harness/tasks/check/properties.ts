@@ -16,13 +16,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { weighed } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
-import {
-  describeLinearizability,
-  describeSequential,
-  describeSessions,
-  describeStaleness,
-  describeTwoAtomicity,
-} from './evidence.ts';
+import * as evidence from './evidence.ts';
 import {
   checkWhole,
   observeEntries,
@@ -88,7 +82,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
         notes: await compareWithKnossos(source, options, result),
       };
     },
-    describe: ({ result }: Judgement<LinearizableResult>) => describeLinearizability(result),
+    describe: ({ result }: Judgement<LinearizableResult>) => evidence.describeLinearizability(result),
   },
   sequential: {
     adjective: 'sequentially consistent',
@@ -101,7 +95,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
       const { init } = source;
       return checkWhole(source, listener, (history) => checkSequential(history, { ...options, model, init }));
     },
-    describe: describeTimed(describeSequential),
+    describe: describeTimed(evidence.describeSequential),
   },
   sessions: {
     adjective: 'session-consistent',
@@ -113,7 +107,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
       const { checkSessions } = await import('../../../checkers/weaker/sessions.ts');
       return checkWhole(source, listener, (history) => checkSessions(history, source));
     },
-    describe: describeTimed(describeSessions),
+    describe: describeTimed(evidence.describeSessions),
   },
   '2-atomic': {
     adjective: '2-atomic',
@@ -124,7 +118,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
       const { checkTwoAtomicity } = await import('../../../checkers/weaker/two-atomicity.ts');
       return checkWhole(source, listener, (history) => checkTwoAtomicity(history, source));
     },
-    describe: describeTimed(describeTwoAtomicity),
+    describe: describeTimed(evidence.describeTwoAtomicity),
   },
   staleness: {
     adjective: 'fresh enough',
@@ -137,7 +131,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
       const judgement = await checkWhole(source, listener, measure, maxStalenessNs > 0);
       return { ...judgement, valid: freshness(judgement.result, maxStalenessNs) };
     },
-    describe: describeTimed(describeStaleness),
+    describe: describeTimed(evidence.describeStaleness),
   },
 };
 

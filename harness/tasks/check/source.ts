@@ -24,7 +24,7 @@ import {
 import { canonical, type Json } from '../../base/json.ts';
 import { locateHistory, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
-import { Drains, Preview, SilentReads, Transactions, type Batches, type Transform } from './transforms.ts';
+import { Preview, type Batches, type Transform, chooseTransforms } from './transforms.ts';
 import { FailedWrites, HistoryHead } from './hints.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
@@ -129,19 +129,15 @@ function createSource(
   const model = options.model ?? defaults?.model;
   const given = options.init === undefined ? undefined : parseValue(options.init, format);
   const init = given === undefined && model === defaults?.model ? defaults?.init : given;
+  const subject = { format, model, checker, init };
   const head = new HistoryHead({
-    format,
-    model,
-    checker,
-    init,
+    ...subject,
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
   });
   const transforms: readonly Transform[] = [
     new FunctionNames(options, model),
-    ...(checker === undefined ? [new SilentReads(stream, model, init, options.skipsNilReads)] : []),
-    new Transactions(model, checker),
-    new Drains(model),
+    ...chooseTransforms(stream, subject, options.skipsNilReads),
     head,
   ];
   const all = transforms.reduce<Batches>((batches, transform) => transform.apply(batches), stream.operations);
@@ -169,7 +165,7 @@ function createSource(
       ...(model === 'etcd' ? ['watches, and the keys in reads of past revisions, were not checked'] : []),
       ...stream.info.notes,
       ...clientNotes(stream.info.clients, outcome),
-      ...transforms.flatMap((transform) => transform.notes),
+      ...transforms.flatMap(({ notes = [] }) => notes),
     ],
   };
 }

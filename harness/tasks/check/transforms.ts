@@ -47,7 +47,7 @@ async function* iterate(batches: Batches): AsyncGenerator<readonly Operation[], 
 export interface Transform {
   apply(batches: Batches): Batches;
   /** What the user should know about the conversion, one sentence each. Complete after the last entry. */
-  readonly notes: readonly string[];
+  readonly notes?: readonly string[];
   /** The operations that the check does not get. Complete after the last entry. */
   readonly leftOut?: readonly LeftOut[];
 }
@@ -57,32 +57,47 @@ export const JEPSEN_FORMATS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn
 /** The models that `SilentReads` applies to. Checks without a model (undefined) are about registers too. */
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', undefined];
 
+/** What a history is checked against. */
+export interface Subject {
+  /** Undefined if the check needs no model. It then assumes registers, unless there is a `checker`. */
+  readonly model: string | undefined;
+  readonly checker: string | undefined;
+  /** Undefined if neither the user nor the format gives a first state. */
+  readonly init: Json | undefined;
+}
+
+/** The transforms that a model or checker needs. `skipsNilReads`: even if the register begins with nil. */
+export function chooseTransforms(
+  { format, info }: HistoryStream,
+  { model, checker, init = null }: Subject,
+  skipsNilReads = false,
+): Transform[] {
+  if (TRANSACTIONAL.includes(model)) return [nameTransactions(isTransaction)];
+  // This checker also takes plain reads and writes, whose values may be any lists.
+  if (checker === 'durability') return [nameTransactions(hasSteps)];
+  if (model === 'fifo-queue') return [new Drains()];
+  const isKnossos = checker === undefined && JEPSEN_FORMATS.includes(format) && REGISTERS.includes(model);
+  return isKnossos && (init !== null || skipsNilReads) ? [new SilentReads(info, init)] : [];
+}
+
 /**
  * Drops reads that returned nil from a register that has an initial value. Jepsen's clients return nil if they know no
  * value, and Knossos allows that in any state. If the register begins with nil, nil is an ordinary value. So it is in
  * the files of other programs, where a read of nil may show lost data.
  */
-export class SilentReads implements Transform {
+class SilentReads implements Transform {
   readonly #init: Json;
-  readonly #applies: boolean;
-  readonly #stream: HistoryStream;
+  readonly #info: HistoryStream['info'];
   #count = 0;
 
-  /** @param isForced whether to drop the reads even if the register begins with nil */
-  constructor(stream: HistoryStream, model: string | undefined, init: Json = null, isForced = false) {
-    this.#stream = stream;
+  constructor(info: HistoryStream['info'], init: Json) {
+    this.#info = info;
     this.#init = init;
-    this.#applies =
-      JEPSEN_FORMATS.includes(stream.format) && (init !== null || isForced) && REGISTERS.includes(model);
   }
 
-  apply(batches: Batches): Batches {
-    return this.#applies ? this.#filter(batches) : batches;
-  }
-
-  async *#filter(batches: Batches): Batches {
+  async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      const kept = this.#stream.info.areJepsens
+      const kept = this.#info.areJepsens
         ? batch.filter(({ type, f, value }) => type !== 'ok' || f !== 'read' || value !== null)
         : batch;
       this.#count += batch.length - kept.length;
@@ -108,19 +123,14 @@ export class SilentReads implements Transform {
 export const TRANSACTIONAL: readonly (string | undefined)[] = ['multi-register', 'multi-list'];
 
 /** Some of Jepsen's tests call a transaction `read` if it only reads, and `write` if it only writes. */
-export class Transactions implements Transform {
-  readonly notes = [];
-  readonly #isTransaction: ((value: Json) => boolean) | undefined;
-
-  constructor(model: string | undefined, checker: string | undefined) {
-    if (TRANSACTIONAL.includes(model)) this.#isTransaction = isTransaction;
-    // This checker also takes plain reads and writes, whose values may be any lists.
-    else if (checker === 'durability') this.#isTransaction = hasSteps;
-  }
-
-  apply(batches: Batches): Batches {
-    return this.#isTransaction === undefined ? batches : renameToTxn(batches, this.#isTransaction);
-  }
+function nameTransactions(fits: (value: Json) => boolean): Transform {
+  return {
+    async *apply(batches) {
+      for await (const batch of batches) {
+        yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
+      }
+    },
+  };
 }
 
 const isStep = (step: Json): boolean =>
@@ -129,12 +139,6 @@ const isStep = (step: Json): boolean =>
 /** Whether the value is surely a transaction, and not a list that a plain read or write happens to have. */
 export function hasSteps(value: Json): boolean {
   return Array.isArray(value) && value.length > 0 && value.every(isStep);
-}
-
-async function* renameToTxn(batches: Batches, fits: (value: Json) => boolean): Batches {
-  for await (const batch of batches) {
-    yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
-  }
 }
 
 /** Higher than any process number in a file (see harness/history/formats/process-numbers.ts). */
@@ -152,8 +156,7 @@ interface Drain {
  * no times for them: if other clients used the queue during the drain, each dequeue may have happened at any time of
  * it.
  */
-export class Drains implements Transform {
-  readonly #applies: boolean;
+class Drains implements Transform {
   readonly #open = new Map<Operation['process'], Drain>();
   /** The entries that are held back while a drain is open. */
   #held: Operation[] = [];
@@ -166,10 +169,6 @@ export class Drains implements Transform {
   #added = 0;
   #process = PROCESSES_FROM;
 
-  constructor(model: string | undefined) {
-    this.#applies = model === 'fifo-queue';
-  }
-
   get notes(): readonly string[] {
     if (this.#drains === 0) return [];
     const read = `Drains (${this.#drains}) were read as dequeues, each with an index of its own.`;
@@ -180,11 +179,7 @@ export class Drains implements Transform {
     ];
   }
 
-  apply(batches: Batches): Batches {
-    return this.#applies ? this.#replace(batches) : batches;
-  }
-
-  async *#replace(batches: Batches): Batches {
+  async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
       const isUntouched = this.#open.size === 0 && this.#added === 0 && batch.every(({ f }) => f !== 'drain');
       yield isUntouched ? batch : batch.flatMap((entry) => this.#take(entry));

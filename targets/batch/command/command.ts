@@ -1,14 +1,16 @@
 /**
- * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels (cancel.ts) the jobs of a running
+ * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels the jobs of a running
  * cluster.
  */
 import { Command, Option } from 'commander';
 import { clusterOptions } from '../../../harness/plan/values.ts';
 import type { JobOptions } from './plan.ts';
 import { runJob } from './run.ts';
-import { cancelJob } from './cancel.ts';
 import { watchJobs } from './watch.ts';
 import { collect } from '../../../harness/cli/common/repeatable.ts';
+import { EXIT } from '../../../harness/base/errors.ts';
+import { printable } from '../../../harness/base/words.ts';
+import { Master } from './master.ts';
 
 const RUN_EXAMPLES = `
 Examples:
@@ -72,9 +74,15 @@ function cancelCommand(): Command {
       'after',
       '\nExit codes: 0 the job is cancelled, 1 it had ended before, 254 there is no such job.',
     )
-    .action(async (id: string, { at }: { readonly at: string }) => {
-      process.exitCode = await cancelJob(id, at);
-    });
+    .action(cancel);
+}
+
+async function cancel(id: string, { at }: { readonly at: string }): Promise<void> {
+  const state = await (await Master.at(at)).cancel(id);
+  if (state === 'cancelled') process.stdout.write(`${id} is cancelled, and has no output\n`);
+  else
+    process.stderr.write(`splitbrain: ${printable(id)} is not cancelled, because it has ${state} already\n`);
+  process.exitCode = state === 'cancelled' ? EXIT.valid : EXIT.invalid;
 }
 
 function watchCommand(): Command {
