@@ -14,7 +14,6 @@ import type { FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { tryStat } from '../../history/formats/input.ts';
 import { holdsHistory, FORMAT_NAMES } from '../../history/formats/read.ts';
 import { findWorkload } from './maelstrom-runs.ts';
-import { isRunDirectory, RUN_FILES } from '../../store/directory.ts';
 
 export interface CheckJob {
   readonly path: string;
@@ -112,7 +111,9 @@ function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
 }
 
 /** The path of the history, if this is the directory of one of our runs. */
-function findOwnHistory(directory: string): string | undefined {
+async function findOwnHistory(directory: string): Promise<string | undefined> {
+  // The check of a plain file loads nothing of the store.
+  const { isRunDirectory, RUN_FILES } = await import('../../store/directory.ts');
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
 
@@ -134,7 +135,7 @@ const isJepsenTest = (path: string): boolean => JEPSEN_TESTS.includes(basename(p
 
 /** The history of the run in this directory. Undefined if the directory is no run. */
 async function findRun(directory: string): Promise<HistoryFile | undefined> {
-  const own = findOwnHistory(directory);
+  const own = await findOwnHistory(directory);
   if (own !== undefined) return { file: own, recordedBy: 'splitbrain' };
   const names = (await listDirectory(directory)).map(({ name }) => name);
   const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
@@ -161,7 +162,7 @@ export async function locateHistory(path: string): Promise<HistoryFile> {
       `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run beside it`,
     );
   }
-  const isOwn = basename(path).startsWith('history.') && findOwnHistory(dirname(path)) === join(path);
+  const isOwn = basename(path).startsWith('history.') && (await findOwnHistory(dirname(path))) === join(path);
   return { file: path, ...(isOwn && { recordedBy: 'splitbrain' }) };
 }
 

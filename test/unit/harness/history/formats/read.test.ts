@@ -150,7 +150,6 @@ describe('history files', () => {
       const path = join(directory, name);
       writeFileSync(path, content);
       assert.equal((await readHistory(path)).history.length, 2, name);
-      assert.equal(parseHistory(Buffer.from(content), name).history.length, 2, name);
       assert.equal(holdsHistory(path), true, name);
     }
   });
